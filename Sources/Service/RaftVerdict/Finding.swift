@@ -231,8 +231,8 @@ package struct Finding: Hashable, Sendable {
         self.code = code
         self.peers = peers
         self.detail = detail
-        severity = code.weight.severity
-        holdsRollout = code.weight.holdsRollout
+        severity = code.defaultImpact.severity
+        holdsRollout = code.defaultImpact.holdsRollout
     }
 
     /// Returns a copy of this finding that is raised to a fault if the condition holds.
@@ -252,7 +252,7 @@ package struct Finding: Hashable, Sendable {
 extension Finding.Code {
     /// The severity that a finding with this code starts with, and whether it holds up a rolling
     /// restart.
-    package var weight: (severity: Finding.Severity, holdsRollout: Bool) {
+    package var defaultImpact: (severity: Finding.Severity, holdsRollout: Bool) {
         switch self {
         case .twoHistories, .secondCluster, .twoLeaders, .termsExhausted, .nothingToJoin,
             .disksMissing, .noEligiblePeer, .noMajority, .noLeader, .gateLost, .leaderLacksCommand,
@@ -285,12 +285,12 @@ extension Finding.Code {
     }
 
     /// The codes of the disk faults that keep a peer from saving log entries.
-    package static let ofDisk: [Self] = [
+    package static let diskFaults: [Self] = [
         .logDamaged, .diskReadOnly, .diskUnwritable, .diskHung, .diskFull,
     ]
 
     /// The codes that explain why the cluster has no agreed leader.
-    static let ofElection: [Self] = [
+    static let electionFailures: [Self] = [
         .twoLeaders, .termsExhausted, .nothingToJoin, .disksMissing, .noEligiblePeer, .noMajority,
         .noLeader,
     ]

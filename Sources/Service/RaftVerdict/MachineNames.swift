@@ -13,23 +13,23 @@ package struct MachineNames {
     /// The IP address that each peer's host name resolves to, in the order of the cluster file.
     ///
     /// An element is `nil` if the address is not known.
-    package var addresses: [String?] = []
+    package var resolvedAddresses: [String?] = []
 
     /// Whether several peers have the same host, as in a cluster that runs on a single machine.
-    package let areShared: Bool
+    package let hasSharedHosts: Bool
 
     package init(_ configuration: ClusterConfiguration) { self.init(configuration.peers) }
 
     fileprivate init(_ peers: [ClusterConfiguration.Peer]) {
         self.peers = peers
-        areShared = Set(peers.map(\.address.host)).count < peers.count
+        hasSharedHosts = Set(peers.map(\.address.host)).count < peers.count
     }
 
     /// Returns the short name of a peer's machine, such as `db-2` or `10.0.1.12`.
     ///
     /// If peers share a host, the name is based on the id, as in `peer 2`.
     package func name(of id: NodeID) -> String {
-        guard let peer = peers.first(where: { $0.id == id }), !areShared else {
+        guard let peer = peers.first(where: { $0.id == id }), !hasSharedHosts else {
             return "peer \(id)"
         }
         return peer.address.host
@@ -37,17 +37,19 @@ package struct MachineNames {
 
     /// Returns the name of a peer's machine for the beginning of a sentence, such as `db-2` or
     /// `Peer 2`.
-    package func subject(_ id: NodeID) -> String { areShared ? "Peer \(id)" : name(of: id) }
+    package func sentenceInitialName(of id: NodeID) -> String {
+        hasSharedHosts ? "Peer \(id)" : name(of: id)
+    }
 
     /// Returns the name of a peer's machine together with a second way to identify it.
     ///
     /// Examples are `db-2 (10.0.1.12)`, `10.0.1.12 (peer 2)` and `peer 2 (127.0.0.1:7002)`.
-    package func place(of id: NodeID) -> String {
+    package func nameWithAddress(of id: NodeID) -> String {
         guard let index = peers.firstIndex(where: { $0.id == id }) else { return "peer \(id)" }
         let address = peers[index].address
-        if areShared { return "peer \(id) (\(address))" }
+        if hasSharedHosts { return "peer \(id) (\(address))" }
         guard address.isName else { return "\(address.host) (peer \(id))" }
-        let known = addresses.indices.contains(index) ? addresses[index] : nil
+        let known = resolvedAddresses.indices.contains(index) ? resolvedAddresses[index] : nil
         return known.map { "\(address.host) (\($0))" } ?? address.host
     }
 
@@ -59,7 +61,7 @@ package struct MachineNames {
     /// Lists the peers for use in a sentence, as in `db-1 and db-3`.
     ///
     /// If the hosts have no names, the ids are used, as in `peers 1 and 3`.
-    package func names(_ ids: [NodeID]) -> String { areNamed ? list(ids, "and") : ids.asPeers }
+    package func names(_ ids: [NodeID]) -> String { usesHostNames ? list(ids, "and") : ids.asPeers }
 
     /// Lists the peers as alternatives, as in `db-1 or db-3` or `peer 1 or peer 3`.
     ///
@@ -97,7 +99,7 @@ package struct MachineNames {
     }
 
     /// Whether messages refer to the peers by their host names instead of their ids.
-    package var areNamed: Bool { !areShared && peers.contains(where: \.address.isName) }
+    package var usesHostNames: Bool { !hasSharedHosts && peers.contains(where: \.address.isName) }
 }
 
 extension ClusterView {

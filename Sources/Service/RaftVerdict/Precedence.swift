@@ -5,7 +5,7 @@ internal import Raft
 // an example.
 extension Finding.Code {
     /// Maps the code of a consequence to the codes that explain it, whichever peers they are about.
-    static let causes: [Self: [Self]] = [
+    static let clusterWideCauses: [Self: [Self]] = [
         .secondCluster: [.twoHistories],
         .otherMembers: [.awaitsReload],
         .clusterExists: [.otherTiming, .awaitsReload],
@@ -15,7 +15,7 @@ extension Finding.Code {
         .evenNumber: [.awaitsReload],
         .singlePeer: [.noMajority],
         .slowRoundTrip: [.tooFar],
-        .noSpare: ofDisk + [
+        .noSpare: diskFaults + [
             .otherTiming, .unreachable, .outdated, .tooFar, .pathCut, .noVote, .catchingUp,
             .networkUnfit, .reverted,
         ],
@@ -25,7 +25,7 @@ extension Finding.Code {
     /// peers.
     ///
     /// The cause must cover every peer that the consequence names.
-    static let causesOnPeer: [Self: [Self]] = [
+    static let samePeerCauses: [Self: [Self]] = [
         .serviceNotRunning: [
             .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming,
         ],
@@ -43,7 +43,7 @@ extension Finding.Code {
         .failedBefore: [.noSuccessor],
         .cannotStart: [.noSuccessor, .standbysFail],
         .drained: [.noEligiblePeer, .successorsDrained],
-        .notReady: ofDisk + [
+        .notReady: diskFaults + [
             .outdated, .tooFar, .pathCut, .noVote, .catchingUp, .leaderWarming, .standbysFail,
             .standbysWarming, .stateMachineBlocked, .stateMachineWarming, .reverted,
         ],
@@ -60,8 +60,8 @@ extension Finding {
             let sides = other.peers.map(peers.contains)
             return sides.dropFirst().allSatisfy { $0 != sides[0] }
         }
-        if Code.causes[other.code, default: []].contains(code) { return true }
-        return Code.causesOnPeer[other.code, default: []].contains(code)
+        if Code.clusterWideCauses[other.code, default: []].contains(code) { return true }
+        return Code.samePeerCauses[other.code, default: []].contains(code)
             && other.peers.allSatisfy(peers.contains)
     }
 }
@@ -92,7 +92,7 @@ extension [Finding] {
     ///
     /// If peer 2 were paused instead, both findings would remain, because pausing peer 2 does not
     /// explain why the service is down on peer 1.
-    var causes: [Finding] {
+    var rootCauses: [Finding] {
         func root(of index: Int) -> Int {
             firstIndex { $0.explains(self[index]) }.map(root) ?? index
         }

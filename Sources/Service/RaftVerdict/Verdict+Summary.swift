@@ -14,13 +14,14 @@ extension Verdict: CustomStringConvertible {
     private func summary(printedAfter printed: [Finding]) -> String {
         guard let agreedLeader = view.agreement.agreedLeader else {
             let majority = "a leader needs \(view.quorum) of the \(view.members.count) peers"
-            let lacksMajority = first(of: [.noMajority]) != nil && view.members.count > 1
-            return Self.joined(serviceSummary, Self.noLeader, lacksMajority ? majority : nil)
+            let lacksMajority = worstFinding(among: [.noMajority]) != nil && view.members.count > 1
+            return Self.joined(serviceSummary, Self.noLeaderText, lacksMajority ? majority : nil)
         }
         // "nginx runs on db2" already says who leads.
         let namesLeader = serviceSummary != nil && serviceHosts == [agreedLeader.leader]
         let leader = namesLeader ? nil : view.machines.describe(agreedLeader)
-        return Self.joined(serviceSummary, leader, agreement, redundancy(unlessStatedIn: printed))
+        return Self.joined(
+            serviceSummary, leader, agreementSummary, redundancySummary(unlessStatedIn: printed))
     }
 
     /// The summary followed by the worst finding, for a line that must make sense on its own.
@@ -30,35 +31,36 @@ extension Verdict: CustomStringConvertible {
         guard view.agreement.agreedLeader == nil else {
             return Self.joined(summary(printedAfter: Array(findings.prefix(1))), worstCause)
         }
-        return Self.joined(serviceSummary, "\(Self.noLeader): \(worstCause ?? "")")
+        return Self.joined(serviceSummary, "\(Self.noLeaderText): \(worstCause ?? "")")
     }
 
     /// A line with the leader, the worst finding and the next step to take.
     ///
     /// A command that needs a leader uses this line in its error message.
     package var description: String {
-        let remedy = worst.map { ": \(sentence(for: $0).remedy)" } ?? ""
+        let remedy = worstProblem.map { ": \(sentence(for: $0).remedy)" } ?? ""
         guard let agreedLeader = view.agreement.agreedLeader else {
-            return "\(Self.noLeader): \(worstCause ?? "")\(remedy)"
+            return "\(Self.noLeaderText): \(worstCause ?? "")\(remedy)"
         }
-        let spare = redundancy(unlessStatedIn: Array(findings.prefix(1)))
-        return Self.joined(view.machines.describe(agreedLeader), agreement, spare, worstCause)
+        let spare = redundancySummary(unlessStatedIn: Array(findings.prefix(1)))
+        return Self.joined(
+            view.machines.describe(agreedLeader), agreementSummary, spare, worstCause)
             + remedy
     }
 
-    private static let noLeader = "no agreed leader"
+    private static let noLeaderText = "no agreed leader"
 
     private static func joined(_ parts: String?...) -> String {
         parts.compactMap(\.self).joined(separator: "; ")
     }
 
     /// The most serious finding, or `nil` if there is nothing worse than advice.
-    private var worst: Finding? { findings.first { $0.severity > .advice } }
+    private var worstProblem: Finding? { findings.first { $0.severity > .advice } }
 
-    private var worstCause: String? { worst.map { sentence(for: $0).cause } }
+    private var worstCause: String? { worstProblem.map { sentence(for: $0).cause } }
 
     /// A phrase such as `3 of 3 peers agree`, or `nil` if there is no agreed leader.
-    private var agreement: String? {
+    private var agreementSummary: String? {
         guard case .leader(_, let count) = view.agreement else { return nil }
         let all = view.members.count
         return "\(count) of \(all) \(all == 1 ? "peer agrees" : "peers agree")"
@@ -67,19 +69,19 @@ extension Verdict: CustomStringConvertible {
     /// Returns a phrase that says how many peers the cluster can lose.
     ///
     /// The result is `nil` if one of the printed findings already says so.
-    private func redundancy(unlessStatedIn printed: [Finding]) -> String? {
-        printed.contains { $0.code == .noSpare } ? nil : redundancy
+    private func redundancySummary(unlessStatedIn printed: [Finding]) -> String? {
+        printed.contains { $0.code == .noSpare } ? nil : redundancySummary
     }
 
     /// A phrase that says how many more peers the cluster can lose without losing the service.
     ///
     /// It is `nil` if there is no agreed leader, or if the service is already down.
-    package var redundancy: String? {
+    package var redundancySummary: String? {
         guard let leader = view.leaderReport else { return nil }
         guard view.serviceName != nil else { return view.sparePeersDescription }
-        guard leaderService == .running else { return nil }
+        guard leaderServiceStatus == .running else { return nil }
         let candidates = view.serviceSuccessors.map(\.id)
-        guard candidates.count < view.spare else { return view.sparePeersDescription }
+        guard candidates.count < view.sparePeerCount else { return view.sparePeersDescription }
         guard !candidates.isEmpty else {
             return "the service may not survive the loss of \(view.machines.names([leader.id]))"
         }
@@ -92,10 +94,10 @@ extension Verdict: CustomStringConvertible {
     /// It is `nil` if none of the peers that replied has a service.
     private var serviceSummary: String? {
         guard let name = view.serviceName else { return nil }
-        guard !serviceHosts.isEmpty else { return "\(name) \(absenceOfService)" }
+        guard !serviceHosts.isEmpty else { return "\(name) \(serviceDownPhrase)" }
         let command = view.leaderReport?.command
         let state =
-            if command?.keepsFailing != nil {
+            if command?.repeatedFailureDescription != nil {
                 "is unstable"
             } else if findings.contains(where: { $0.code == .unchecked }) {
                 "is starting"
@@ -112,7 +114,8 @@ extension Verdict: CustomStringConvertible {
     private var serviceHosts: [NodeID] {
         view.ids { peer in
             guard peer.isLeader, let command = peer.command else { return false }
-            return command.state == .running && command.reason == nil && command.waiting != .warming
+            return command.state == .running && command.reason == nil
+                && command.waitingStandby != .warming
         }
     }
 
@@ -120,7 +123,7 @@ extension Verdict: CustomStringConvertible {
     /// `may be down`.
     ///
     /// The wording is cautious if the service could still be running on an unreachable machine.
-    private var absenceOfService: String {
+    private var serviceDownPhrase: String {
         if let leader = view.leaderReport {
             return leader.command == nil && leader.isShortened ? "may be down" : "is down"
         }
@@ -137,16 +140,17 @@ extension Verdict: CustomStringConvertible {
 
 extension Verdict {
     /// The status of the user's service on the agreed leader.
-    package enum LeaderService {
+    package enum LeaderServiceStatus {
         case running, failing, warming, stopped
     }
 
     /// The status of the user's service on the agreed leader.
     ///
     /// The value is meaningless if there is no agreed leader, or if the cluster has no service.
-    package var leaderService: LeaderService {
-        if first(of: [.serviceFails]) != nil { return .failing }
-        if first(of: [.leaderWarming]) != nil { return .warming }
-        return first(of: [.serviceNotRunning, .leaderLacksCommand]) == nil ? .running : .stopped
+    package var leaderServiceStatus: LeaderServiceStatus {
+        if worstFinding(among: [.serviceFails]) != nil { return .failing }
+        if worstFinding(among: [.leaderWarming]) != nil { return .warming }
+        return worstFinding(among: [.serviceNotRunning, .leaderLacksCommand]) == nil
+            ? .running : .stopped
     }
 }

@@ -27,7 +27,7 @@ package struct Verdict: Sendable {
 
     /// Every finding, including those that are consequences of other findings, with the worst
     /// first.
-    package let detected: [Finding]
+    package let allFindings: [Finding]
 
     /// The findings to show to the operator, with the worst first.
     ///
@@ -44,26 +44,29 @@ package struct Verdict: Sendable {
     package init(_ view: ClusterView, adding local: [Finding] = []) {
         self.view = view
         let parts = [
-            view.electionFindings, view.memberFindings, view.fileFindings, view.pathFindings,
+            view.electionFindings, view.membershipFindings, view.clusterFileFindings,
+            view.pathFindings,
             view.peerFindings, view.storeFindings, view.serviceFindings, view.addressFindings,
-            view.spareFindings, local,
+            view.redundancyFindings, local,
         ]
-        detected = parts.flatMap(\.self).worstFirst
-        let causes = detected.causes
+        allFindings = parts.flatMap(\.self).worstFirst
+        let rootCauses = allFindings.rootCauses
         // A finding that is only advice but holds up a rollout is not shown. For example, a
         // follower in a healthy cluster often lacks the latest entry, which matters only to a
         // rolling restart.
-        findings = causes.filter { $0.severity > .advice || !$0.holdsRollout }
-        rolloutBlockers = causes.filter(\.holdsRollout)
+        findings = rootCauses.filter { $0.severity > .advice || !$0.holdsRollout }
+        rolloutBlockers = rootCauses.filter(\.holdsRollout)
     }
 
     /// The severity of the worst finding, or `advice` if there are no findings.
-    package var severity: Finding.Severity { detected.first?.severity ?? .advice }
+    package var severity: Finding.Severity { allFindings.first?.severity ?? .advice }
 
     /// Whether the peers agree on a leader and have not split into two clusters.
     ///
     /// This decides the exit status of `raftctl state`.
-    package var hasOneLeader: Bool { first(of: Finding.Code.ofElection + [.twoHistories]) == nil }
+    package var hasOneLeader: Bool {
+        worstFinding(among: Finding.Code.electionFailures + [.twoHistories]) == nil
+    }
 
     /// Whether the cluster has neither a fault nor an outage.
     ///
@@ -77,14 +80,14 @@ package struct Verdict: Sendable {
 
     /// Whether a health check can stop polling the peers, because the cluster is healthy or a peer
     /// is down.
-    package var isSettled: Bool { passesCheck || first(of: [.unreachable]) != nil }
+    package var isConclusive: Bool { passesCheck || worstFinding(among: [.unreachable]) != nil }
 
     /// Returns the worst finding that has one of the given codes, even if a cause hides it from the
     /// operator.
     ///
     /// If `id` is given, only findings about that peer count.
-    package func first(of codes: [Finding.Code], about id: NodeID? = nil) -> Finding? {
-        detected.first { codes.contains($0.code) && id.map($0.peers.contains) != false }
+    package func worstFinding(among codes: [Finding.Code], about id: NodeID? = nil) -> Finding? {
+        allFindings.first { codes.contains($0.code) && id.map($0.peers.contains) != false }
     }
 }
 
@@ -95,15 +98,15 @@ extension ClusterView {
     /// Returns a single finding about all peers whose reports satisfy a condition.
     ///
     /// The list is empty if there are no such peers.
-    func find(_ code: Finding.Code, where isFound: (StateReport) -> Bool) -> [Finding] {
-        find(code, by: { isFound($0) ? "" : nil })
+    func detect(_ code: Finding.Code, where isFound: (StateReport) -> Bool) -> [Finding] {
+        detect(code, groupedBy: { isFound($0) ? "" : nil })
     }
 
     /// Groups the peers by the detail that the closure returns, and returns one finding for each
     /// group.
     ///
     /// Peers for which the closure returns `nil` are skipped.
-    func find(_ code: Finding.Code, by detail: (StateReport) -> String?) -> [Finding] {
+    func detect(_ code: Finding.Code, groupedBy detail: (StateReport) -> String?) -> [Finding] {
         reports.compactMap(detail).distinct.map { text in
             Finding(code, ids { detail($0) == text }, detail: text)
         }

@@ -12,10 +12,10 @@ extension ClusterView {
     /// It includes the reason if the limit is the number of peers that are willing to lead.
     var sparePeersDescription: String {
         let phrase =
-            spare > 0
-            ? "the cluster can lose \(counted(spare, "more peer"))"
+            sparePeerCount > 0
+            ? "the cluster can lose \(counted(sparePeerCount, "more peer"))"
             : "the cluster cannot lose another peer"
-        guard spare < spareVoters else { return phrase }
+        guard sparePeerCount < spareVoterCount else { return phrase }
         return successors.isEmpty
             ? "\(phrase), because no other peer would lead"
             : "\(phrase), because only \(machines.names(successors.map(\.id))) would lead then"
@@ -24,7 +24,7 @@ extension ClusterView {
     /// A remark in parentheses that says what is blocking a membership change.
     ///
     /// It is empty if the leader reports nothing.
-    var changeWait: String {
+    var blockedChangeRemark: String {
         waitingFor.map { " (a change waits, because \(machines.replacingIDs(in: $0).printable))" }
             ?? ""
     }
@@ -33,7 +33,7 @@ extension ClusterView {
     /// client's cluster file.
     ///
     /// The advice uses the default name because the peers write the same text to their logs.
-    func namingFile(in advice: String) -> String {
+    func substitutingFileName(in advice: String) -> String {
         advice.split(separator: " " as Character).map { word in
             let usual = ClusterConfiguration.localPath
             return word.hasPrefix(usual)
@@ -42,7 +42,7 @@ extension ClusterView {
     }
 
     /// The message for a cluster that has a majority, but no peer that is willing to lead.
-    var whyNoPeerWouldLead: Verdict.Sentence {
+    var noEligiblePeerSentence: Verdict.Sentence {
         guard !reports.contains(where: { $0.isUnfit && $0.priority != 0 }) else {
             return ("no peer that may lead can have the floating address", "check their networks")
         }
@@ -54,7 +54,7 @@ extension ClusterView {
     }
 
     /// The message for a cluster in which a majority replies, but does not agree on a leader.
-    var disagreement: Verdict.Sentence {
+    var noLeaderSentence: Verdict.Sentence {
         let wait = "wait for an election with raftctl wait"
         return switch agreement {
         case .leaderSilent(let named):
@@ -74,24 +74,24 @@ extension ClusterView {
         }
     }
 
-    private var timeLimit: String { replyTimeout.map { " within \($0.inWords)" } ?? "" }
+    private var replyTimeoutPhrase: String { replyTimeout.map { " within \($0.inWords)" } ?? "" }
 
     /// A phrase that says how few of the members replied, and why the other members did not.
     var noMajorityCause: String {
         let count = members.count { report(of: $0) != nil }
         let reasons = peers.compactMap(\.unreachableReason).distinct
         // A refusal arrives immediately, so a longer timeout would not help and is not mentioned.
-        let details = (reasons == [.refused] ? "" : timeLimit) + explanation(of: reasons)
+        let details = (reasons == [.refused] ? "" : replyTimeoutPhrase) + explanation(of: reasons)
         guard members.count > 1 else { return "the only peer does not answer\(details)" }
         guard count > 0 else { return "none of the \(members.count) peers answer\(details)" }
         return "only \(count) of \(members.count) peers answer\(count == 1 ? "s" : "")\(details)"
     }
 
     /// Returns advice on how to regain a majority, given the members that did not reply.
-    func howToGetMajority(from absent: [NodeID]) -> String {
+    func noMajorityRemedy(absent: [NodeID]) -> String {
         for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
         guard absent.count == members.count else {
-            let advice = "bring back \(enough(of: absent))"
+            let advice = "bring back \(describeNeededForMajority(among: absent))"
             if let script {
                 let command = ids(unreachableBecause: .refused).isEmpty ? "thaw" : "restart"
                 return "\(advice) with \(script) \(command) ID"
@@ -128,22 +128,22 @@ extension ClusterView {
 
     /// Describes how many of the absent members must return to form a majority, as in `db1 or db3`
     /// or `2 of db1, db2 and db3`.
-    package func enough(of absent: [NodeID]) -> String {
+    package func describeNeededForMajority(among absent: [NodeID]) -> String {
         let missing = quorum - (members.count - absent.count)
         return missing == 1
             ? machines.alternatives(absent) : "\(missing) of \(machines.names(absent))"
     }
 
     /// Returns the message for peers that are all unreachable for the same reason.
-    func whyUnreachable(_ ids: [NodeID]) -> Verdict.Sentence {
+    func unreachableSentence(for ids: [NodeID]) -> Verdict.Sentence {
         let silence = "\(machines.names(ids)) \(ids.count == 1 ? "does" : "do") not answer"
         let reason = peers.first { $0.id == ids.first }?.unreachableReason ?? .noAnswer
         let isLoopback = machines.areLoopback(ids)
         let checkMachine = "check the power, the network and the firewall there"
         let checkProcess = "see if raftd is frozen or too busy"
         return switch reason {
-        case .refused: ("\(silence) (\(text(of: reason)))", howToStart(ids))
-        case .noAnswer: (silence + timeLimit, isLoopback ? checkProcess : checkMachine)
+        case .refused: ("\(silence) (\(text(of: reason)))", startAdvice(for: ids))
+        case .noAnswer: (silence + replyTimeoutPhrase, isLoopback ? checkProcess : checkMachine)
         case .noRoute:
             (
                 "\(silence) (\(text(of: reason)))",
@@ -154,7 +154,7 @@ extension ClusterView {
         }
     }
 
-    private func howToStart(_ ids: [NodeID]) -> String {
+    private func startAdvice(for ids: [NodeID]) -> String {
         if let script { return "run \(script) restart \(ids.count == 1 ? "\(ids[0])" : "ID")" }
         return machines.areLoopback(ids)
             ? "start raftd again" : "start raftd there, or open its port in the firewall"
@@ -167,7 +167,7 @@ extension ClusterView {
     /// restart is the one that gives the new timing a majority. Suppose that peer 1 leads peers 2
     /// and 3. The advice is to restart peer 2, then peer 1, then peer 3. If peer 1 went first, the
     /// service would move to a peer with the old timing, and would have to stop a second time.
-    func whoNeedsRestart(_ ids: [NodeID]) -> Verdict.Sentence {
+    func otherTimingSentence(for ids: [NodeID]) -> Verdict.Sentence {
         let leader = leaderReport?.id
         let restarted = members.count { report(of: $0) != nil && !ids.contains($0) }
         let isLeaderNext = restarted + 1 >= quorum

@@ -9,8 +9,8 @@ extension CommandReport {
     /// It is `nil` if there is no problem.
     package var problemDescription: String? {
         switch state {
-        case .idle, .starting, .running, .stopping: reason?.printable ?? keepsFailing
-        case .backingOff: "\(ends)\(reason.map { ", \($0.printable)" } ?? "")"
+        case .idle, .starting, .running, .stopping: reason?.printable ?? repeatedFailureDescription
+        case .backingOff: "\(exitDescription)\(reason.map { ", \($0.printable)" } ?? "")"
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)"
         case .failingCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
         }
@@ -20,7 +20,7 @@ extension CommandReport {
     /// exited with status 1".
     ///
     /// It is `nil` if there is no problem.
-    package var predicate: String? {
+    package var problemPredicate: String? {
         let isPlainReason =
             [.idle, .starting, .running, .stopping].contains(state) && reason != nil
         return problemDescription.map { isPlainReason ? "does not run, because \($0)" : $0 }
@@ -31,7 +31,7 @@ extension CommandReport {
     ///
     /// The phrase applies until the current run has outlasted the failed runs. The value is `nil`
     /// otherwise.
-    package var keepsFailing: String? {
+    package var repeatedFailureDescription: String? {
         guard let failures, state == .starting || state == .running else { return nil }
         let status = lastStatus.map { " with status \($0)" } ?? ""
         let how = failedCheck ? " its check" : status
@@ -39,7 +39,7 @@ extension CommandReport {
     }
 
     /// A description of how the service's last run ended, such as `exited with status 1`.
-    private var ends: String {
+    private var exitDescription: String {
         guard !failedCheck else { return "failed its check" }
         guard let lastStatus else { return "exited" }
         return exits > 1

@@ -68,9 +68,9 @@ extension Verdict {
                 "too few members answer with their disks, and with \(key) the cluster waits",
                 "start the members, or mount their disks; if those are gone for good, type raftctl recover"
             )
-        case .noEligiblePeer: view.whyNoPeerWouldLead
-        case .noMajority: (view.noMajorityCause, view.howToGetMajority(from: ids))
-        case .noLeader: view.disagreement
+        case .noEligiblePeer: view.noEligiblePeerSentence
+        case .noMajority: (view.noMajorityCause, view.noMajorityRemedy(absent: ids))
+        case .noLeader: view.noLeaderSentence
         case .strayAddress:
             (
                 "another program has put a floating address (\(detail)) on \(names)",
@@ -122,7 +122,7 @@ extension Verdict {
                 "\(names) \(have) refused a reload" + (detail.isEmpty ? "" : " (\(detail))"),
                 "correct the file, and reload"
             )
-        case .otherTiming: view.whoNeedsRestart(ids)
+        case .otherTiming: view.otherTimingSentence(for: ids)
         case .awaitsReload:
             (
                 "\(names) \(have) other ids than this machine's \(file)",
@@ -130,10 +130,10 @@ extension Verdict {
             )
         case .otherMembers:
             (
-                "the members are \(names), not those of this machine's \(file)\(view.changeWait)",
+                "the members are \(names), not those of this machine's \(file)\(view.blockedChangeRemark)",
                 "see raftctl members"
             )
-        case .unreachable: view.whyUnreachable(ids)
+        case .unreachable: view.unreachableSentence(for: ids)
         case .otherAddress:
             ("\(names) answers only at \(detail)", "restart it with this file, or correct the file")
         case .outdated:
@@ -163,10 +163,13 @@ extension Verdict {
         case .tooFar:
             (
                 "\(names) \(are) too far from the leader to renew its lease in time",
-                advice(view.leaderReport?.fittingTimeout) ?? Observation.advice(nil)
+                electionTimeoutAdvice(view.leaderReport?.fittingTimeout) ?? Observation.advice(nil)
             )
         case .slowRoundTrip:
-            ("the round trip to \(names) is too long for the timing", view.namingFile(in: detail))
+            (
+                "the round trip to \(names) is too long for the timing",
+                view.substitutingFileName(in: detail)
+            )
         case .noLease:
             (
                 "the leader does not hold the lease",
@@ -219,15 +222,16 @@ extension Verdict {
         case .clusterExists:
             (
                 "\(names) found\(s) no cluster, because peer \(detail) already belongs to one",
-                view.namingFile(in: ForeignPeer.Kind.elder.remedy)
+                view.substitutingFileName(in: ForeignPeer.Kind.elder.remedy)
             )
         case .memberHeard:
             (
                 "\(names) hear\(s) the missing member \(detail), so no recovery begins",
-                view.namingFile(in: ForeignPeer.Kind.member.remedy)
+                view.substitutingFileName(in: ForeignPeer.Kind.member.remedy)
             )
         case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
-        case .membersChanging: ("the members are changing\(view.changeWait)", "see raftctl members")
+        case .membersChanging:
+            ("the members are changing\(view.blockedChangeRemark)", "see raftctl members")
         case .needsRestart:
             ("\(names) need\(s) a restart to use the reloaded \(detail)", restart)
         case .otherLayout:
@@ -246,7 +250,7 @@ extension Verdict {
         case .interrupted:
             (
                 "a lapsed lease has ended the service on \(names) \(detail) within an hour",
-                advice(view.reports.compactMap(\.command?.sparingTimeout).max())
+                electionTimeoutAdvice(view.reports.compactMap(\.command?.sparingTimeout).max())
                     ?? "find out why \(isLoopback ? "a peer" : "the network or a machine") was silent"
             )
         case .successorsDrained, .drained:
@@ -287,11 +291,11 @@ extension Verdict {
 
     /// Returns advice on how to raise the election timeout to the given value, or `nil` if no value
     /// is given.
-    private func advice(_ shortestTimeout: Duration?) -> String? {
+    private func electionTimeoutAdvice(_ shortestTimeout: Duration?) -> String? {
         shortestTimeout.map {
             "type raftctl update \(view.cluster.shellQuoted) "
                 + "--election-timeout \($0.milliseconds)ms, or "
-                + view.namingFile(
+                + view.substitutingFileName(
                     in: Observation.advice(Timing(shortestTimeout: $0).electionTimeout))
         }
     }

@@ -30,7 +30,8 @@ struct ElectionTests {
             #expect(try await trio.leader().id == order[2])
             #expect(trio.hasLogged("NoDatabase"))
             try await waitUntil("a finding") {
-                try trio.verdict().first(of: [.failedBefore])?.peers == order.prefix(2).sorted()
+                try trio.verdict().worstFinding(among: [.failedBefore])?.peers
+                    == order.prefix(2).sorted()
             }
         }
     }

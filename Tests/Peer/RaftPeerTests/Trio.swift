@@ -166,11 +166,11 @@ extension Trio {
     func warming(_ id: NodeID) async throws -> Finding {
         try await eventually("a warming peer") {
             let verdict = try verdict()
-            if verdict.first(of: [.stateMachineBlocked], about: id) != nil {
+            if verdict.worstFinding(among: [.stateMachineBlocked], about: id) != nil {
                 machines[id]?.applying?.admitOne()
                 try await Task.sleep(for: .milliseconds(300))
             }
-            return verdict.first(of: [.stateMachineWarming], about: id)
+            return verdict.worstFinding(among: [.stateMachineWarming], about: id)
         }
     }
 

@@ -93,7 +93,7 @@ struct DrainTests {
         let oldFailure = Self.exited(1, ago: .seconds(60))
         let justStarted = CommandReport(state: .running, since: .zero, exits: 1)
         // Peer 3 is drained. Each case has the reports of the leader, peer 1, and of peer 2.
-        let cases: [(CommandReport, CommandReport, ServiceMove.Status)] = [
+        let cases: [(CommandReport, CommandReport, ServiceMoveTracker.Status)] = [
             (Self.running, Self.exited(1), .works),
             (Self.starting, Self.exited(1), .starting),
             (justStarted, Self.exited(1), .starting),
@@ -105,7 +105,8 @@ struct DrainTests {
             (Self.exited(3), Self.idle, .failed),
         ]
         for (leader, follower, expected) in cases {
-            var move = ServiceMove(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
+            var move = ServiceMoveTracker(
+                awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
             let view = try servingView { reports in
                 reports[0].command = leader
                 reports[1].command = follower
@@ -118,7 +119,7 @@ struct DrainTests {
 
     @Test("a machine that is down does not hold up the undo, but one lost reply does")
     func silentPeer() throws {
-        var move = ServiceMove(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
+        var move = ServiceMoveTracker(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
         var view = try servingView { $0[0].command = Self.broken }
         view.peers[1].status = .unreachable(.noAnswer)
         let statuses = (1...2).map { move.update(with: view, at: .zero + .seconds($0)) }

@@ -79,12 +79,12 @@ struct FindingTests {
     @Test("a cut between two followers is named, and costs one spare peer")
     func cutPath() throws {
         let three = try servingView { $0[1].unheard = [NodeID(3)] }
-        #expect(three.spare == 0)
+        #expect(three.sparePeerCount == 0)
         #expect(gates(three) == [false, false])
         #expect(
             three.texts.map { $0.prefix(42) } == ["the path between peer 2 and peer 3 is cut:"])
         let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
-        #expect(five.spare == 1)
+        #expect(five.sparePeerCount == 1)
         #expect(gates(five) == [true, true])
         #expect(five.texts == three.texts)
     }
@@ -130,7 +130,7 @@ struct FindingTests {
             view.texts.map { $0.prefix { $0 != ":" } } == [
                 "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
             ])
-        #expect(view.spare == 1)
+        #expect(view.sparePeerCount == 1)
         #expect(gates(view) == [false, false])
         #expect(view.notReadyMessage(for: view.peers[2]) == "its path to the leader is cut")
     }
@@ -149,7 +149,7 @@ struct FindingTests {
             }
         }
         let reverted = try view(of: 3, unheard: [3], replayed: [3])
-        #expect(reverted.spare == 0)
+        #expect(reverted.sparePeerCount == 0)
         #expect(gates(reverted) == [false, false])
         #expect(
             reverted.texts == [
@@ -209,7 +209,7 @@ struct FindingTests {
             reports[2].members = []
             reports[2].configuration?.membershipHeader = nil
         }
-        #expect(view.spare == 0)
+        #expect(view.sparePeerCount == 0)
         #expect(gates(view) == [false, false])
         #expect(
             view.verdict.description.contains("; peer 3 runs an earlier version, which cannot join")
@@ -234,7 +234,7 @@ struct FindingTests {
     @Test("a cold peer does not make up for a standby that is warming")
     func warmingBesideCold() throws {
         let view = try servingView { $0[1].command?.standby = .warming }
-        #expect(view.verdict.first(of: [.standbysWarming])?.peers == [NodeID(2)])
+        #expect(view.verdict.worstFinding(among: [.standbysWarming])?.peers == [NodeID(2)])
         #expect(!view.verdict.passesCheck)
     }
 

@@ -22,9 +22,12 @@ struct PrecedenceTests {
 
     @Test("no finding is its own cause", arguments: Finding.Code.allCases)
     func noCircle(code: Finding.Code) {
-        let causes = Finding.Code.causes.merging(Finding.Code.causesOnPeer, uniquingKeysWith: +)
+        let clusterWideCauses = Finding.Code.clusterWideCauses.merging(
+            Finding.Code.samePeerCauses, uniquingKeysWith: +)
         var reached: Set = [code]
-        for _ in causes { reached = Set(reached.flatMap { causes[$0] ?? [] }) }
+        for _ in clusterWideCauses {
+            reached = Set(reached.flatMap { clusterWideCauses[$0] ?? [] })
+        }
         #expect(reached == [])
     }
 
@@ -88,7 +91,7 @@ struct PrecedenceTests {
         let view = try servingView {
             ($0[0].distant, $0[0].fittingTimeout) = ([NodeID(3)], .seconds(1))
         }
-        #expect(view.spare == 0)
+        #expect(view.sparePeerCount == 0)
         #expect(view.verdict.rolloutBlockers.map(\.code) == [.tooFar])
         #expect(view.texts[0].contains("[1000, 2000]"))
         #expect(view.reasonNotToStop([NodeID(2)])?.hasSuffix("too far from the leader)") == true)

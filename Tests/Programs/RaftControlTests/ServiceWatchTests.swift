@@ -158,8 +158,8 @@ struct ServiceWatchTests {
     @Test("peers on one host are told apart by number and port")
     func oneHost() throws {
         let machines = MachineNames(try cluster(of: 3))
-        #expect(machines.place(of: NodeID(2)) == "peer 2 (127.0.0.1:7002)")
-        #expect(machines.subject(NodeID(2)) == "Peer 2")
+        #expect(machines.nameWithAddress(of: NodeID(2)) == "peer 2 (127.0.0.1:7002)")
+        #expect(machines.sentenceInitialName(of: NodeID(2)) == "Peer 2")
         #expect(machines.list([NodeID(1), NodeID(3)], "or") == "peer 1 or peer 3")
     }
 
@@ -191,7 +191,7 @@ private struct Desk {
         let json = #"{ "cluster": "billing", "peers": [\#(peers.joined(separator: ", "))] }"#
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
         watch = HeadlineBuilder(MachineNames(configuration))
-        watch.machines.addresses = ["10.0.1.11", "10.0.1.12", "10.0.1.13"]
+        watch.machines.resolvedAddresses = ["10.0.1.11", "10.0.1.12", "10.0.1.13"]
     }
 
     mutating func look(_ answers: [Answer], at seconds: Double) -> Headline {

@@ -46,7 +46,7 @@ extension CommandContext {
         var extraFindings =
             findings(in: file) + client.addressProblems.map { Finding(.badFile, detail: $0) }
         var (view, roundTrips) = try client.examine(
-            until: .now + timeout, isGood: \.verdict.isSettled)
+            until: .now + timeout, isGood: \.verdict.isConclusive)
         try client.addMembershipBlocker(to: &view, until: .now + timeout)
         view = addingMessageDetails(to: view)
         var checklist = Checklist()

@@ -121,9 +121,9 @@ struct Drain {
     /// - Throws: `CommandError` if no other peer takes over, or if the service fails on all other
     ///   peers.
     private func moveService(from before: ClusterView, defaultTimeout: Duration) throws
-        -> (ServiceMove.Status, ClusterView)
+        -> (ServiceMoveTracker.Status, ClusterView)
     {
-        var move = ServiceMove(awayFrom: ids, before: before, at: .now)
+        var move = ServiceMoveTracker(awayFrom: ids, before: before, at: .now)
         try drainPeers(context.withDefaultTimeout(defaultTimeout).withFreshDeadline)
         var wait = ExtendableDeadline(serviceContext)
         while true {
@@ -131,7 +131,7 @@ struct Drain {
             wait.extendIfNeeded(for: view)
             let status = move.update(with: view, at: .now)
             if status == .failed { throw undo(before: before, failure: view) }
-            if status == .works || .now >= wait.deadline + CommandReport.trial {
+            if status == .works || .now >= wait.deadline + CommandReport.probationPeriod {
                 return (status, view)
             }
             Poll.sleep(for: Self.pollInterval)
@@ -189,7 +189,7 @@ struct Drain {
     private func bringServiceBack(to host: NodeID) throws -> NodeID? {
         var wait = ExtendableDeadline(serviceContext)
         var hasLed = false
-        while .now < wait.deadline + CommandReport.trial {
+        while .now < wait.deadline + CommandReport.probationPeriod {
             let view = try currentView()
             wait.extendIfNeeded(for: view)
             if let leader = view.leaderReport?.id {

@@ -55,7 +55,7 @@ extension Command {
             // replied.
             let view =
                 try answering == asked
-                ? client.examine(until: deadline, isGood: \.verdict.isSettled).view
+                ? client.examine(until: deadline, isGood: \.verdict.isConclusive).view
                 : client.view(ofPeersAt: answering, until: deadline)
             text = configuration.metricsText(of: targets, at: asked, fullView: view)
         }
@@ -81,7 +81,7 @@ extension ClusterConfiguration {
         var exposition = PrometheusExposition()
         exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
         if let view { exposition.add(view.verdict, of: cluster) }
-        exposition.add(peerOutages: (view ?? partial)?.peerOutages ?? [], of: cluster)
+        exposition.add(peerOutages: (view ?? partial)?.outagesKnownToSinglePeers ?? [], of: cluster)
         for (_, text) in texts { exposition.add(text ?? "") }
         return exposition.text
     }

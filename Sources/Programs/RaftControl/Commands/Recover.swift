@@ -110,7 +110,7 @@ extension CommandContext {
         // If another peer has refused to reload its file, report that instead. The queried peer
         // knows only about its own reload, and would ask for a step that the operator has just
         // done.
-        let refusal = view.verdict.detected.first {
+        let refusal = view.verdict.allFindings.first {
             $0.code == .reloadRefused && !$0.peers.contains(id)
         }
         return refusal.map(view.verdict.text)

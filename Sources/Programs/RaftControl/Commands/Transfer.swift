@@ -120,7 +120,7 @@ extension ClusterView {
         let name = machines.names([preferred.id])
         let subject = current.report?.command == nil ? "the leadership" : "the service"
         let direction = preferred.id == former ? "back to" : "to"
-        let operand = machines.areNamed ? name.shellQuoted : "\(preferred.id)"
+        let operand = machines.usesHostNames ? name.shellQuoted : "\(preferred.id)"
         return "\(name) is preferred, so \(subject) will move \(direction) \(name) in about "
             + "\(RaftNode.preemptionDelay.components.seconds) s. To prevent that, run: "
             + "raftctl drain \(operand)"

@@ -77,7 +77,7 @@ struct PrometheusExposition {
             "# HELP \(name) Whether the service runs once and can move, as raftctl check says.\n"
                 + "# TYPE \(name) gauge\n\(name){cluster=\"\(cluster)\"} \(verdict.passesCheck ? 1 : 0)\n"
         )
-        for finding in verdict.detected where finding.severity > .advice {
+        for finding in verdict.allFindings where finding.severity > .advice {
             add(
                 """
                 # HELP raft_finding A finding of raftctl check, or a consequence that it hides.

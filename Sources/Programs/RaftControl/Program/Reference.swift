@@ -105,7 +105,9 @@ extension Raftctl {
 
             """
                 + Finding.Severity.allCases.reversed().map { severity in
-                    let codes = Finding.Code.allCases.filter { $0.weight.severity == severity }
+                    let codes = Finding.Code.allCases.filter {
+                        $0.defaultImpact.severity == severity
+                    }
                     return "\(severity)\n  " + codes.map(\.rawValue).joined(separator: ", ")
                 }.joined(separator: "\n")),
         .init(

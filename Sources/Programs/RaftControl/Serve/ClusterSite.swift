@@ -242,7 +242,8 @@ final class ClusterSite {
         if let query = scheduler.deliverResult(of: .history, at: now) {
             scheduler.end(.history)
             let timeline = client.configuration.timeline(of: query.targets)
-            handler.headlineBuilder.machines.addresses = query.targets.indices.map(client.address)
+            handler.headlineBuilder.machines.resolvedAddresses = query.targets.indices.map(
+                client.address)
             handler.headlineBuilder.reportedOutageStart =
                 timeline?.serviceEnd ?? timeline?.leaderlessSince
             let clock = { WallClock.timestamp(of: $0, at: now) }

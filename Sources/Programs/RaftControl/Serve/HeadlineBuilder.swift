@@ -60,8 +60,8 @@ struct HeadlineBuilder {
     /// Returns whether the service is down only because of a failover that is still within
     /// `failoverGracePeriod`.
     private func isInNormalFailover(_ verdict: Verdict, at now: Instant) -> Bool {
-        let outages = Set(verdict.detected.filter { $0.severity == .outage }.map(\.code))
-        guard !outages.isEmpty, verdict.first(of: [.paused]) == nil,
+        let outages = Set(verdict.allFindings.filter { $0.severity == .outage }.map(\.code))
+        guard !outages.isEmpty, verdict.worstFinding(among: [.paused]) == nil,
             outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
         else { return false }
         let outageStart = lastSeen ?? reportedOutageStart ?? firstObservationTime ?? now
@@ -77,15 +77,16 @@ struct HeadlineBuilder {
         let machine = machines.name(of: leader.id)
         let since = leader.command.map { now - $0.since }
         var headline = Headline(
-            text: "\(machines.subject(leader.id)) leads", tone: verdict.colour.tone)
-        if verdict.leaderService == .failing {
-            headline.text = "\(service) on \(machine) \(leader.command?.predicate ?? "fails")"
-        } else if verdict.leaderService == .warming {
+            text: "\(machines.sentenceInitialName(of: leader.id)) leads", tone: verdict.colour.tone)
+        if verdict.leaderServiceStatus == .failing {
+            headline.text =
+                "\(service) on \(machine) \(leader.command?.problemPredicate ?? "fails")"
+        } else if verdict.leaderServiceStatus == .warming {
             headline.text = "\(service) has been warming up on \(machine) for {for}"
             headline.since = since
         } else if isInNormalFailover(verdict, at: now) {
             headline.text = "\(service) moves to \(machine)"
-        } else if verdict.leaderService == .stopped {
+        } else if verdict.leaderServiceStatus == .stopped {
             headline = outageHeadline(
                 verdict,
                 "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
@@ -93,11 +94,13 @@ struct HeadlineBuilder {
             lastSeen = now
             headline.since = since
             if since != nil {
-                headline.text = "\(service) runs on \(machines.place(of: leader.id)) since {since}"
+                headline.text =
+                    "\(service) runs on \(machines.nameWithAddress(of: leader.id)) since {since}"
             }
         }
         headline.facts = [
-            leader.command?.heldAddresses.map { "clients reach it at \($0)" }, verdict.redundancy,
+            leader.command?.heldAddresses.map { "clients reach it at \($0)" },
+            verdict.redundancySummary,
             verdict.view.store.flatMap { $0.revision > .zero ? "the store has \($0.text)" : nil },
         ].compactMap(\.self)
         return headline
@@ -106,10 +109,10 @@ struct HeadlineBuilder {
     private func headlineWithoutLeader(_ verdict: Verdict, at now: Instant) -> Headline {
         let view = verdict.view
         let tone = verdict.colour.tone
-        if verdict.first(of: [.twoLeaders]) != nil {
+        if verdict.worstFinding(among: [.twoLeaders]) != nil {
             return Headline(text: "Two leaders at once", tone: tone)
         }
-        guard let absent = verdict.first(of: [.noMajority])?.peers else {
+        guard let absent = verdict.worstFinding(among: [.noMajority])?.peers else {
             return isInNormalFailover(verdict, at: now)
                 ? Headline(text: "The peers of \(view.cluster) elect a leader", tone: tone)
                 : outageHeadline(verdict, "no peer wins an election")
@@ -118,12 +121,13 @@ struct HeadlineBuilder {
         // that refuse datagrams leave too few for a majority.
         let refusing = view.ids(unreachableBecause: .refused).filter(absent.contains)
         guard view.members.count - refusing.count >= view.quorum else {
-            return outageHeadline(verdict, "start raftd on \(view.enough(of: absent))")
+            return outageHeadline(
+                verdict, "start raftd on \(view.describeNeededForMajority(among: absent))")
         }
         return Headline(
             text: view.reports.isEmpty
                 ? "No peer of \(view.cluster) answers: check the network of this machine"
-                : "No majority of \(view.cluster) answers: bring back \(view.enough(of: absent))",
+                : "No majority of \(view.cluster) answers: bring back \(view.describeNeededForMajority(among: absent))",
             tone: tone,
             facts: ["the service is down, unless a majority is only out of this machine's reach"])
     }

@@ -146,7 +146,7 @@ enum FirstStartStatus: Equatable {
             self = .failed(command.failedCheck ? "failed its check" : problem)
         } else {
             let isActive =
-                command.state == .running && command.waiting == nil && !command.isUnchecked
+                command.state == .running && command.waitingStandby == nil && !command.isUnchecked
             self = isActive && command.since >= Self.minimumRunTime ? .done : .pending
         }
     }

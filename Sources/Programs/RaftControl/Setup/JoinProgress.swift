@@ -75,7 +75,8 @@ struct JoinProgress {
         let ids = (uninvited.new + uninvited.outdated).sorted()
         guard let next = ids.first else { return [] }
         let host =
-            members.machines.areShared ? "MACHINE" : members.machines.name(of: next).shellQuoted
+            members.machines.hasSharedHosts
+            ? "MACHINE" : members.machines.name(of: next).shellQuoted
         return [
             "Still to invite: \(members.machines.names(ids)). "
                 + "Next: raftctl invite \(cluster) | ssh \(host) raftctl join"

@@ -122,7 +122,7 @@ extension CommandReport {
         if failedCheck { json.write(true, "failedCheck") }
         if let interruptions { json.write(interruptions, "interruptions") }
         if let sparingTimeout { json.write(milliseconds: sparingTimeout, "sparingTimeout") }
-        if let waiting { json.write(waiting.rawValue, "standby") }
+        if let waitingStandby { json.write(waitingStandby.rawValue, "standby") }
         if let cleanup { json.write(cleanup, "cleanup") }
         if mayEscape { json.write(true, "mayEscape") }
         if isUnchecked { json.write(true, "unchecked") }

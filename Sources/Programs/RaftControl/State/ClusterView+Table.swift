@@ -27,7 +27,8 @@ extension ClusterView {
         // Only `raftctl history` can distinguish a hand-over after a failure from any other
         // hand-over.
         let hint =
-            verdict.first(of: [.failedBefore]) == nil ? "" : "; raftctl history has the failures"
+            verdict.worstFinding(among: [.failedBefore]) == nil
+            ? "" : "; raftctl history has the failures"
         let reason = sharedCauseDescription.map { [$0 + hint] } ?? []
         return table.lines(paint, width: width) + [""]
             + (reason + verdict.lines(paint)).wrapped(to: width)
@@ -153,7 +154,7 @@ extension CommandReport {
     }
 
     private var stateDescription: String {
-        let standby = state == .idle ? waiting : nil
+        let standby = state == .idle ? waitingStandby : nil
         let word = standby?.rawValue ?? state.rawValue
         if let problemDescription {
             return problemDescription == reason?.printable

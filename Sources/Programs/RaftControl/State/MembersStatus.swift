@@ -271,7 +271,7 @@ struct MembersStatus {
             columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)],
             rows: rows)
         let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
-        let names = machines.areNamed ? machines.names(members) : members.commaSeparated
+        let names = machines.usesHostNames ? machines.names(members) : members.commaSeparated
         let present = record == nil ? [] : ["the members are \(names)"]
         let done = paint("the members are \(names), as in \(fileName)", .good)
         // The leader may still report a step of the change that has just been completed.

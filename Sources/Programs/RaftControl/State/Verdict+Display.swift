@@ -70,7 +70,8 @@ extension Verdict {
     ///
     /// It is `nil` if the store is not stalled, or is stalled for another reason.
     var storeStallExplanation: String? {
-        guard let stall = first(of: [.storeStalled]), let disk = first(of: Finding.Code.ofDisk)
+        guard let stall = worstFinding(among: [.storeStalled]),
+            let disk = worstFinding(among: Finding.Code.diskFaults)
         else { return nil }
         return "\(sentence(for: stall).cause), and \(text(of: disk))"
     }
@@ -97,7 +98,7 @@ extension Verdict {
     /// Returns a cell for the first finding about a peer that has a label in `labels`, or `nil` if
     /// there is no such finding.
     private func cell(_ labels: [Finding.Code: String], about id: NodeID) -> Table.Cell? {
-        first(of: Array(labels.keys), about: id).map {
+        worstFinding(among: Array(labels.keys), about: id).map {
             .init(labels[$0.code] ?? "", $0.severity.colour)
         }
     }
@@ -116,13 +117,13 @@ extension Verdict {
     func activity(of peer: StateReport) -> Table.Cell {
         if let failure = cell(Self.failureLabels, about: peer.id) { return failure }
         if peer.priority == 0 { return .init("witness", .faint) }
-        let absence = first(
-            of: [.leaderLacksCommand, .leaderWarming, .serviceNotRunning], about: peer.id)
+        let absence = worstFinding(
+            among: [.leaderLacksCommand, .leaderWarming, .serviceNotRunning], about: peer.id)
         let usualColour: Colour = peer.id == view.leaderReport?.id ? .good : .faint
         let colour = absence?.severity.colour ?? usualColour
         guard let command = peer.command else { return .init(peer.role.rawValue, colour) }
         let isIdle = command.state == .idle || command.state == .backingOff
-        let idleText = command.waiting?.rawValue ?? "idle"
+        let idleText = command.waitingStandby?.rawValue ?? "idle"
         return .init(isIdle ? idleText : command.state.rawValue, colour)
     }
 

@@ -86,7 +86,7 @@ extension LeaderTimeline.Tenure {
     {
         let term = leadership.term
         let leader = leadership.leader
-        let name = machines.areShared ? "\(leader)" : machines.name(of: leader)
+        let name = machines.hasSharedHosts ? "\(leader)" : machines.name(of: leader)
         let first: [Table.Cell] = [
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
             .init(length(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),

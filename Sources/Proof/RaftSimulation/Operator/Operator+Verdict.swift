@@ -115,14 +115,15 @@ extension Operator {
         }
         // A standby may have to wait for the longest backoff before it is restarted.
         let end =
-            now + (settings.isStandby ? 25_000_000 : CommandReport.distrust.microseconds)
+            now
+            + (settings.isStandby ? 25_000_000 : CommandReport.cooldownAfterFailure.microseconds)
             + recoveryTimeLimit
         var view = queryClusterView()
         while hasNoViolations, !view.verdict.passesCheck, now < end {
             // A peer finds out that its service can start again only when it leads, so the verdict
             // asks for a transfer to that peer.
             if let leader = cluster.leader,
-                let unable = view.verdict.first(of: [.noSuccessor])?.peers.first,
+                let unable = view.verdict.worstFinding(among: [.noSuccessor])?.peers.first,
                 view.report(of: unable)?.command?.state == .cannotStart
             {
                 cluster.sendQuery(.transfer(to: unable), to: leader)
@@ -159,8 +160,8 @@ extension Operator {
         let isRedundant = view.members.count >= 3 && view.reports.count { $0.priority != 0 } >= 2
         // `raftctl state` can promise a spare peer even while another peer is down.
         let hasSpare =
-            view.spare > 0
-            && verdict.detected.allSatisfy { $0.severity < .fault || $0.code == .unreachable }
+            view.sparePeerCount > 0
+            && verdict.allFindings.allSatisfy { $0.severity < .fault || $0.code == .unreachable }
         let isReadyAndRedundant = verdict.isReady && isRedundant
         let isGood = isReadyAndRedundant || hasSpare
         cluster.statistics[isGood ? .goodVerdicts : .badVerdicts] += 1

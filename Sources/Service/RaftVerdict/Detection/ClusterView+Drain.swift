@@ -33,11 +33,11 @@ extension ClusterView {
             .leaderLacksCommand, .serviceFails, .leaderWarming, .serviceNotRunning, .unchecked,
             .replyShortened, .stateMachineBlocked, .stateMachineWarming,
         ]
-        if let problem = verdict.first(of: problemCodes, about: leader.id) {
+        if let problem = verdict.worstFinding(among: problemCodes, about: leader.id) {
             return verdict.sentence(for: problem).cause
         }
         guard let command = leader.command,
-            command.since < CommandReport.trial || command.failing != nil
+            command.since < CommandReport.probationPeriod || command.failing != nil
         else { return nil }
         return "the service has only just started on \(machines.names([leader.id]))"
     }
@@ -47,5 +47,5 @@ extension CommandReport {
     /// How long a service must have run before `raftctl` relies on it.
     ///
     /// A broken service starts too, and fails only a moment later.
-    package static let trial = Duration.seconds(2)
+    package static let probationPeriod = Duration.seconds(2)
 }

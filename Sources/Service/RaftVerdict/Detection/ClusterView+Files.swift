@@ -6,15 +6,16 @@ internal import RaftWire
 // Checks whether the peers and the client's own machine use the same cluster file (`cluster.json`).
 extension ClusterView {
     /// The findings about the cluster files, such as a rejected reload or files that differ.
-    var fileFindings: [Finding] {
-        find(.reloadRefused, by: \.refusal) + find(.needsRestart, by: \.restartKeys) + differences
-            + mixedBootstrap + sharedHosts
+    var clusterFileFindings: [Finding] {
+        detect(.reloadRefused, groupedBy: \.refusal)
+            + detect(.needsRestart, groupedBy: \.restartKeys) + fileMismatchFindings
+            + mixedBootstrapFindings + sharedHostFindings
     }
 
     /// The findings about peers whose cluster file differs from the client's.
     ///
     /// The client's file is the reference, because it is the file that the operator sees.
-    private var differences: [Finding] {
+    private var fileMismatchFindings: [Finding] {
         let files = reports.compactMap(\.configuration)
         guard let reference = configuration ?? leaderReport?.configuration ?? files.first else {
             return []
@@ -26,9 +27,9 @@ extension ClusterView {
         let new =
             old.flatMap { old in ([reference] + files).first { !$0.hasSameTiming(as: old) } }
             ?? reference
-        return find(.otherTiming) { $0.configuration?.hasSameTiming(as: new) == false }
-            + find(.awaitsReload) { $0.configuration?.hasSameIDs(as: reference) == false }
-            + find(.otherLayout) {
+        return detect(.otherTiming) { $0.configuration?.hasSameTiming(as: new) == false }
+            + detect(.awaitsReload) { $0.configuration?.hasSameIDs(as: reference) == false }
+            + detect(.otherLayout) {
                 $0.configuration?.safety == reference.safety
                     && $0.configuration?.layout != reference.layout
             }
@@ -37,7 +38,7 @@ extension ClusterView {
     /// A finding if some cluster files have `"bootstrap": false` and some do not.
     ///
     /// The setting prevents a second cluster only if every file has it.
-    private var mixedBootstrap: [Finding] {
+    private var mixedBootstrapFindings: [Finding] {
         let lacking = ids(where: \.mayBootstrap)
         let isMixed = mayBootstrap ? lacking.count < reports.count : !lacking.isEmpty
         guard isMixed else { return [] }
@@ -51,7 +52,7 @@ extension ClusterView {
     /// majority.
     ///
     /// Loopback addresses are exempt, because such a cluster is only an experiment.
-    private var sharedHosts: [Finding] {
+    private var sharedHostFindings: [Finding] {
         let hosts = members.map { id in
             address(of: id).flatMap { $0.isLoopback ? nil : $0.host.lowercased() }
         }

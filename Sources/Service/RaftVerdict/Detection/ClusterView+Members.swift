@@ -13,9 +13,9 @@ extension ClusterView {
         if let leader = leaderReport {
             return leader.holdsLease ? [] : [Finding(.noLease, [leader.id])]
         }
-        let exhausted = find(.termsExhausted) { $0.term == .last }
-        if let found = exhausted.first ?? restraint { return [found] }
-        if reports.count >= quorum, !reports.contains(where: \.wouldLead) {
+        let exhausted = detect(.termsExhausted) { $0.term == .last }
+        if let found = exhausted.first ?? electionBlocker { return [found] }
+        if reports.count >= quorum, !reports.contains(where: \.isWillingToLead) {
             return [Finding(.noEligiblePeer, reports.map(\.id))]
         }
         return switch agreement {
@@ -30,9 +30,11 @@ extension ClusterView {
     ///
     /// That happens when `"bootstrap": false` keeps peers with empty disks from creating or
     /// recovering a cluster. The value is `nil` otherwise.
-    private var restraint: Finding? {
-        let empty = ids(where: \.waitsToJoin)
-        if !empty.isEmpty, reports.allSatisfy(\.isEmpty) { return Finding(.nothingToJoin, empty) }
+    private var electionBlocker: Finding? {
+        let empty = ids(where: \.isWaitingToJoin)
+        if !empty.isEmpty, reports.allSatisfy(\.hasEmptyDisk) {
+            return Finding(.nothingToJoin, empty)
+        }
         guard newestMembershipReport != nil, empty.isEmpty,
             !reports.contains(where: \.isLeader), listedIDs.allSatisfy({ report(of: $0) != nil }),
             reports.count(where: { $0.mayVote == true }) < quorum,
@@ -43,7 +45,7 @@ extension ClusterView {
 
     /// The findings about the membership, such as a second cluster with the same name or a
     /// membership change in progress.
-    var memberFindings: [Finding] {
+    var membershipFindings: [Finding] {
         // A peer that has bootstrapped a cluster of its own and has log entries also lists the
         // older cluster's peer under a different cluster id. `splitClusterFindings` reports that
         // case, so such a peer is skipped here.
@@ -52,10 +54,10 @@ extension ClusterView {
         }
         var found =
             ForeignPeer.findings(heard) + splitClusterFindings
-            + find(.waitsToJoin, where: \.waitsToJoin)
+            + detect(.waitsToJoin, where: \.isWaitingToJoin)
         if membersDifferFromFile { found.append(Finding(.otherMembers, members)) }
         if leaderReport?.isChanging == true { found.append(Finding(.membersChanging)) }
-        let earlier = ids(where: \.isEarlierVersion)
+        let earlier = ids(where: \.predatesMembershipRecords)
         if earlier.count == 1, outdatedPeers.isEmpty, reports.count == peers.count {
             found.append(Finding(.lastUpgrade, earlier))
         }
@@ -81,13 +83,13 @@ extension ClusterView {
 
 extension StateReport {
     /// Whether the peer is completely new, with neither a term nor a membership record.
-    fileprivate var isEmpty: Bool {
+    fileprivate var hasEmptyDisk: Bool {
         term == .zero && configuration?.membershipHeader?.clusterID == nil
     }
 
     /// Whether a new peer is waiting to join, because it may not bootstrap a cluster and has not
     /// heard from one.
-    fileprivate var waitsToJoin: Bool { !mayBootstrap && isEmpty && foreignPeer == nil }
+    fileprivate var isWaitingToJoin: Bool { !mayBootstrap && hasEmptyDisk && foreignPeer == nil }
 }
 
 extension ForeignPeer {

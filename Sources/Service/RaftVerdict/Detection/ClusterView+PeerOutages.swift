@@ -7,17 +7,17 @@ extension ClusterView {
     /// replied.
     ///
     /// Such a view has no agreed leader, so any peer that claims to lead is treated as the leader.
-    package var peerOutages: [Finding] {
-        let anywhere = (memberFindings + serviceFindings + addressFindings).filter {
+    package var outagesKnownToSinglePeers: [Finding] {
+        let anywhere = (membershipFindings + serviceFindings + addressFindings).filter {
             $0.severity == .outage
         }
         let onLeaders = reports.filter(\.isLeader).flatMap { leader in
             // Health checks do not run while a peer is paused, so an unchecked service may well be
             // working.
-            let service = findings(onLeader: leader).filter {
+            let service = serviceProblems(onLeader: leader).filter {
                 $0.code != .unchecked || !leader.isPaused
             }
-            guard leader.isSlow else { return service }
+            guard leader.hasSlowStateMachine else { return service }
             let isBlocked = leader.stateMachineFault == .blocked
             return service
                 + [Finding(isBlocked ? .stateMachineBlocked : .stateMachineWarming, [leader.id])]

@@ -13,16 +13,19 @@ extension ClusterView {
             peers.compactMap(\.unreachableReason).distinct.map {
                 Finding(.unreachable, ids(unreachableBecause: $0))
             },
-            find(.outdated) { outdatedPeers.contains($0.id) },
-            find(.logDamaged) { $0.diskFault == .damaged },
-            find(.diskReadOnly) { $0.diskFault == .readOnly },
-            find(.diskUnwritable) { $0.diskFault == .unwritable },
-            find(.filesRewritten) { $0.diskFault == .rewritten },
-            find(.diskHung, where: \.isDiskHung), find(.diskFull, where: \.isDiskFull),
-            find(.replyShortened, where: \.isShortened),
-            find(.tooFar) { distantPeers.contains($0.id) }.map { $0.asFault(if: spare == 0) },
-            find(.drained, where: \.isDrained), find(.catchingUp, by: \.catchUp?.rest),
-            find(.noVote) { peer -> String? in
+            detect(.outdated) { outdatedPeers.contains($0.id) },
+            detect(.logDamaged) { $0.diskFault == .damaged },
+            detect(.diskReadOnly) { $0.diskFault == .readOnly },
+            detect(.diskUnwritable) { $0.diskFault == .unwritable },
+            detect(.filesRewritten) { $0.diskFault == .rewritten },
+            detect(.diskHung, where: \.isDiskHung), detect(.diskFull, where: \.isDiskFull),
+            detect(.replyShortened, where: \.isShortened),
+            detect(.tooFar) { distantPeers.contains($0.id) }.map {
+                $0.asFault(if: sparePeerCount == 0)
+            },
+            detect(.drained, where: \.isDrained),
+            detect(.catchingUp, groupedBy: \.catchUp?.remainingDescription),
+            detect(.noVote) { peer -> String? in
                 guard peer.mayVote == false, members.contains(peer.id) else { return nil }
                 return peer.awaitedPeers.isEmpty ? "" : machines.names(peer.awaitedPeers)
             },
@@ -63,7 +66,7 @@ extension ClusterView {
     /// such a record.
     var outdatedPeers: [NodeID] {
         let hasRecord = reports.contains { $0.configuration?.membershipHeader?.clusterID != nil }
-        return hasRecord ? ids(where: \.isEarlierVersion) : []
+        return hasRecord ? ids(where: \.predatesMembershipRecords) : []
     }
 
     /// The followers whose round trips to the leader are too long to keep the leader's lease alive.
@@ -86,9 +89,9 @@ extension ClusterView {
         if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {
             return .pathToFollowerCut
         }
-        guard let own = peer.report, own.wouldLead else { return nil }
-        if own.isSlow { return .stateMachineBehind }
-        guard let command = own.command, command.waiting == .warming else { return nil }
+        guard let own = peer.report, own.isWillingToLead else { return nil }
+        if own.hasSlowStateMachine { return .stateMachineBehind }
+        guard let command = own.command, command.waitingStandby == .warming else { return nil }
         return command.reason == nil ? .standbyWarming : .standbyFailing
     }
 
@@ -107,7 +110,7 @@ extension ClusterView {
         guard !own.unheard.contains(leader.id), !leader.unheard.contains(own.id) else {
             return .pathToLeaderCut
         }
-        if distantPeers.contains(own.id), spare == 0 { return .tooFarFromLeader }
+        if distantPeers.contains(own.id), sparePeerCount == 0 { return .tooFarFromLeader }
         // A follower's commit index lags behind its log, so the log is the better measure. If the
         // last entry is from the leader's term, all earlier entries match the leader's too (§5.3).
         let matching = own.lastLog.term == leader.term ? own.lastLog.index : own.commitIndex
@@ -120,7 +123,7 @@ extension StateReport {
     /// older).
     ///
     /// A later release leaves that information out only if its reply has no room for it.
-    var isEarlierVersion: Bool {
+    var predatesMembershipRecords: Bool {
         !isShortened && configuration?.membershipHeader == nil
             && (version == nil || version == "0.2.0")
     }
@@ -132,7 +135,7 @@ extension StateReport {
 
 extension CatchUpProgress {
     /// What the peer still has to receive, such as `12 entries` or `340 kB of a snapshot`.
-    fileprivate var rest: String {
+    fileprivate var remainingDescription: String {
         switch self {
         case .entries(let missing): missing == 1 ? "1 entry" : "\(missing) entries"
         case .snapshot(let received, let bytes):

@@ -11,29 +11,31 @@ extension ClusterView {
     var serviceFindings: [Finding] {
         let leader = leaderReport?.id
         let parts: [[Finding]] = [
-            onLeader, withoutCommand, withoutSuccessor.filter { $0.code != .commandMissing },
-            find(.gateLost) { $0.command?.lacksGate == true },
-            find(.gateOutdated) { $0.command?.hasOutdatedGate == true },
-            find(.gateExposesRoot, by: \.command?.pathThatExposesRoot),
-            find(.ungatedUnit, by: \.command?.ungatedUnit), find(.paused, where: \.isPaused),
-            find(.stillStopping) {
+            leaderServiceFindings, missingCommandFindings,
+            noSuccessorFindings.filter { $0.code != .commandMissing },
+            detect(.gateLost) { $0.command?.lacksGate == true },
+            detect(.gateOutdated) { $0.command?.hasOutdatedGate == true },
+            detect(.gateExposesRoot, groupedBy: \.command?.pathThatExposesRoot),
+            detect(.ungatedUnit, groupedBy: \.command?.ungatedUnit),
+            detect(.paused, where: \.isPaused),
+            detect(.stillStopping) {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
             },
-            find(.cleanupFailed, by: \.command?.cleanup),
-            find(.checkFails) { $0.id != leader && $0.failsCheck },
-            find(.cannotStart) { peer -> String? in
-                guard peer.id != leader, !peer.isUnfit, !peer.failsCheck else { return nil }
+            detect(.cleanupFailed, groupedBy: \.command?.cleanup),
+            detect(.checkFails) { $0.id != leader && $0.failsHealthCheck },
+            detect(.cannotStart) { peer -> String? in
+                guard peer.id != leader, !peer.isUnfit, !peer.failsHealthCheck else { return nil }
                 return peer.command?.startError
             },
-            failedFollowers, stateMachineFindings,
-            find(
+            earlierFailureFindings, stateMachineFindings,
+            detect(
                 .interrupted,
-                by: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
+                groupedBy: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
             // This is only advice, because the service may never use its right to switch to another
             // user.
-            find(.mayEscape) { $0.command?.mayEscape == true },
+            detect(.mayEscape) { $0.command?.mayEscape == true },
             reports.contains { $0.command?.standby != nil }
-                ? find(.mixedStandbys) { mayLead($0) && $0.command?.standby == nil } : [],
+                ? detect(.mixedStandbys) { mayLead($0) && $0.command?.standby == nil } : [],
         ]
         return parts.flatMap(\.self)
     }
@@ -41,20 +43,20 @@ extension ClusterView {
     /// The findings about the floating IP addresses, which move to whichever machine runs the
     /// service.
     var addressFindings: [Finding] {
-        let unfit = find(.networkUnfit) { peer -> String? in
+        let unfit = detect(.networkUnfit) { peer -> String? in
             guard peer.isUnfit, mayLead(peer), peer.id != leaderReport?.id else { return nil }
             return peer.command?.reason ?? "it cannot have the floating address"
         }
-        let groups = find(.addressesDiffer) { peer -> String? in
+        let groups = detect(.addressesDiffer) { peer -> String? in
             mayLead(peer) ? peer.command.map { $0.addresses ?? "none" } : nil
         }
         let all = groups.map { "\($0.detail) on \(machines.names($0.peers))" }
         let differ = Finding(
             .addressesDiffer, groups.flatMap(\.peers), detail: all.joined(separator: "; "))
         return unfit.map { $0.asFault(if: successors.isEmpty) } + (groups.count > 1 ? [differ] : [])
-            + find(
+            + detect(
                 .strayAddress,
-                by: { $0.command.flatMap { $0.hasStrayAddress ? $0.addresses : nil } })
+                groupedBy: { $0.command.flatMap { $0.hasStrayAddress ? $0.addresses : nil } })
     }
 
     /// The name by which messages refer to the service: its systemd unit, or else the cluster's
@@ -68,10 +70,10 @@ extension ClusterView {
 
     /// The electable followers that appear able to take over the service.
     var serviceSuccessors: [StateReport] {
-        let failed = failedFollowers.flatMap(\.peers)
+        let failed = earlierFailureFindings.flatMap(\.peers)
         return successors.filter { peer in
             guard let command = peer.command else { return !peer.lacksCommand }
-            return !command.isUnable && command.startError == nil && command.cleanup == nil
+            return !command.cannotTakeOver && command.startError == nil && command.cleanup == nil
                 && command.failing != .stuck && !failed.contains(peer.id)
                 && command.addresses == leaderReport?.command?.addresses
         }
@@ -86,9 +88,9 @@ extension ClusterView {
     ///
     /// A follower cannot know whether the cause has been fixed. So the warning expires after an
     /// hour, provided that some electable follower has no such failure.
-    private var failedFollowers: [Finding] {
+    private var earlierFailureFindings: [Finding] {
         let hasHealthySuccessor = successors.contains { $0.command?.hasFailed != true }
-        return find(.failedBefore) { peer in
+        return detect(.failedBefore) { peer in
             guard peer.id != leaderReport?.id, let command = peer.command else { return false }
             guard command.hasFailed else { return false }
             return !hasHealthySuccessor || command.since < .seconds(3_600)
@@ -100,13 +102,13 @@ extension ClusterView {
     /// A slow state machine is an outage on the leader, and a fault if every possible successor is
     /// slow.
     private var stateMachineFindings: [Finding] {
-        let warming = find(.stateMachineWarming) {
-            $0.stateMachineFault == .warming && $0.wouldLead
+        let warming = detect(.stateMachineWarming) {
+            $0.stateMachineFault == .warming && $0.isWillingToLead
         }
-        let slow = find(.stateMachineBlocked) { $0.stateMachineFault == .blocked } + warming
-        return find(.snapshotFails) { $0.stateMachineFault == .snapshotFails }
+        let slow = detect(.stateMachineBlocked) { $0.stateMachineFault == .blocked } + warming
+        return detect(.snapshotFails) { $0.stateMachineFault == .snapshotFails }
             + slow.map {
-                var finding = $0.asFault(if: successors.allSatisfy(\.isSlow))
+                var finding = $0.asFault(if: successors.allSatisfy(\.hasSlowStateMachine))
                 if leaderReport.map({ finding.peers.contains($0.id) }) == true {
                     finding.severity = .outage
                 }
@@ -114,17 +116,19 @@ extension ClusterView {
             }
     }
 
-    private var onLeader: [Finding] { leaderReport.map(findings(onLeader:)) ?? [] }
+    private var leaderServiceFindings: [Finding] {
+        leaderReport.map(serviceProblems(onLeader:)) ?? []
+    }
 
     /// Returns a finding that explains why the service does not work on the given leader.
     ///
     /// The list is empty if the service works there, or if the peer has no service.
-    func findings(onLeader leader: StateReport) -> [Finding] {
+    func serviceProblems(onLeader leader: StateReport) -> [Finding] {
         guard let command = leader.command else { return [] }
-        if let detail = command.predicate {
+        if let detail = command.problemPredicate {
             return [Finding(.serviceFails, [leader.id], detail: detail)]
         }
-        if command.waiting == .warming { return [Finding(.leaderWarming, [leader.id])] }
+        if command.waitingStandby == .warming { return [Finding(.leaderWarming, [leader.id])] }
         if command.state != .running {
             let detail = command.state == .stopping ? "is stopping" : "does not run"
             return [Finding(.serviceNotRunning, [leader.id], detail: detail)]
@@ -134,32 +138,34 @@ extension ClusterView {
 
     /// A finding about the members that may lead but have no service configured, although other
     /// members have one.
-    private var withoutCommand: [Finding] {
+    private var missingCommandFindings: [Finding] {
         guard reports.contains(where: { $0.command != nil && $0.priority != 0 }) else { return [] }
         func isMissingCommand(_ peer: StateReport) -> Bool { peer.lacksCommand && mayLead(peer) }
         let isMissingOnLeader = leaderReport.map(isMissingCommand) == true
-        return find(
+        return detect(
             isMissingOnLeader ? .leaderLacksCommand : .commandMissing, where: isMissingCommand)
     }
 
     /// A finding if some followers could be elected, but none of them could take over the service
     /// immediately.
-    private var withoutSuccessor: [Finding] {
+    private var noSuccessorFindings: [Finding] {
         let hasService = leaderReport?.command != nil
         let successors = successors
-        let unable = successors.filter { $0.command?.isUnable ?? (hasService && $0.lacksCommand) }
-        let standbys = successors.compactMap(\.command?.waiting)
+        let unable = successors.filter {
+            $0.command?.cannotTakeOver ?? (hasService && $0.lacksCommand)
+        }
+        let standbys = successors.compactMap(\.command?.waitingStandby)
         let areAllUnable = unable.count == successors.count
         // A peer that wins the election while its standby is still warming hands over only to a
         // peer whose standby is ready, and never to a peer that has no standby.
         let couldWaitForWarmUp = standbys.contains(.warming) && !standbys.contains(.ready)
-        guard leaderReport?.command?.waiting != .warming, !unable.isEmpty,
+        guard leaderReport?.command?.waitingStandby != .warming, !unable.isEmpty,
             areAllUnable || couldWaitForWarmUp
         else { return [] }
         let ids = unable.map(\.id)
         let commands = unable.compactMap(\.command)
         guard !commands.isEmpty else { return [Finding(.commandMissing, ids)] }
-        let warming = commands.filter { $0.waiting == .warming }
+        let warming = commands.filter { $0.waitingStandby == .warming }
         guard !warming.isEmpty else {
             // List each reason once, in the order of the peers.
             var reasons: [String] = []
@@ -190,21 +196,22 @@ extension ClusterView {
         guard let leader = leaderReport, ids.contains(leader.id) else { return nil }
         let drained = changingReports { if ids.contains($0.id) { $0.isDrained = true } }
         let spares = drained.successors
-        if !spares.isEmpty, spares.allSatisfy(\.failsCheck) {
+        if !spares.isEmpty, spares.allSatisfy(\.failsHealthCheck) {
             return Finding(.checkFails, spares.map(\.id))
         }
-        if !spares.isEmpty, spares.allSatisfy(\.isSlow) {
+        if !spares.isEmpty, spares.allSatisfy(\.hasSlowStateMachine) {
             return Finding(.stateMachineWarming, spares.map(\.id))
         }
         let stuck = spares.filter { $0.command?.failing == .stuck }
-        if !stuck.isEmpty, spares.allSatisfy({ stuck.contains($0) || $0.command?.isUnable == true })
+        if !stuck.isEmpty,
+            spares.allSatisfy({ stuck.contains($0) || $0.command?.cannotTakeOver == true })
         {
             return Finding(.stillStopping, stuck.map(\.id))
         }
         // A follower that lags behind counts as a successor too, because a drained leader hands
         // over to it as soon as it has caught up.
-        return drained.withoutSuccessor.first
-            ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor.first
+        return drained.noSuccessorFindings.first
+            ?? drained.changingReports { $0.catchUp = nil }.noSuccessorFindings.first
     }
 }
 
@@ -215,10 +222,10 @@ extension StateReport {
     /// it drops the version before it drops the service's state, so the version must be present.
     var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
-    fileprivate var failsCheck: Bool { command?.failing == .check }
+    fileprivate var failsHealthCheck: Bool { command?.failing == .check }
 
     /// Whether the peer's state machine is blocked, or still has a backlog of commands to apply.
-    var isSlow: Bool { stateMachineFault == .warming || stateMachineFault == .blocked }
+    var hasSlowStateMachine: Bool { stateMachineFault == .warming || stateMachineFault == .blocked }
 
     /// Whether the peer declines to lead because its machine could not serve at the floating IP
     /// addresses.
@@ -228,14 +235,14 @@ extension StateReport {
 extension CommandReport {
     /// The period after a failure of the service during which a follower is assumed unable to take
     /// the service over.
-    package static let distrust = Duration.seconds(10)
+    package static let cooldownAfterFailure = Duration.seconds(10)
 
     /// The state of a standby that is still waiting to take over, which is either `warming` or
     /// `ready`.
     ///
     /// A standby is a service that `--standby` starts ahead of time. The value is `nil` once the
     /// standby has taken over, or if there is no standby.
-    package var waiting: Standby? { standby == .answered ? nil : standby }
+    package var waitingStandby: Standby? { standby == .answered ? nil : standby }
 
     /// The reason why a follower cannot start its service or standby, such as an old process that
     /// cannot be killed.
@@ -255,9 +262,9 @@ extension CommandReport {
     }
 
     /// Whether the service could not take over right now if its peer became the leader.
-    fileprivate var isUnable: Bool {
-        let hasFailedRecently = hasFailed && since < Self.distrust
-        return waiting == .warming || state == .cannotStart || failing == .check
+    fileprivate var cannotTakeOver: Bool {
+        let hasFailedRecently = hasFailed && since < Self.cooldownAfterFailure
+        return waitingStandby == .warming || state == .cannotStart || failing == .check
             || hasFailedRecently
     }
 }

@@ -7,19 +7,19 @@ internal import RaftWire
 extension ClusterView {
     /// The number of peers that the cluster can lose while keeping a majority and a peer that is
     /// willing to lead.
-    package var spare: Int { min(spareVoters, max(0, electablePeers.count - 1)) }
+    package var sparePeerCount: Int { min(spareVoterCount, max(0, electablePeers.count - 1)) }
 
     /// The followers that could be elected if the leader were lost.
     var successors: [StateReport] { electablePeers.filter { !$0.isLeader } }
 
     /// The number of working voters beyond those that a majority needs.
-    var spareVoters: Int { max(0, voters().count - quorum) }
+    var spareVoterCount: Int { max(0, workingVoters().count - quorum) }
 
     /// The working voters that are willing to lead and could win an election.
     ///
     /// A peer that is catching up is excluded, because it cannot win until it has the log.
     private var electablePeers: [StateReport] {
-        voters().filter { $0.wouldLead && $0.catchUp == nil }
+        workingVoters().filter { $0.isWillingToLead && $0.catchUp == nil }
     }
 
     /// Returns the members that follow the agreed leader, are able to vote, and can all reach each
@@ -27,7 +27,7 @@ extension ClusterView {
     ///
     /// If the path between two peers is cut, one of the two is left out, but never the leader. The
     /// peer with more cut paths goes first. In a tie, a peer that is unwilling to lead goes first.
-    private func voters(without lost: [NodeID] = []) -> [StateReport] {
+    private func workingVoters(without lost: [NodeID] = []) -> [StateReport] {
         guard let agreedLeader = agreement.agreedLeader else { return [] }
         let members = members
         let uncounted = outdatedPeers + distantPeers + lost
@@ -36,7 +36,7 @@ extension ClusterView {
                 && members.contains(report.id) && !uncounted.contains(report.id)
         }
         func rank(_ report: StateReport) -> (cuts: Int, Int) {
-            (voters.count { report.isCut(from: $0) }, report.wouldLead ? 0 : 1)
+            (voters.count { report.isCut(from: $0) }, report.isWillingToLead ? 0 : 1)
         }
         while let worst = voters.filter({ !$0.isLeader }).max(by: { rank($0) < rank($1) }),
             rank(worst).cuts > 0
@@ -48,24 +48,26 @@ extension ClusterView {
 
     /// A finding if losing a single peer would stop the service, in a cluster that is meant to
     /// survive such a loss.
-    var spareFindings: [Finding] {
-        guard let leader = leaderReport, members.count >= 3, spare == 0 else { return [] }
+    var redundancyFindings: [Finding] {
+        guard let leader = leaderReport, members.count >= 3, sparePeerCount == 0 else { return [] }
         let others = reports.filter { $0.id != leader.id && members.contains($0.id) }
-        let lacksSuccessor = successors.isEmpty && others.contains(where: \.wouldLead)
-        let isFault = spareVoters == 0 || lacksSuccessor
+        let lacksSuccessor = successors.isEmpty && others.contains(where: \.isWillingToLead)
+        let isFault = spareVoterCount == 0 || lacksSuccessor
         // If all other members are witnesses, which only vote, the leader was never meant to be
         // replaced.
         guard isFault || others.contains(where: { $0.priority != 0 }) else { return [] }
-        let drained = find(.successorsDrained) { $0.isDrained && $0.id != leader.id && mayLead($0) }
+        let drained = detect(.successorsDrained) {
+            $0.isDrained && $0.id != leader.id && mayLead($0)
+        }
         if !isFault, successors.isEmpty, !drained.isEmpty { return drained }
         return [Finding(.noSpare).asFault(if: isFault)]
     }
 
     /// The findings about network paths between members that are cut or are still being probed.
     package var pathFindings: [Finding] {
-        let all = talkingMembers
+        let all = communicatingMembers
         let trying = all.filter { report in all.contains { report.untried.contains($0.id) } }
-        return cutPaths(among: all) + find(.pathsUntried, where: trying.contains)
+        return cutPaths(among: all) + detect(.pathsUntried, where: trying.contains)
     }
 
     /// Returns a finding about a cut path that would leave no working majority if the given peers
@@ -74,15 +76,15 @@ extension ClusterView {
     /// The result is `nil` if a majority would remain, or if no path between the remaining members
     /// is cut.
     func cutPath(afterLossOf lost: [NodeID]) -> Finding? {
-        guard voters(without: lost).count < quorum else { return nil }
-        return cutPaths(among: talkingMembers.filter { !lost.contains($0.id) }).first
+        guard workingVoters(without: lost).count < quorum else { return nil }
+        return cutPaths(among: communicatingMembers.filter { !lost.contains($0.id) }).first
     }
 
     /// The members that are expected to reply to other peers.
     ///
     /// A peer with a damaged log is excluded, because it ignores the other peers even if the
     /// network works.
-    private var talkingMembers: [StateReport] {
+    private var communicatingMembers: [StateReport] {
         reports.filter { members.contains($0.id) && $0.diskFault != .damaged }
     }
 
@@ -101,7 +103,7 @@ extension ClusterView {
         {
             // A peer that is cut off from the leader is as good as down.
             let ids = [worst.id] + others
-            let isFault = spareVoters == 0 || ids.contains { $0 == leaderReport?.id }
+            let isFault = spareVoterCount == 0 || ids.contains { $0 == leaderReport?.id }
             findings.append(Finding(.pathCut, ids).asFault(if: isFault))
             remaining.removeAll { $0.id == worst.id }
         }
@@ -114,7 +116,7 @@ extension StateReport {
     ///
     /// It is unwilling if it is drained, has priority 0, or cannot serve at the floating IP
     /// addresses.
-    var wouldLead: Bool { !isDrained && priority != 0 && !isUnfit }
+    var isWillingToLead: Bool { !isDrained && priority != 0 && !isUnfit }
 
     /// Returns whether this peer's report suggests that another peer was reverted to a VM snapshot.
     ///

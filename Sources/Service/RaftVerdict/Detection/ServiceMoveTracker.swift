@@ -14,7 +14,7 @@ internal import RaftWire
 /// reports its failure, peer 3 is already starting the service. By the time that peer 3 reports its
 /// failure, peer 2 is starting the service again. Each view on its own looks like a service that is
 /// about to come up.
-package struct ServiceMove {
+package struct ServiceMoveTracker {
     /// How far the move of the service has progressed.
     package enum Status: Equatable, Sendable {
         /// The service has proved that it works on another machine.
@@ -32,17 +32,17 @@ package struct ServiceMove {
     ///
     /// With `--on-exit restart`, a failing service stays where it is, so the other machines are
     /// never tried.
-    private static let failuresOfOneLeader: UInt64 = 3
+    private static let maximumFailuresOnOneLeader: UInt64 = 3
 
-    private let drained: [NodeID]
-    private let start: Instant
+    private let drainedPeers: [NodeID]
+    private let startTime: Instant
 
     /// How many times the service had already exited on each peer when the tracker first saw that
     /// peer.
-    private var earlierExits: [NodeID: UInt64] = [:]
+    private var initialExitCounts: [NodeID: UInt64] = [:]
 
     /// The peers on which the service has failed since the drain.
-    private var failed: Set<NodeID> = []
+    private var failedPeers: Set<NodeID> = []
 
     /// The peers that replied in the previous view.
     ///
@@ -51,34 +51,35 @@ package struct ServiceMove {
     private var previouslyReachablePeers: [NodeID]
 
     /// Creates a tracker from a view of the cluster that was taken before the drain.
-    package init(awayFrom drained: [NodeID], before view: ClusterView, at now: Instant) {
-        self.drained = drained
-        start = now
+    package init(awayFrom drainedPeers: [NodeID], before view: ClusterView, at now: Instant) {
+        self.drainedPeers = drainedPeers
+        startTime = now
         previouslyReachablePeers = view.reports.map(\.id)
-        for peer in view.reports { earlierExits[peer.id] = peer.command?.exits }
+        for peer in view.reports { initialExitCounts[peer.id] = peer.command?.exits }
     }
 
     /// Records the failures that a new view shows, and returns how far the move has progressed.
     package mutating func update(with view: ClusterView, at now: Instant) -> Status {
-        let others = view.reports.filter { !drained.contains($0.id) }
+        let others = view.reports.filter { !drainedPeers.contains($0.id) }
         for peer in others { recordFailure(of: peer, at: now) }
         let hasLostReply = previouslyReachablePeers.contains { view.report(of: $0) == nil }
         previouslyReachablePeers = view.reports.map(\.id)
 
-        guard view.reasonServiceIsUnproven(without: drained) != nil else { return .works }
-        guard let leader = view.leaderReport, !drained.contains(leader.id) else {
+        guard view.reasonServiceIsUnproven(without: drainedPeers) != nil else { return .works }
+        guard let leader = view.leaderReport, !drainedPeers.contains(leader.id) else {
             return .undecided
         }
         let isDown = leader.command?.isDown ?? leader.lacksCommand
         let hasUntriedPeer = others.contains { peer in
-            !failed.contains(peer.id) && view.mayLead(peer) && peer.couldReceiveService
+            !failedPeers.contains(peer.id) && view.mayLead(peer) && peer.couldReceiveService
         }
-        if failed.contains(leader.id), !hasUntriedPeer, !hasLostReply, !isRecovering(leader) {
+        if failedPeers.contains(leader.id), !hasUntriedPeer, !hasLostReply, !isRecovering(leader) {
             return .failed
         }
         guard isDown else { return .starting }
         let isStuckHere =
-            failed.contains(leader.id) && exits(of: leader) >= Self.failuresOfOneLeader
+            failedPeers.contains(leader.id)
+            && exitsSinceDrain(on: leader) >= Self.maximumFailuresOnOneLeader
         return isStuckHere ? .failed : .undecided
     }
 
@@ -86,24 +87,26 @@ package struct ServiceMove {
     ///
     /// A second attempt may well succeed, unlike a third.
     private func isRecovering(_ leader: StateReport) -> Bool {
-        leader.command?.state == .running && exits(of: leader) < 2
+        leader.command?.state == .running && exitsSinceDrain(on: leader) < 2
     }
 
     private mutating func recordFailure(of peer: StateReport, at now: Instant) {
         guard let command = peer.command else { return }
-        if earlierExits[peer.id] == nil { earlierExits[peer.id] = command.exits }
+        if initialExitCounts[peer.id] == nil { initialExitCounts[peer.id] = command.exits }
         // A follower keeps reporting its last failure until it leads again, so only the age of the
         // failure shows whether it happened after the drain.
-        let isNew = command.since <= now - start
+        let isNew = command.since <= now - startTime
         // A standby is restarted immediately, so its failure shows only in its exit count.
-        let hasExited = exits(of: peer) > 0 && command.failing != nil
+        let hasExited = exitsSinceDrain(on: peer) > 0 && command.failing != nil
         let hasNewFailure = command.isDown && isNew
-        if hasNewFailure || hasExited { failed.insert(peer.id) }
+        if hasNewFailure || hasExited { failedPeers.insert(peer.id) }
     }
 
     /// Returns how many times the service has exited on a peer since the drain.
-    private func exits(of peer: StateReport) -> UInt64 {
-        guard let exits = peer.command?.exits, let earlier = earlierExits[peer.id] else { return 0 }
+    private func exitsSinceDrain(on peer: StateReport) -> UInt64 {
+        guard let exits = peer.command?.exits, let earlier = initialExitCounts[peer.id] else {
+            return 0
+        }
         return exits - min(exits, earlier)
     }
 }
@@ -111,7 +114,7 @@ package struct ServiceMove {
 extension StateReport {
     /// Whether a leader whose service is failing could hand the service over to this peer.
     fileprivate var couldReceiveService: Bool {
-        guard wouldLead, mayVote != false, catchUp == nil, !lacksCommand else { return false }
+        guard isWillingToLead, mayVote != false, catchUp == nil, !lacksCommand else { return false }
         return command?.failing != .check && command?.failing != .stuck
     }
 }
