@@ -49,7 +49,8 @@ extension ClusterClient {
     ///
     /// It does nothing unless the view shows that a change is in progress or due.
     package func addMembershipBlocker(to view: inout ClusterView, until deadline: Instant) throws {
-        guard let leader = view.leaderReport, leader.isChanging || view.membersDifferFromFile,
+        guard let leader = view.leaderReport,
+            leader.isChangingMembers || view.membersDifferFromFile,
             let index = index(of: leader.id)
         else { return }
         view.waitingFor = try membersReports(ofPeersAt: [index], until: deadline).first?.waitingFor
@@ -60,7 +61,7 @@ extension ClusterView {
     /// Whether any peer is still probing its network path to another peer that this client can
     /// reach.
     fileprivate var isProbingPaths: Bool {
-        reports.contains { $0.untried.contains { report(of: $0) != nil } }
+        reports.contains { $0.membersBeingProbed.contains { report(of: $0) != nil } }
     }
 
     /// Marks a network path between two peers as cut if it has been probed without success for
@@ -77,9 +78,11 @@ extension ClusterView {
         for (index, target) in query.targets.enumerated() {
             guard var report = peers[index].report, let last = target.replies.last else { continue }
             let wasTried = last.requestTime >= start + probeDuration
-            let cut = report.untried.filter { wasTried || report.isLeader || $0 == report.leader }
-            report.unheard = (report.unheard + cut).sorted()
-            report.untried.removeAll(where: cut.contains)
+            let cut = report.membersBeingProbed.filter {
+                wasTried || report.isLeader || $0 == report.leader
+            }
+            report.silentMembers = (report.silentMembers + cut).sorted()
+            report.membersBeingProbed.removeAll(where: cut.contains)
             peers[index].status = .answered(report)
         }
     }

@@ -174,7 +174,7 @@ package struct PeerQuery: Sendable {
         }
         targets[index].unreachable = nil
         if let query = reply.nextPage {
-            guard targets[index].replies.count < Limits.pages else {
+            guard targets[index].replies.count < Limits.maximumPages else {
                 targets[index].replies = []
                 return handle(.tooManyPages, of: index, at: now)
             }

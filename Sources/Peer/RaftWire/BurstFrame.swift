@@ -8,7 +8,7 @@ package import Raft
 /// the burst, and a frame made from that datagram handles the rest at a fifth of the cost. The
 /// frame produces exactly the bytes that the codec would.
 package struct BurstFrame {
-    private let first: [UInt8]
+    private let firstDatagram: [UInt8]
 
     /// The number of bytes before the value of `prevLogTerm`, which all datagrams of the burst
     /// share.
@@ -27,12 +27,14 @@ package struct BurstFrame {
     /// signature.
     package init?(of datagram: [UInt8], signatureBytes: Int = 0) {
         let text = datagram.span
-        guard let head = text.indices.first(where: { text.matches(Word.previousTerm, at: $0) }),
-            let tail = text.indices.last(where: { text.matches(Word.commit, at: $0) }), head < tail,
+        guard
+            let head = text.indices.first(where: { text.matches(FixedText.previousTerm, at: $0) }),
+            let tail = text.indices.last(where: { text.matches(FixedText.commit, at: $0) }),
+            head < tail,
             tail < text.count - signatureBytes
         else { return nil }
-        first = datagram
-        headCount = head + Word.previousTerm.utf8CodeUnitCount
+        firstDatagram = datagram
+        headCount = head + FixedText.previousTerm.utf8CodeUnitCount
         self.tail = tail..<text.count - signatureBytes
         self.signatureBytes = signatureBytes
     }
@@ -45,24 +47,24 @@ package struct BurstFrame {
         -> [UInt8]?
     {
         let last = entries.last?.position ?? previous
-        guard max(last.term.number, last.index.number) <= Limits.number else { return nil }
+        guard max(last.term.number, last.index.number) <= Limits.maximumNumber else { return nil }
         var text = TextBuffer()
-        text.add(first.span.extracting(first: headCount))
+        text.add(firstDatagram.span.extracting(first: headCount))
         text.add(previous.term.number)
-        text.add(Word.previousIndex)
+        text.add(FixedText.previousIndex)
         text.add(previous.index.number)
-        text.add(Word.entries)
+        text.add(FixedText.entries)
         for position in entries.indices {
-            if position > 0 { text.add(Word.comma) }
-            text.add(Word.term)
+            if position > 0 { text.add(FixedText.comma) }
+            text.add(FixedText.term)
             text.add(entries[position].term.number)
-            text.add(Word.index)
+            text.add(FixedText.index)
             text.add(entries[position].index.number)
-            text.add(Word.command)
+            text.add(FixedText.command)
             text.add(base64: entries[position].command)
-            text.add(Word.endOfEntry)
+            text.add(FixedText.endOfEntry)
         }
-        text.add(first.span.extracting(tail))
+        text.add(firstDatagram.span.extracting(tail))
         let bytes = text.finish()
         return bytes.count <= limit ? bytes : nil
     }
@@ -75,7 +77,7 @@ package struct BurstFrame {
     /// codec. This method never traps, whatever the input.
     package func read(_ datagram: [UInt8], into entries: inout [LogEntry], in term: Term) -> Bool {
         let text = datagram.span
-        let frame = first.span
+        let frame = firstDatagram.span
         let end = text.count - signatureBytes - tail.count
         guard end > headCount, var last = entries.last?.position,
             text.matches(frame.extracting(first: headCount), at: 0),
@@ -88,26 +90,27 @@ package struct BurstFrame {
             offset += word.utf8CodeUnitCount
             return true
         }
-        guard text.number(at: &offset) == last.term.number, skip(Word.previousIndex),
-            text.number(at: &offset) == last.index.number, skip(Word.entries)
+        guard text.number(at: &offset) == last.term.number, skip(FixedText.previousIndex),
+            text.number(at: &offset) == last.index.number, skip(FixedText.entries)
         else { return false }
         repeat {
-            guard skip(Word.term), let entryTerm = text.number(at: &offset).map({ Term($0) }),
-                entryTerm >= last.term, entryTerm <= term, skip(Word.index),
-                text.number(at: &offset) == last.index.next.number, skip(Word.command),
-                let command = Base64.decodeJSONString(in: text, at: &offset), skip(Word.endOfEntry)
+            guard skip(FixedText.term), let entryTerm = text.number(at: &offset).map({ Term($0) }),
+                entryTerm >= last.term, entryTerm <= term, skip(FixedText.index),
+                text.number(at: &offset) == last.index.next.number, skip(FixedText.command),
+                let command = Base64.decodeJSONString(in: text, at: &offset),
+                skip(FixedText.endOfEntry)
             else { break }
             last = LogPosition(term: entryTerm, index: last.index.next)
             entries.append(LogEntry(term: entryTerm, index: last.index, command: command))
             if offset == end { return true }
-        } while skip(Word.comma)
+        } while skip(FixedText.comma)
         entries.removeSubrange(count...)
         return false
     }
 }
 
 /// The constant pieces of JSON between the numbers and the commands of an AppendEntries datagram.
-private enum Word {
+private enum FixedText {
     static let previousTerm: StaticString = #""prevLogTerm":"#
     static let previousIndex: StaticString = #","prevLogIndex":"#
     static let entries: StaticString = #","entries":["#
@@ -126,7 +129,7 @@ extension Span<UInt8> {
     fileprivate func number(at offset: inout Int) -> UInt64? {
         let start = offset
         var number: UInt64 = 0
-        while offset < count, number <= Limits.number, case let digit = self[offset] &- 48,
+        while offset < count, number <= Limits.maximumNumber, case let digit = self[offset] &- 48,
             digit < 10
         {
             number = number * 10 + UInt64(digit)
@@ -134,7 +137,7 @@ extension Span<UInt8> {
         }
         let digitCount = offset - start
         let hasLeadingZero = digitCount > 1 && self[start] == UInt8(ascii: "0")
-        guard digitCount > 0, !hasLeadingZero, number <= Limits.number else { return nil }
+        guard digitCount > 0, !hasLeadingZero, number <= Limits.maximumNumber else { return nil }
         return number
     }
 }

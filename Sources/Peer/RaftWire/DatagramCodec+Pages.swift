@@ -19,7 +19,7 @@ extension DatagramCodec {
             .reply(.leaderChanges(page), from: from, sequence: sequence)
         }
         let frame = try bytes(of: reply(LeaderChangePage(changes: [], hasMore: false)))
-        var count = try fitting(changes[...], in: maximumBytes - frame.count) {
+        var count = try countThatFits(changes[...], in: maximumBytes - frame.count) {
             change throws(WireError) in
             var fields = FieldWriter()
             try change.write(to: &fields)
@@ -57,7 +57,7 @@ extension DatagramCodec {
         let frame = try bytes(of: reply("", UInt64(lines.count)))
         // An escaped line feed takes two bytes in JSON. The two quotation marks that `quoted` adds
         // account for them.
-        let count = fitting(rest, in: maximumBytes - frame.count) { $0.quoted.utf8.count }
+        let count = countThatFits(rest, in: maximumBytes - frame.count) { $0.quoted.utf8.count }
         let end = rest.startIndex + count
         let text = rest.prefix(count).map { $0 + "\n" }.joined()
         return try encode(
@@ -69,7 +69,7 @@ extension DatagramCodec {
     /// Each element is measured only once, because anybody may request pages and the work must stay
     /// cheap. The result is at least 1 unless there are no elements, so that the client makes
     /// progress.
-    private func fitting<Element, Failure: Error>(
+    private func countThatFits<Element, Failure: Error>(
         _ elements: ArraySlice<Element>, in room: Int, bytes: (Element) throws(Failure) -> Int
     ) throws(Failure) -> Int {
         var count = 0

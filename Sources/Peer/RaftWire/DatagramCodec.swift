@@ -33,7 +33,9 @@ package struct DatagramCodec: Hashable, Sendable {
     }
 
     /// The limits on how much of the log fits into one AppendEntries datagram.
-    package var replication: ReplicationLimits { Limits.replication(datagramBytes: datagramBytes) }
+    package var replicationLimits: ReplicationLimits {
+        Limits.replication(datagramBytes: datagramBytes)
+    }
 
     /// Decodes a datagram.
     ///
@@ -42,7 +44,7 @@ package struct DatagramCodec: Hashable, Sendable {
     /// - Throws: A ``WireError`` that says why the bytes are not a valid datagram of this cluster.
     package func decode(_ bytes: [UInt8]) throws(WireError) -> Datagram {
         guard bytes.count <= datagramBytes else { throw .tooLong(bytes: bytes.count) }
-        return try datagram(in: bytes)
+        return try parseDatagram(bytes)
     }
 
     /// Returns the cluster name at the start of a datagram if it differs from this cluster's name.

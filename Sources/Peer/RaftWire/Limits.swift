@@ -19,14 +19,14 @@ package enum Limits {
     /// The largest number that a datagram may contain.
     ///
     /// It is 2⁵³ − 1, up to which every JSON parser represents integers exactly.
-    package static let number: UInt64 = 1 << 53 - 1
+    package static let maximumNumber: UInt64 = 1 << 53 - 1
 
     /// The longest round-trip time that a datagram can report.
     ///
     /// A longer value is clamped to this limit, because rejecting the datagram would lose a
     /// heartbeat. A leader ignores replies that take longer than the longest election timeout
     /// anyway.
-    package static let roundTrip = Timing.longestTimeout
+    package static let maximumRoundTrip = Timing.longestTimeout
 
     /// The allowed lengths of a cluster's name in bytes.
     ///
@@ -43,7 +43,7 @@ package enum Limits {
     ///
     /// This is the worst case, with the longest cluster name, 16 digits in every number, and a
     /// signature.
-    static let otherBytes = 560
+    static let appendEntriesOverheadBytes = 560
 
     /// The maximum size in bytes of a response from the key-value store.
     ///
@@ -53,7 +53,7 @@ package enum Limits {
     /// The maximum number of pages that a client accepts for one reply.
     ///
     /// It is many times what the metrics or the leader changes of any cluster need.
-    package static let pages = 4_096
+    package static let maximumPages = 4_096
 
     /// The maximum size of a snapshot in bytes, so that a wrong size in a datagram cannot make a
     /// follower allocate too much memory.
@@ -63,7 +63,7 @@ package enum Limits {
     ///
     /// This covers the field names, the punctuation, two 16-digit numbers, and the comma before the
     /// next entry.
-    static let entryFrameBytes = 64
+    static let entryOverheadBytes = 64
 
     /// The limits on how much of the log fits into an AppendEntries datagram of the standard size.
     package static let replication = replication(datagramBytes: datagramBytes)
@@ -75,7 +75,7 @@ package enum Limits {
     /// and its padding may cost two more bytes for each command.
     static func replication(datagramBytes: Int) -> ReplicationLimits {
         ReplicationLimits(
-            requestBytes: (datagramBytes - otherBytes) / 4 * 3,
-            entryBytes: entryFrameBytes / 4 * 3 + 2)
+            requestBytes: (datagramBytes - appendEntriesOverheadBytes) / 4 * 3,
+            entryBytes: entryOverheadBytes / 4 * 3 + 2)
     }
 }

@@ -58,17 +58,17 @@ extension AppendEntries: WireObject {
             entries: try fields.list("entries"),
             commit: try fields.number("leaderCommit"), cause: fields.electionCause,
             roundTrip: try fields.microsecondsIfPresent("roundTripMicroseconds")
-                .map { min($0, Limits.roundTrip) },
+                .map { min($0, Limits.maximumRoundTrip) },
             snapshot: try fields.contains("snapshot")
                 ? SnapshotPiece(fields.object("snapshot")) : nil)
-        guard hasSoundEntries else { throw fields.malformed("entries") }
+        guard hasValidEntries else { throw fields.malformed("entries") }
     }
 
     /// Whether the request's entries could be part of a valid Raft log.
     ///
     /// Their indexes must continue from ``previous`` without a gap. No entry's term may be lower
     /// than the term before it, or higher than the leader's term.
-    private var hasSoundEntries: Bool {
+    private var hasValidEntries: Bool {
         var last = previous
         for entry in entries {
             guard entry.index == last.index.next, entry.term >= last.term else { return false }
@@ -100,7 +100,8 @@ extension AppendEntries.Reply: WireObject {
             received: (try fields.numberIfPresent("received") as UInt64?).map { Int($0) },
             isAhead: try fields.flagIfPresent("ahead"))
         fitness = try Fitness(fields)
-        held = min(try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.roundTrip)
+        held = min(
+            try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.maximumRoundTrip)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {

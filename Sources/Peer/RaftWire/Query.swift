@@ -76,23 +76,23 @@ package enum Query: Hashable, Sendable {
 
     /// Whether the client must have the cluster's key, because the query changes something or reads
     /// protected data.
-    package var changesSomething: Bool { rpc.changesSomething }
+    package var isPrivileged: Bool { rpc.isPrivileged }
 
     /// Whether the query changes the particular peer that receives it, so that it must not reach
     /// the wrong peer.
     ///
     /// Store requests do not count, because the store is the same on whichever peer leads.
     package var changesReceiver: Bool {
-        if case .store = self { false } else { changesSomething }
+        if case .store = self { false } else { isPrivileged }
     }
 
-    var rpc: RPC { wire.rpc }
+    var rpc: RPC { wireForm.rpc }
 
-    func write(to fields: inout FieldWriter) throws(WireError) { try wire.arguments?(&fields) }
+    func write(to fields: inout FieldWriter) throws(WireError) { try wireForm.arguments?(&fields) }
 
-    private typealias Arguments = (inout FieldWriter) throws(WireError) -> Void
+    private typealias ArgumentWriter = (inout FieldWriter) throws(WireError) -> Void
 
-    private var wire: (rpc: RPC, arguments: Arguments?) {
+    private var wireForm: (rpc: RPC, arguments: ArgumentWriter?) {
         switch self {
         case .state: (.getState, { $0.write(false, "lease") })
         // The argument is written explicitly, because not every release treats a missing `lease` as

@@ -6,25 +6,25 @@ package enum Reply: Hashable, Sendable {
     case state(StateReport)
 
     /// The reply to ``Query/transfer(to:)``.
-    case transfer(TransferReport)
+    case transfer(ControlReport)
 
     /// The reply to ``Query/drain``.
-    case drain(TransferReport)
+    case drain(ControlReport)
 
     /// The reply to ``Query/undrain``.
-    case undrain(TransferReport)
+    case undrain(ControlReport)
 
     /// The reply to ``Query/pause(_:)``.
-    case pause(TransferReport)
+    case pause(ControlReport)
 
     /// The reply to ``Query/vouch``.
-    case vouch(TransferReport)
+    case vouch(ControlReport)
 
     /// The reply to ``Query/members(from:)``.
     case members(MembersPage)
 
     /// The reply to ``Query/recover(gone:)``.
-    case recover(TransferReport)
+    case recover(ControlReport)
 
     /// The reply to ``Query/leaderChanges(after:)``.
     case leaderChanges(LeaderChangePage)
@@ -36,25 +36,25 @@ package enum Reply: Hashable, Sendable {
     case store(StoreReply)
 
     /// Returns whether this reply belongs to the same RPC as the query.
-    package func matches(_ query: Query) -> Bool { wire.rpc.name == query.rpc.name }
+    package func matches(_ query: Query) -> Bool { wireForm.rpc.name == query.rpc.name }
 
     /// The query that fetches the next page of this reply.
     ///
     /// It is `nil` if there are no more pages.
-    package var nextPage: Query? { wire.report.nextPage }
+    package var nextPage: Query? { wireForm.report.nextPage }
 
     /// The peer id that the body of the reply gives as its sender.
     ///
     /// It is `nil` for replies that contain no such id.
-    package var claimedSender: NodeID? { wire.report.claimedSender }
+    package var claimedSender: NodeID? { wireForm.report.claimedSender }
 
     /// The outcome of a control request such as Transfer, Drain or Pause.
     ///
     /// It is `nil` in the reply to any other query.
-    package var transferReport: TransferReport? { wire.report as? TransferReport }
+    package var controlReport: ControlReport? { wireForm.report as? ControlReport }
 
     /// The RPC that carries this reply, and the object that encodes the reply's fields.
-    var wire: (rpc: RPC, report: any Report) {
+    var wireForm: (rpc: RPC, report: any ReplyBody) {
         switch self {
         case .state(let report): (.getState, report)
         case .transfer(let report): (.transfer, report)
@@ -72,7 +72,7 @@ package enum Reply: Hashable, Sendable {
 }
 
 /// A type that is encoded as the `reply` object of a datagram to a client.
-protocol Report: WireObject {
+protocol ReplyBody: WireObject {
     /// The query that fetches the next page of this reply.
     ///
     /// It is `nil` if there are no more pages.
@@ -84,7 +84,7 @@ protocol Report: WireObject {
     var claimedSender: NodeID? { get }
 }
 
-extension Report {
+extension ReplyBody {
     var nextPage: Query? { nil }
     var claimedSender: NodeID? { nil }
 }

@@ -61,7 +61,7 @@ struct StoreConversation: Sendable {
     private var inFlight: [Int] = []
     /// The index of the first datagram that has not been sent yet.
     private var nextUnsentIndex = 0
-    private var response: JoinedPieces?
+    private var response: PieceAssembler?
 
     /// The most recently measured round-trip time.
     private var roundTrip = Duration.zero
@@ -120,7 +120,7 @@ struct StoreConversation: Sendable {
             nextUnsentIndex += 1
         }
         return inFlight.filter { datagrams[$0].nextSendTime <= now }.map { index in
-            let query = Query.store(StoreDatagram(number: number, datagrams[index].content))
+            let query = Query.store(StoreDatagram(requestID: number, datagrams[index].content))
             datagrams[index].nextSendTime =
                 now + roundTrip + RetryPolicy.once.retryDelay(after: datagrams[index].attempt)
             datagrams[index].attempt += 1
@@ -201,18 +201,18 @@ struct StoreConversation: Sendable {
             leader = peer
             // An oversized response is replaced by an empty one, which the caller treats as not
             // understood.
-            guard piece.wholeBytes <= Limits.storeResponseBytes else {
+            guard piece.totalBytes <= Limits.storeResponseBytes else {
                 return outcome = .response([])
             }
-            response = JoinedPieces(wholeBytes: piece.wholeBytes)
+            response = PieceAssembler(totalBytes: piece.totalBytes)
             firstSequence += UInt64(datagrams.count)
-            datagrams = Piece.offsets(of: piece.wholeBytes).filter { $0 != piece.offset }
+            datagrams = Piece.offsets(of: piece.totalBytes).filter { $0 != piece.offset }
                 .map { OutgoingDatagram(peer: peer, content: .response(from: $0)) }
             inFlight = []
             nextUnsentIndex = 0
         }
         response?.add(piece)
-        if let whole = response?.whole { outcome = .response(whole) }
+        if let payload = response?.payload { outcome = .response(payload) }
     }
 
     /// Handles a peer that has rejected the request or is unreachable.

@@ -163,7 +163,8 @@ extension Verdict {
         case .tooFar:
             (
                 "\(names) \(are) too far from the leader to renew its lease in time",
-                electionTimeoutAdvice(view.leaderReport?.fittingTimeout) ?? Observation.advice(nil)
+                electionTimeoutAdvice(view.leaderReport?.suggestedElectionTimeout)
+                    ?? Observation.advice(nil)
             )
         case .slowRoundTrip:
             (
@@ -250,7 +251,8 @@ extension Verdict {
         case .interrupted:
             (
                 "a lapsed lease has ended the service on \(names) \(detail) within an hour",
-                electionTimeoutAdvice(view.reports.compactMap(\.command?.sparingTimeout).max())
+                electionTimeoutAdvice(
+                    view.reports.compactMap(\.command?.suggestedElectionTimeout).max())
                     ?? "find out why \(isLoopback ? "a peer" : "the network or a machine") was silent"
             )
         case .successorsDrained, .drained:

@@ -109,15 +109,15 @@ struct PeerQueryTests {
         for (index, ids) in silent.enumerated() {
             let id = NodeID(UInt64(index + 1))
             var answer = report(id, index == 0 ? .leader : .follower, 4, leader: NodeID(1))
-            answer.untried = ids.map { NodeID($0) }
+            answer.membersBeingProbed = ids.map { NodeID($0) }
             query.handle(
                 .reply(.state(answer), from: index, sequence: 100 + UInt64(index)),
                 at: instant(index == 2 ? 400 : 1))
         }
         var view = query.view(of: try cluster(of: 3), at: instant(500))
         view.markUnconfirmedPathsAsCut(of: query, since: instant(0))
-        #expect(view.reports.map(\.unheard) == [[NodeID(3)], [], [NodeID(1)]])
-        #expect(view.reports.map(\.untried) == [[], [NodeID(3)], [NodeID(2)]])
+        #expect(view.reports.map(\.silentMembers) == [[NodeID(3)], [], [NodeID(1)]])
+        #expect(view.reports.map(\.membersBeingProbed) == [[], [NodeID(3)], [NodeID(2)]])
     }
 
     @Test("only the answer that is awaited counts, and it counts once")

@@ -16,11 +16,13 @@ struct DistantFollowerTests {
             rig.pass(.milliseconds(10))
             replies += rig.sent.filter { $0.to == 3 }.map { (arrival(time), $0.sequence) }
             rig.oblige([2])
-            var isDistant = rig.server.state(at: rig.now).distant == [NodeID(3)]
+            var isDistant = rig.server.state(at: rig.now).distantFollowers == [NodeID(3)]
             while let first = replies.first, first.due <= time {
                 replies.removeFirst()
                 rig.hear(.appendEntriesReply(reply), from: 3, sequence: first.sequence)
-                if rig.server.state(at: rig.now).distant == [NodeID(3)] { isDistant = true }
+                if rig.server.state(at: rig.now).distantFollowers == [NodeID(3)] {
+                    isDistant = true
+                }
             }
             return isDistant
         }
@@ -36,12 +38,12 @@ struct DistantFollowerTests {
         let first = try #require(times.first)
         #expect(first <= roundTrip + 110)
         #expect(times == Array(stride(from: first, to: 4_000, by: 10)))
-        #expect(rig.state()?.fittingTimeout == .milliseconds(3 * (100 + roundTrip)))
+        #expect(rig.state()?.suggestedElectionTimeout == .milliseconds(3 * (100 + roundTrip)))
         var silent = rig
         silent.leadOn(for: .seconds(2), [2])
         rig.leadOn(for: .milliseconds(200))
-        #expect(silent.state()?.distant == [])
-        #expect(rig.state()?.distant == [])
+        #expect(silent.state()?.distantFollowers == [])
+        #expect(rig.state()?.distantFollowers == [])
     }
 
     @Test("a pause does not make a follower distant")

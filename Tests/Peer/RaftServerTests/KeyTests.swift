@@ -68,7 +68,7 @@ struct KeyTests {
     func forged() {
         var keyed = KeyedRig()
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
-        let highest = keyed.signed(KeyedRig.heartbeat(from: 2, term: Limits.number), from: 2)
+        let highest = keyed.signed(KeyedRig.heartbeat(from: 2, term: Limits.maximumNumber), from: 2)
         var forged = highest
         forged[forged.count - 5] ^= 1
         let before = keyed.rig.server.node

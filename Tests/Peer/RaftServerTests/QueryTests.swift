@@ -7,7 +7,7 @@ import Testing
 @Suite("Client queries")
 struct QueryTests {
     private func transfer(_ rig: inout Rig, to id: UInt64?, from client: SocketAddress = Rig.client)
-        -> TransferReport?
+        -> ControlReport?
     {
         guard
             case .transfer(let report)? = rig.ask(.transfer(to: id.map(NodeID.init)), from: client)
@@ -60,7 +60,7 @@ struct QueryTests {
         rig.lead()
         _ = rig.ask(.transfer(to: NodeID(2)), at: .ipv6)
         #expect(rig.server.node.lease(at: rig.now) != nil)
-        let inquiry = Query.store(StoreDatagram(number: 1, .request(Piece(of: [0], at: 0))))
+        let inquiry = Query.store(StoreDatagram(requestID: 1, .request(Piece(of: [0], at: 0))))
         #expect(rig.ask(inquiry, at: .ipv6) == .store(.forbidden))
         #expect(rig.ask(inquiry, at: .ipv4) != .store(.forbidden))
     }

@@ -112,7 +112,7 @@ struct ReplayWarningTests {
         for _ in 1...2 { keyed.deliver(heartbeat(), from: 2) }
         #expect(suspects == [])
         for _ in 1...3 { keyed.deliver(heartbeat(), from: 2) }
-        #expect(keyed.rig.state()?.replayed == [NodeID(2)])
+        #expect(keyed.rig.state()?.replayingPeers == [NodeID(2)])
         #expect(keyed.rig.messages(of: "peerReverted").count == 1)
 
         keyed.rig.pass(.seconds(2))
@@ -149,7 +149,7 @@ struct ReplayWarningTests {
     }
 
     /// The peers that peer 1 reports for their replays.
-    private var suspects: [NodeID] { keyed.rig.server.state(at: keyed.rig.now).replayed }
+    private var suspects: [NodeID] { keyed.rig.server.state(at: keyed.rig.now).replayingPeers }
 
     private mutating func heartbeat() -> [UInt8] {
         keyed.signed(KeyedRig.heartbeat(from: 2), from: 2)

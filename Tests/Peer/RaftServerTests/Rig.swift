@@ -180,7 +180,7 @@ struct Rig {
 
     /// Sends an operator's request, and returns the reply.
     mutating func steer(_ query: Query = .drain, from client: SocketAddress = client)
-        -> TransferReport?
+        -> ControlReport?
     {
         switch ask(query, from: client) {
         case .drain(let report)?, .undrain(let report)?, .pause(let report)?, .vouch(let report)?:

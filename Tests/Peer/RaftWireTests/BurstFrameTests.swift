@@ -24,7 +24,7 @@ struct BurstFrameTests {
 
     @Test(
         "a frame writes the bytes of the codec, and reads them back",
-        arguments: [8, 99, Limits.number - 3], [[0], [1, 2, 3], [430]])
+        arguments: [8, 99, Limits.maximumNumber - 3], [[0], [1, 2, 3], [430]])
     func sameBytes(index: UInt64, sizes: [Int]) throws {
         let first = entry(4, index)
         let next = sizes.indices.map { entry(5, index + 1 + UInt64($0), bytes: sizes[$0]) }

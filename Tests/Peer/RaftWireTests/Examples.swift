@@ -69,7 +69,7 @@ extension Example {
     private static func peer(_ rpc: String, _ body: String, _ message: Message) -> Example {
         Example(
             #"{"v":1,"cluster":"demo","from":0,"to":2,"seq":9007199254740991,"rpc":"\#(rpc)",\#(body)}"#,
-            .peer(from: NodeID(0), to: NodeID(2), sequence: Limits.number, message))
+            .peer(from: NodeID(0), to: NodeID(2), sequence: Limits.maximumNumber, message))
     }
 
     private static let messages = [
@@ -218,8 +218,10 @@ extension Example {
                     id: NodeID(3), role: .follower, term: Term(4), leader: nil, votedFor: nil,
                     commitIndex: .zero, lastLog: .zero, mayVote: false, configuration: digest,
                     command: CommandReport(
-                        state: .backingOff, process: 812, since: .milliseconds(40), exits: 3,
-                        lastStatus: 137, nextTry: .milliseconds(360), reason: "no such file")))),
+                        state: .backingOff, processID: 812, timeInState: .milliseconds(40),
+                        exits: 3,
+                        lastStatus: 137, timeUntilRestart: .milliseconds(360),
+                        reason: "no such file")))),
         answer(
             "GetState",
             #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"refusingPeers":"0,2"}"#,
@@ -282,12 +284,13 @@ extension Example {
             .metrics(.init(text: "raft_role{role=\"leader\"} 1\n", next: nil))),
         query(
             "Store", #"{"question":7,"offset":0,"bytes":3,"data":"AAEC"}"#,
-            .store(.init(number: 7, .request(.init(offset: 0, wholeBytes: 3, data: [0, 1, 2]))))),
+            .store(.init(requestID: 7, .request(.init(offset: 0, totalBytes: 3, data: [0, 1, 2]))))),
         query(
-            "Store", #"{"question":7,"from":624}"#, .store(.init(number: 7, .response(from: 624)))),
+            "Store", #"{"question":7,"from":624}"#,
+            .store(.init(requestID: 7, .response(from: 624)))),
         answer(
             "Store", #"{"status":"answer","offset":0,"bytes":3,"data":"AAEC"}"#,
-            .store(.response(.init(offset: 0, wholeBytes: 3, data: [0, 1, 2])))),
+            .store(.response(.init(offset: 0, totalBytes: 3, data: [0, 1, 2])))),
         answer("Store", #"{"status":"incomplete"}"#, .store(.incomplete)),
         answer("Store", #"{"status":"pending"}"#, .store(.pending)),
         answer("Store", #"{"status":"unknownQuestion"}"#, .store(.unknownRequest)),

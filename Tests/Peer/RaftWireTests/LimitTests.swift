@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Limits")
 struct LimitTests {
-    private let greatest = Limits.number
+    private let greatest = Limits.maximumNumber
     private let digest = ConfigurationDigest(Membership([NodeID(1)]), Timing(), layout: [])
     private let crowded = DatagramCodec(cluster: String(repeating: "x", count: 64))
 
@@ -39,14 +39,14 @@ struct LimitTests {
         "a query is padded to leave room for its reply",
         arguments: [
             (Query.state, 768), (.transfer(to: NodeID(2)), 768), (.leaderChanges(after: 0), 1_200),
-            (.metrics(after: Limits.number), 1_200),
+            (.metrics(after: Limits.maximumNumber), 1_200),
         ])
     func padding(_ query: Query, _ count: Int) throws {
-        let bytes = try codec.encode(.query(query, sequence: Limits.number))
+        let bytes = try codec.encode(.query(query, sequence: Limits.maximumNumber))
         #expect(bytes.count == count)
         #expect(bytes.last == UInt8(ascii: " "))
         #expect(query.datagramBytes == count)
-        #expect(try codec.decode(bytes) == .query(query, sequence: Limits.number))
+        #expect(try codec.decode(bytes) == .query(query, sequence: Limits.maximumNumber))
     }
 
     @Test(
@@ -79,7 +79,8 @@ struct LimitTests {
             id: id, role: .follower, term: Term(10_000), leader: NodeID(2), votedFor: NodeID(2),
             commitIndex: index, lastLog: LogPosition(term: Term(10_000), index: index),
             cause: "handover", mayVote: true, configuration: digest, key: "0a1b2c3d",
-            command: CommandReport(state: .running, process: 1_234_567, since: .seconds(1_000_000)))
+            command: CommandReport(
+                state: .running, processID: 1_234_567, timeInState: .seconds(1_000_000)))
         report.electionTimer = .milliseconds(600)
         report.version = "0.2.0"
         report.isDiskFull = true
@@ -101,12 +102,12 @@ struct LimitTests {
     func longestPiece() throws {
         let piece = Piece(
             offset: Int(greatest) / Limits.pieceBytes * Limits.pieceBytes - Limits.pieceBytes,
-            wholeBytes: Int(greatest),
+            totalBytes: Int(greatest),
             data: [UInt8](repeating: 255, count: Limits.pieceBytes))
         let reply = Datagram.reply(
             .store(.response(piece)), from: NodeID(greatest), sequence: greatest)
         let query = Datagram.query(
-            .store(StoreDatagram(number: greatest, .request(piece))), sequence: greatest)
+            .store(StoreDatagram(requestID: greatest, .request(piece))), sequence: greatest)
         for datagram in [reply, query] {
             let bytes = try crowded.encode(datagram, maximumBytes: 1_100)
             #expect(try crowded.decode(bytes) == datagram)
@@ -135,10 +136,10 @@ struct LimitTests {
     @Test("an out-of-range number fails at the sender")
     func numberTooGreat() {
         #expect(throws: WireError.malformed(field: "args.term")) {
-            try codec.encode(append([], after: .zero, term: Limits.number + 1))
+            try codec.encode(append([], after: .zero, term: Limits.maximumNumber + 1))
         }
         #expect(throws: WireError.malformed(field: "seq")) {
-            try codec.encode(.query(.state, sequence: Limits.number + 1))
+            try codec.encode(.query(.state, sequence: Limits.maximumNumber + 1))
         }
     }
 
@@ -201,7 +202,7 @@ struct LimitTests {
                 AppendEntries(
                     term: Term(term), leader: NodeID(greatest), previous: after, entries: entries,
                     commit: LogIndex(greatest), cause: .leadershipTransfer,
-                    roundTrip: Limits.roundTrip)),
+                    roundTrip: Limits.maximumRoundTrip)),
             configuration: digest)
     }
 }

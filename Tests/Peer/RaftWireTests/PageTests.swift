@@ -109,7 +109,9 @@ struct PageTests {
         #expect(text == lines.map { $0 + "\n" }.joined())
     }
 
-    @Test("an offset past the last line gives an empty final page", arguments: [2, Limits.number])
+    @Test(
+        "an offset past the last line gives an empty final page",
+        arguments: [2, Limits.maximumNumber])
     func behindTheEnd(_ after: UInt64) throws {
         let bytes = try codec.encode(
             metrics: ["one", "two"], after: after, from: NodeID(1), sequence: 2,

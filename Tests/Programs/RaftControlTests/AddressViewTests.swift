@@ -16,7 +16,8 @@ struct AddressViewTests {
         try changedView { reports in
             reports[0].holdsLease = true
             for (index, address) in addresses.enumerated() {
-                var command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)
+                var command = CommandReport(
+                    state: index == 0 ? .running : .idle, timeInState: .zero)
                 command.addresses = address
                 command.holdsAddresses = index == 0
                 command.hasStrayAddress = index + 1 == stray

@@ -25,7 +25,9 @@ struct CheckTests {
         "if any peer guards a command, the round trip must leave it the time to stop",
         arguments: 0...2)
     func guardedCommand(of peer: Int) throws {
-        let view = try changedView { $0[peer].command = CommandReport(state: .idle, since: .zero) }
+        let view = try changedView {
+            $0[peer].command = CommandReport(state: .idle, timeInState: .zero)
+        }
         let found = view.slowRoundTripFindings([.milliseconds(110), .milliseconds(111)], Timing())
         let advice = #"in cluster.json, set "electionTimeoutMilliseconds": [700, 1400]"#
         #expect(found == [Finding(.slowRoundTrip, [NodeID(2)], detail: advice)])

@@ -75,7 +75,7 @@ extension CommandTests {
             #expect(peers.run("undrain 3").text == "peer 3 may lead; peer 2 leads term 5\n")
             #expect(peers.change { $0.drained } == [1])
             #expect(peers.run("vouch 3 --never-ran").text == "peer 3 may vote\n")
-            #expect(peers.asked(of: 3).filter(\.changesSomething).last == .vouch)
+            #expect(peers.asked(of: 3).filter(\.isPrivileged).last == .vouch)
             #expect(peers.run("vouch 3").status == .usage)
             #expect(
                 peers.run("drain").error.hasPrefix(

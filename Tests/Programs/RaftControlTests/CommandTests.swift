@@ -71,7 +71,7 @@ struct CommandTests {
             for (state, status) in [
                 (CommandReport.State.running, RaftPOSIX.ExitStatus.done), (.starting, .no),
             ] {
-                peers.change { $0.command = CommandReport(state: state, since: .zero) }
+                peers.change { $0.command = CommandReport(state: state, timeInState: .zero) }
                 #expect(peers.run("leader --here --running").status == status)
             }
             peers.change { $0.leader = nil }
@@ -121,7 +121,7 @@ struct CommandTests {
             #expect(metrics.text.contains(#"code="unreachable",severity="fault""#))
             #expect(!metrics.text.contains(#"severity="outage""#))
 
-            peers.change { $0.command = CommandReport(state: .starting, since: .zero) }
+            peers.change { $0.command = CommandReport(state: .starting, timeInState: .zero) }
             let outage = #"raft_peer_outage{cluster="demo",peer="1",code="serviceNotRunning"} 1"#
             #expect(peers.run("metrics --here 1").text.contains(outage))
         }
@@ -228,14 +228,14 @@ struct CommandTests {
         try with { peers in
             peers.change {
                 ($0.handsOver, $0.command) = (
-                    false, CommandReport(state: .stopping, since: .seconds(1))
+                    false, CommandReport(state: .stopping, timeInState: .seconds(1))
                 )
             }
             Thread.detachNewThread {
                 // This takes longer than the timeout and its first extension together.
                 for _ in 1...30 {
                     Poll.sleep(for: .milliseconds(100))
-                    peers.change { $0.command?.since += .milliseconds(100) }
+                    peers.change { $0.command?.timeInState += .milliseconds(100) }
                 }
                 peers.change { ($0.leader, $0.term) = (3, 5) }
             }

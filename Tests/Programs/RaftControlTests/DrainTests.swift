@@ -10,13 +10,14 @@ import Testing
 
 @Suite("A drain keeps the service running, or brings it back")
 struct DrainTests {
-    private static let idle = CommandReport(state: .idle, since: .seconds(60))
-    private static let running = CommandReport(state: .running, since: .seconds(60))
-    private static let starting = CommandReport(state: .starting, since: .zero)
-    private static let broken = CommandReport(state: .cannotStart, since: .zero, reason: "no file")
+    private static let idle = CommandReport(state: .idle, timeInState: .seconds(60))
+    private static let running = CommandReport(state: .running, timeInState: .seconds(60))
+    private static let starting = CommandReport(state: .starting, timeInState: .zero)
+    private static let broken = CommandReport(
+        state: .cannotStart, timeInState: .zero, reason: "no file")
 
     private static func exited(_ count: UInt64, ago: Duration = .zero) -> CommandReport {
-        CommandReport(state: .backingOff, since: ago, exits: count, lastStatus: 1)
+        CommandReport(state: .backingOff, timeInState: ago, exits: count, lastStatus: 1)
     }
 
     /// Peer 1 runs the service, and peer 2 is its only successor, where the service does this.
@@ -91,7 +92,7 @@ struct DrainTests {
         var failsCheck = Self.idle
         failsCheck.failing = .check
         let oldFailure = Self.exited(1, ago: .seconds(60))
-        let justStarted = CommandReport(state: .running, since: .zero, exits: 1)
+        let justStarted = CommandReport(state: .running, timeInState: .zero, exits: 1)
         // Peer 3 is drained. Each case has the reports of the leader, peer 1, and of peer 2.
         let cases: [(CommandReport, CommandReport, ServiceMoveTracker.Status)] = [
             (Self.running, Self.exited(1), .works),

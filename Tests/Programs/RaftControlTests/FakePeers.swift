@@ -206,10 +206,10 @@ extension FakePeers.World {
         age = .zero
     }
 
-    private mutating func change(_ body: (inout Self) -> Void) -> TransferReport {
+    private mutating func change(_ body: (inout Self) -> Void) -> ControlReport {
         let before = (leader: leader.map { NodeID($0) }, term: Term(term))
         if refusal == nil { body(&self) }
-        return TransferReport(
+        return ControlReport(
             isAccepted: refusal == nil, leader: before.leader, term: before.term, reason: refusal)
     }
 }

@@ -20,7 +20,8 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
             disk: 9, clusterID: 7, version: .init(Term(4), 1))
         reports[index].members = file.peers.map(\.id)
         reports[index].version = "0.3.0"
-        reports[index].command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)
+        reports[index].command = CommandReport(
+            state: index == 0 ? .running : .idle, timeInState: .zero)
         reports[index].mayVote = true
         reports[index].holdsLease = index == 0
     }
@@ -78,12 +79,12 @@ struct FindingTests {
 
     @Test("a cut between two followers is named, and costs one spare peer")
     func cutPath() throws {
-        let three = try servingView { $0[1].unheard = [NodeID(3)] }
+        let three = try servingView { $0[1].silentMembers = [NodeID(3)] }
         #expect(three.sparePeerCount == 0)
         #expect(gates(three) == [false, false])
         #expect(
             three.texts.map { $0.prefix(42) } == ["the path between peer 2 and peer 3 is cut:"])
-        let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
+        let five = try servingView(of: 5) { $0[1].silentMembers = [NodeID(3)] }
         #expect(five.sparePeerCount == 1)
         #expect(gates(five) == [true, true])
         #expect(five.texts == three.texts)
@@ -91,13 +92,13 @@ struct FindingTests {
 
     @Test("followers that could not elect a leader for their cut path are not ready")
     func cutMajority() throws {
-        let three = try servingView { $0[1].unheard = [NodeID(3)] }
+        let three = try servingView { $0[1].silentMembers = [NodeID(3)] }
         let reason = "its path to another follower is cut"
         #expect(three.peers.map(three.notReadyMessage) == [nil, reason, reason])
         #expect(three.verdict.rolloutBlockers == three.pathFindings)
         #expect(
             three.peers.map { three.cutPath(afterLossOf: [$0.id]) != nil } == [true, false, false])
-        let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
+        let five = try servingView(of: 5) { $0[1].silentMembers = [NodeID(3)] }
         #expect(five.peers.compactMap(five.notReadyMessage) == [])
     }
 
@@ -112,7 +113,7 @@ struct FindingTests {
     func failedFollowers() throws {
         func view(_ indices: Int..., status: UInt64 = 1, ago seconds: Int) throws -> ClusterView {
             let failed = CommandReport(
-                state: .backingOff, since: .seconds(seconds), exits: 1, lastStatus: status)
+                state: .backingOff, timeInState: .seconds(seconds), exits: 1, lastStatus: status)
             return try servingView { for index in indices { $0[index].command = failed } }
         }
         #expect(try view(1, ago: 3_600).codes + view(1, 2, ago: 3_600).codes == [.failedBefore])
@@ -125,7 +126,7 @@ struct FindingTests {
 
     @Test("a peer that hears no other is named once, and is not ready")
     func shutOut() throws {
-        let view = try servingView(of: 5) { $0[2].unheard = [1, 2, 4, 5].map(NodeID.init) }
+        let view = try servingView(of: 5) { $0[2].silentMembers = [1, 2, 4, 5].map(NodeID.init) }
         #expect(
             view.texts.map { $0.prefix { $0 != ":" } } == [
                 "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
@@ -137,15 +138,17 @@ struct FindingTests {
 
     @Test("a rollout waits for paths that are still being tried")
     func untriedPath() throws {
-        #expect(try gates(servingView { $0[1].untried = [NodeID(3)] }) == [true, false])
+        #expect(try gates(servingView { $0[1].membersBeingProbed = [NodeID(3)] }) == [true, false])
     }
 
     @Test("an unheard peer whose datagrams count as replayed may be reverted, and is no spare")
     func revertedPeer() throws {
-        func view(of count: Int, unheard: [UInt64], replayed: [UInt64]) throws -> ClusterView {
+        func view(of count: Int, unheard silentMembers: [UInt64], replayed replayingPeers: [UInt64])
+            throws -> ClusterView
+        {
             try servingView(of: count) { reports in
-                reports[0].unheard = unheard.map { NodeID($0) }
-                reports[0].replayed = replayed.map { NodeID($0) }
+                reports[0].silentMembers = silentMembers.map { NodeID($0) }
+                reports[0].replayingPeers = replayingPeers.map { NodeID($0) }
             }
         }
         let reverted = try view(of: 3, unheard: [3], replayed: [3])
@@ -311,12 +314,14 @@ struct FindingTests {
 
     @Test("a change of the members holds up a rollout")
     func changing() throws {
-        #expect(try gates(servingView { $0[0].isChanging = true }) == [true, false])
+        #expect(try gates(servingView { $0[0].isChangingMembers = true }) == [true, false])
     }
 
     @Test("a refused reload is a fault with its reason, and one that needs a restart a warning")
     func reloads() throws {
-        let refused = try servingView { for index in 0...1 { $0[index].refusal = "line 2: bad" } }
+        let refused = try servingView {
+            for index in 0...1 { $0[index].reloadError = "line 2: bad" }
+        }
         #expect(gates(refused) == [false, false])
         #expect(
             refused.texts == [

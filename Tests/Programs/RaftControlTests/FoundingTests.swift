@@ -152,21 +152,21 @@ struct FoundingTests {
             report.command = command
             return FirstStartStatus(report)
         }
-        var failing = CommandReport(state: .failingCheck, since: .zero)
+        var failing = CommandReport(state: .failingCheck, timeInState: .zero)
         #expect(start(failing) == .pending)
         failing.failing = .check
         #expect(start(failing) == .failed("fails its check"))
-        var unchecked = CommandReport(state: .running, since: .seconds(9))
+        var unchecked = CommandReport(state: .running, timeInState: .seconds(9))
         unchecked.isUnchecked = true
         #expect(start(unchecked) == .pending)
         unchecked.failedCheck = true
         #expect(start(unchecked) == .failed("failed its check"))
         #expect(start(nil) == .pending)
-        #expect(start(.init(state: .starting, since: .seconds(9))) == .pending)
-        #expect(start(.init(state: .running, since: .milliseconds(499))) == .pending)
-        #expect(start(.init(state: .running, since: .milliseconds(500))) == .done)
+        #expect(start(.init(state: .starting, timeInState: .seconds(9))) == .pending)
+        #expect(start(.init(state: .running, timeInState: .milliseconds(499))) == .pending)
+        #expect(start(.init(state: .running, timeInState: .milliseconds(500))) == .done)
         #expect(
-            start(.init(state: .idle, since: .zero, exits: 1, lastStatus: 3))
+            start(.init(state: .idle, timeInState: .zero, exits: 1, lastStatus: 3))
                 == .failed("exited with status 3"))
     }
 }

@@ -55,7 +55,7 @@ struct PrecedenceTests {
         let new = digest(UInt64(count), timeout: .seconds(1))
         var view = try servingView(of: count) { reports in
             for index in reports.indices where index != 1 {
-                reports[index].unheard = [NodeID(2)]
+                reports[index].silentMembers = [NodeID(2)]
                 reports[index].restartKeys = "timeouts"
             }
             reports[1].configuration = new
@@ -89,13 +89,13 @@ struct PrecedenceTests {
     @Test("a follower that is too far away is no spare, and holds up a rollout")
     func tooFar() throws {
         let view = try servingView {
-            ($0[0].distant, $0[0].fittingTimeout) = ([NodeID(3)], .seconds(1))
+            ($0[0].distantFollowers, $0[0].suggestedElectionTimeout) = ([NodeID(3)], .seconds(1))
         }
         #expect(view.sparePeerCount == 0)
         #expect(view.verdict.rolloutBlockers.map(\.code) == [.tooFar])
         #expect(view.texts[0].contains("[1000, 2000]"))
         #expect(view.reasonNotToStop([NodeID(2)])?.hasSuffix("too far from the leader)") == true)
-        let five = try servingView(of: 5) { $0[0].distant = [NodeID(3)] }
+        let five = try servingView(of: 5) { $0[0].distantFollowers = [NodeID(3)] }
         #expect(five.codes == [.tooFar])
         #expect(five.verdict.isReady)
     }
@@ -104,7 +104,7 @@ struct PrecedenceTests {
     func interrupted() throws {
         let view = try servingView {
             $0[0].command?.interruptions = 4
-            $0[0].command?.sparingTimeout = .seconds(3)
+            $0[0].command?.suggestedElectionTimeout = .seconds(3)
         }
         #expect(view.verdict.passesCheck)
         #expect(view.verdict.isReady)
@@ -142,7 +142,7 @@ struct PrecedenceTests {
 
     @Test("a failed check has no exit status, and its machine is not called idle")
     func failedCheck() throws {
-        var command = CommandReport(state: .backingOff, since: .zero, lastStatus: 0)
+        var command = CommandReport(state: .backingOff, timeInState: .zero, lastStatus: 0)
         command.failedCheck = true
         command.failures = 3
         let view = try servingView { $0[1].command = command }

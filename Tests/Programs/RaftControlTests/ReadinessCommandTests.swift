@@ -37,11 +37,11 @@ struct ReadinessCommandTests {
         arguments: [nil, CatchUpProgress.entries(missing: 600)])
     func drainWithoutWarmSuccessor(_ catchUp: CatchUpProgress?) throws {
         try with { peers in
-            var standby = CommandReport(state: .running, since: .zero)
+            var standby = CommandReport(state: .running, timeInState: .zero)
             standby.standby = .warming
             peers.change { [standby] world in
                 world.catchUp = catchUp
-                world.command = CommandReport(state: .running, since: .zero)
+                world.command = CommandReport(state: .running, timeInState: .zero)
                 world.standby = standby
             }
             let context = try peers.context("drain 1 --timeout 2s", on: Paper())
@@ -60,7 +60,7 @@ struct ReadinessCommandTests {
         arguments: [(1, false, false), (2, true, false), (2, false, true)])
     func served(seconds: Int, isUnchecked: Bool, mayGo: Bool) throws {
         let view = try servingView {
-            $0[0].command?.since = .seconds(seconds)
+            $0[0].command?.timeInState = .seconds(seconds)
             $0[0].command?.isUnchecked = isUnchecked
         }
         #expect((view.reasonServiceIsUnproven(without: [NodeID(2)]) == nil) == mayGo)
@@ -69,7 +69,7 @@ struct ReadinessCommandTests {
     @Test("drain --all does not rely on a peer that still counts as failing")
     func failing() throws {
         let view = try servingView {
-            $0[0].command?.since = .seconds(3)
+            $0[0].command?.timeInState = .seconds(3)
             $0[0].command?.failing = .run
             for index in 1...2 { $0[index].command?.failing = .check }
         }
@@ -127,7 +127,7 @@ struct ReadinessCommandTests {
     @Test("check fails, and says why, while the service does not run")
     func check() throws {
         try with { peers in
-            peers.change { $0.command = CommandReport(state: .idle, since: .zero) }
+            peers.change { $0.command = CommandReport(state: .idle, timeInState: .zero) }
             let outcome = peers.run("check --timeout 10s")
             #expect(outcome.status == .no)
             #expect(outcome.text.contains("✗ the service does not run on peer 1 at present: "))

@@ -25,8 +25,8 @@ func faultyViews() throws -> [ClusterView] {
         { $0.isDrained = true }, { $0.priority = 0 }, { $0.mayVote = false },
         { $0.isDiskFull = true }, { $0.isDiskHung = true }, { $0.holdsLease = false },
         { $0.diskFault = DiskFault.allCases[below(4)] }, { $0.catchUp = .entries(missing: 600) },
-        { $0.unheard = [$0.id == two ? one : two] }, { $0.untried = [two] },
-        { $0.isChanging = true }, { $0.refusal = "bad" }, { $0.restartKeys = "keyFile" },
+        { $0.silentMembers = [$0.id == two ? one : two] }, { $0.membersBeingProbed = [two] },
+        { $0.isChangingMembers = true }, { $0.reloadError = "bad" }, { $0.restartKeys = "keyFile" },
         { $0.mayBootstrap = false }, { $0.peersWithOtherClusterID = [two] },
         { $0.commitIndex = LogIndex(3) },
         {
@@ -42,13 +42,14 @@ func faultyViews() throws -> [ClusterView] {
         },
         { $0.command = nil }, { $0.command?.state = CommandReport.State.allCases[below(7)] },
         { $0.command?.standby = .warming }, { $0.command?.standby = .ready },
-        { $0.command?.reason = "no" }, { $0.command?.failures = 3 }, { $0.command?.cleanup = "x" },
+        { $0.command?.reason = "no" }, { $0.command?.failures = 3 },
+        { $0.command?.cleanupFailure = "x" },
         { $0.command?.mayEscape = true }, { $0.command?.isUnchecked = true },
         { $0.command?.lacksGate = true }, { $0.command?.addresses = "10.0.0.9" },
         { $0.command?.isUnfit = true },
         {
             $0.command = CommandReport(
-                state: .backingOff, since: .seconds(below(20)), exits: 1, lastStatus: 1)
+                state: .backingOff, timeInState: .seconds(below(20)), exits: 1, lastStatus: 1)
         },
         {
             let bytes: UInt64 = [3_800_000, 4_190_000][below(2)]

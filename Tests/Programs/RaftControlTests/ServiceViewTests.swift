@@ -14,23 +14,23 @@ struct ServiceViewTests {
         let troubles = [
             (
                 CommandReport(
-                    state: .backingOff, since: .zero, exits: 1, lastStatus: 3,
-                    nextTry: .milliseconds(90)),
+                    state: .backingOff, timeInState: .zero, exits: 1, lastStatus: 3,
+                    timeUntilRestart: .milliseconds(90)),
                 "; the service on peer 1 exited with status 3"
             ),
             (
-                CommandReport(state: .cannotStart, since: .zero, reason: "not found"),
+                CommandReport(state: .cannotStart, timeInState: .zero, reason: "not found"),
                 "; the service on peer 1 cannot start: not found"
             ),
             (
-                CommandReport(state: .failingCheck, process: 8, since: .zero),
+                CommandReport(state: .failingCheck, processID: 8, timeInState: .zero),
                 "; the service on peer 1 fails its check"
             ),
             (
-                CommandReport(state: .starting, since: .zero),
+                CommandReport(state: .starting, timeInState: .zero),
                 "; the service does not run on peer 1 at present"
             ),
-            (CommandReport(state: .running, process: 8, since: .zero), ""),
+            (CommandReport(state: .running, processID: 8, timeInState: .zero), ""),
         ]
         for (report, words) in troubles {
             let view = try changedView { ($0[0].command, $0[0].holdsLease) = (report, true) }
@@ -51,7 +51,8 @@ struct ServiceViewTests {
 
     @Test("a service that keeps failing is not healthy while it runs again")
     func keepsFailing() throws {
-        var command = CommandReport(state: .running, since: .seconds(2), exits: 9, lastStatus: 1)
+        var command = CommandReport(
+            state: .running, timeInState: .seconds(2), exits: 9, lastStatus: 1)
         command.failures = 4
         let view = try changedView { $0[0].command = command }
         let words = "keeps failing with status 1, 4 times in a row"
@@ -64,8 +65,8 @@ struct ServiceViewTests {
 
     @Test("a failed clean-up is in the table, the verdict and the JSON, and fails the check")
     func failedCleanup() throws {
-        var command = CommandReport(state: .idle, since: .zero)
-        command.cleanup = "took too long"
+        var command = CommandReport(state: .idle, timeInState: .zero)
+        command.cleanupFailure = "took too long"
         let view = try changedView { $0[1].command = command }
         #expect(view.tableLines(TextPainter(isOn: false))[2].hasSuffix("  idle"))
         #expect(
@@ -80,7 +81,7 @@ struct ServiceViewTests {
         let view = try changedView { reports in
             for place in 1...2 {
                 reports[place].command = CommandReport(
-                    state: .cannotStart, since: .zero, reason: "not found")
+                    state: .cannotStart, timeInState: .zero, reason: "not found")
             }
         }
         #expect(
@@ -94,10 +95,11 @@ struct ServiceViewTests {
     @Test("a guarded command has a column, and an object in the JSON")
     func command() throws {
         let view = try changedView { reports in
-            reports[0].command = CommandReport(state: .running, process: 812, since: .seconds(3))
-            reports[1].command = CommandReport(state: .idle, since: .seconds(9))
+            reports[0].command = CommandReport(
+                state: .running, processID: 812, timeInState: .seconds(3))
+            reports[1].command = CommandReport(state: .idle, timeInState: .seconds(9))
             reports[2].command = CommandReport(
-                state: .cannotStart, since: .zero, reason: "not found")
+                state: .cannotStart, timeInState: .zero, reason: "not found")
         }
         let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[0].hasSuffix("  COMMAND"))
@@ -116,7 +118,7 @@ struct ServiceViewTests {
         let words = "process 815 cannot be ended: it has other rights than raftd"
         for state in [CommandReport.State.idle, .stopping] {
             let view = try changedView { reports in
-                reports[0].command = CommandReport(state: state, since: .zero, reason: words)
+                reports[0].command = CommandReport(state: state, timeInState: .zero, reason: words)
             }
             let lines = view.tableLines(TextPainter(isOn: false))
             #expect(lines[1].hasSuffix("  failing"))
@@ -131,13 +133,14 @@ struct ServiceViewTests {
     func nextTry() throws {
         let view = try changedView { reports in
             reports[0].command = CommandReport(
-                state: .backingOff, since: .zero, exits: 1, lastStatus: 3,
-                nextTry: .milliseconds(90))
+                state: .backingOff, timeInState: .zero, exits: 1, lastStatus: 3,
+                timeUntilRestart: .milliseconds(90))
             reports[1].command = CommandReport(
-                state: .backingOff, since: .zero, exits: 7, lastStatus: 137,
-                nextTry: .milliseconds(6_400))
+                state: .backingOff, timeInState: .zero, exits: 7, lastStatus: 137,
+                timeUntilRestart: .milliseconds(6_400))
             reports[2].command = CommandReport(
-                state: .cannotStart, since: .zero, nextTry: .seconds(10), reason: "not found")
+                state: .cannotStart, timeInState: .zero, timeUntilRestart: .seconds(10),
+                reason: "not found")
         }
         let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[1].hasSuffix("  next try in 90 ms"))
@@ -150,7 +153,7 @@ struct ServiceViewTests {
     func noNextTry() throws {
         let view = try changedView { reports in
             reports[1].command = CommandReport(
-                state: .backingOff, since: .zero, exits: 1, lastStatus: 3)
+                state: .backingOff, timeInState: .zero, exits: 1, lastStatus: 3)
         }
         #expect(view.tableLines(TextPainter(isOn: false))[2].hasSuffix("  exited with status 3"))
     }

@@ -214,7 +214,7 @@ private struct Desk {
             report.holdsLease = true
             report.command = state.map {
                 CommandReport(
-                    state: $0, since: .seconds(seconds), exits: exits,
+                    state: $0, timeInState: .seconds(seconds), exits: exits,
                     lastStatus: exits > 0 ? 3 : nil)
             }
             report.command?.failures = exits > 1 ? exits : nil

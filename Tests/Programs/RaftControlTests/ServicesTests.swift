@@ -141,8 +141,8 @@ struct ServicesTests {
             var first = follower(1, of: 2)
             var second = leader(2)
             first.isDrained = true
-            first.command = CommandReport(state: .idle, since: .zero)
-            second.command = CommandReport(state: .running, since: .zero)
+            first.command = CommandReport(state: .idle, timeInState: .zero)
+            second.command = CommandReport(state: .running, timeInState: .zero)
             var view = heard([first, second, third]).view(of: service.configuration, at: .zero)
             view.configuration = nil
             return MultiClusterOverview(rows: [.init(cluster: service, view: view)]).tableLines(

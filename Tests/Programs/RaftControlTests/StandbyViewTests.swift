@@ -12,7 +12,7 @@ struct StandbyViewTests {
         try changedView { reports in
             for (index, standby) in standbys.enumerated() {
                 reports[index].command = CommandReport(
-                    state: standby == .answered ? .running : .idle, since: .seconds(3))
+                    state: standby == .answered ? .running : .idle, timeInState: .seconds(3))
                 reports[index].command?.standby = standby
             }
         }

@@ -13,7 +13,7 @@ struct StateWordingTests {
 
     /// A cluster whose service runs on peer 1, without its last peers, which are lost for these reasons.
     private func serving(_ count: Int, losing reasons: [UnreachableReason]) throws -> ClusterView {
-        var view = try servingView(of: count) { $0[0].command?.since = .seconds(3_599) }
+        var view = try servingView(of: count) { $0[0].command?.timeInState = .seconds(3_599) }
         for (index, reason) in zip((count - reasons.count)..., reasons) {
             view.peers[index].status = .unreachable(reason)
         }
@@ -145,7 +145,7 @@ struct StateWordingTests {
             { $0.command?.failing = .check }, { $0.command?.standby = .warming },
             {
                 $0.command = CommandReport(
-                    state: .backingOff, since: .seconds(60), exits: 1, lastStatus: 1)
+                    state: .backingOff, timeInState: .seconds(60), exits: 1, lastStatus: 1)
             },
         ]
         for fault in faults {

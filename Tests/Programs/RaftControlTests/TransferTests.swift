@@ -55,7 +55,7 @@ struct TransferTests {
                         reports[peer].leader = reports[index % 3].id
                         reports[peer].role = peer == index % 3 ? .leader : .follower
                     }
-                    reports[index % 3].command = .init(state: state, since: .seconds(second))
+                    reports[index % 3].command = .init(state: state, timeInState: .seconds(second))
                 }
                 patience.extendIfNeeded(for: view, at: now)
             }
@@ -102,11 +102,11 @@ struct TransferTests {
     @Test("a refusal names the machine to use only if the request was not local")
     func place() {
         func words(_ reason: String?) -> String {
-            TransferReport(isAccepted: false, leader: nil, term: Term(4), reason: reason)
+            ControlReport(isAccepted: false, leader: nil, term: Term(4), reason: reason)
                 .refusalMessage(peerHost: "10.0.1.12")
         }
         #expect(
-            words(TransferReport.notLocal)
+            words(ControlReport.notLocalReason)
                 == "accepted only from its own machine, over a loopback address; run this on "
                 + "10.0.1.12, its machine")
         #expect(words("it leads already") == "it leads already")

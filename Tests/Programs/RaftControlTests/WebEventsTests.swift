@@ -19,7 +19,7 @@ struct WebEventsTests {
         func isNews(_ term: UInt64, at time: UInt64) -> Bool {
             var report = report(NodeID(1), .leader, term, leader: NodeID(1))
             report.holdsLease = true
-            report.command = CommandReport(state: .running, since: .milliseconds(time))
+            report.command = CommandReport(state: .running, timeInState: .milliseconds(time))
             let view = heard([report, nil, nil], at: time).view(
                 of: desk.configuration, at: instant(time))
             return desk.service.answer(view: view, at: instant(time))
@@ -35,7 +35,8 @@ struct WebEventsTests {
         func isNews(nextTryIn left: Int64, at time: UInt64) -> Bool {
             var report = report(NodeID(1), .leader, 5, leader: NodeID(1))
             report.command = CommandReport(
-                state: .backingOff, since: .milliseconds(time), nextTry: .milliseconds(left))
+                state: .backingOff, timeInState: .milliseconds(time),
+                timeUntilRestart: .milliseconds(left))
             let view = heard([report, nil, nil], at: time).view(
                 of: desk.configuration, at: instant(time))
             return desk.service.answer(view: view, at: instant(time))
@@ -94,7 +95,7 @@ struct WebEventsTests {
         func wait(_ left: Int64, at time: UInt64) {
             var report = leader(1)
             report.command = CommandReport(
-                state: .backingOff, since: .zero, nextTry: .milliseconds(left))
+                state: .backingOff, timeInState: .zero, timeUntilRestart: .milliseconds(left))
             look([report, follower(2, of: 1), follower(3, of: 1)], at: time)
         }
         wait(900, at: 30)

@@ -62,7 +62,7 @@ struct WebHealthTests {
     func silentLeader() throws {
         var desk = try WebDesk()
         var peer = follower(1, of: 3)
-        peer.unheard = [NodeID(3)]
+        peer.silentMembers = [NodeID(3)]
         let number = desk.ask("/health")
         desk.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
         #expect(desk.status(number) == 503)

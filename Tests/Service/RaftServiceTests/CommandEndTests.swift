@@ -51,18 +51,18 @@ struct CommandEndTests {
     @Test("the state and the metrics show the time until the next attempt")
     func nextTry() {
         var rig = Rig.running()
-        #expect(rig.state()?.command?.nextTry == nil)
+        #expect(rig.state()?.command?.timeUntilRestart == nil)
         rig.take(.commandEnded(3, .itself))
-        #expect(rig.state()?.command?.nextTry == .milliseconds(100))
+        #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(100))
         rig.leadOn(for: .milliseconds(40))
-        #expect(rig.state()?.command?.nextTry == .milliseconds(60))
+        #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(60))
         #expect(rig.metric("raft_command_next_try_seconds") == "0.060000")
         rig.leadOn(for: .milliseconds(70))
         #expect(rig.state()?.command?.state == .starting)
-        #expect(rig.state()?.command?.nextTry == nil)
+        #expect(rig.state()?.command?.timeUntilRestart == nil)
         #expect(rig.metric("raft_command_next_try_seconds") == "0.000000")
         rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
-        #expect(rig.state()?.command?.nextTry == .milliseconds(200))
+        #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(200))
     }
 
     @Test("a peer that is deposed or shutting down does not retry the command")
@@ -74,7 +74,7 @@ struct CommandEndTests {
         leaving.take(.signal(.terminate))
         for report in [deposed.state(), leaving.state()] {
             #expect(report?.command?.state == .backingOff)
-            #expect(report?.command?.nextTry == nil)
+            #expect(report?.command?.timeUntilRestart == nil)
         }
     }
 
@@ -114,7 +114,7 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.exits == 0)
         #expect(rig.state()?.command?.failures == nil)
         rig.take(.commandEnded(3, .itself))
-        #expect(rig.state()?.command?.nextTry == .milliseconds(100))
+        #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(100))
     }
 
     @Test(

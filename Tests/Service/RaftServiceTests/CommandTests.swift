@@ -33,7 +33,7 @@ struct CommandTests {
             }
             #expect(later > until)
         }
-        #expect(rig.state()?.command?.process == 812)
+        #expect(rig.state()?.command?.processID == 812)
         #expect(rig.state()?.command?.state == .running)
         #expect(rig.metric("raft_command_state", ",state=\"running\"") == "1")
     }

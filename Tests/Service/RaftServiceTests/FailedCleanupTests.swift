@@ -50,12 +50,12 @@ struct FailedCleanupTests {
             #expect(rig.orders.last == repetition)
             rig.take([failure, failed])
         }
-        #expect(rig.state()?.command?.cleanup == "took too long")
+        #expect(rig.state()?.command?.cleanupFailure == "took too long")
         #expect(rig.metric("raft_cleanup_failed") == "1")
         #expect(rig.messages(of: "cleanupFailed") == ["the clean-up took too long"])
         _ = awaitOrder(&rig)
         rig.take(succeeded)
-        #expect(rig.state()?.command?.cleanup == nil)
+        #expect(rig.state()?.command?.cleanupFailure == nil)
         #expect(rig.metric("raft_cleanup_failed") == "0")
         #expect(rig.messages(of: "cleanupSucceeded").count == 1)
         #expect(awaitOrder(&rig) == nil)
@@ -67,7 +67,7 @@ struct FailedCleanupTests {
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
         rig.run(for: .seconds(1))
         #expect(rig.orders == [])
-        #expect(rig.state()?.command?.cleanup == "exited with status 3")
+        #expect(rig.state()?.command?.cleanupFailure == "exited with status 3")
         rig.take(.guardReport(.ready))
         #expect(rig.orders == [.cleanUp(after: .zero)])
     }
@@ -82,7 +82,7 @@ struct FailedCleanupTests {
         rig.take(.guardReport(.started(Term(5), process: 900)))
         rig.leadOn(for: .seconds(11))
         #expect(rig.orders.count { $0 == repetition } == 1)
-        #expect(rig.state()?.command?.cleanup == nil)
+        #expect(rig.state()?.command?.cleanupFailure == nil)
     }
 
     @Test("is still repeated if the command cannot be started")

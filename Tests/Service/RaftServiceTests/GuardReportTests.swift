@@ -17,9 +17,9 @@ struct GuardReportTests {
         rig.take(.guardReport(.cleaning(Term(5))))
         let report = rig.state()?.command
         #expect(report?.state == .stopping)
-        #expect(report?.process == nil)
+        #expect(report?.processID == nil)
         rig.take(.signal(.terminate))
-        #expect(rig.state()?.command?.process == nil, "nor does it if it is told to end")
+        #expect(rig.state()?.command?.processID == nil, "nor does it if it is told to end")
     }
 
     @Test("the log distinguishes a check or clean-up that timed out from one that failed to start")
@@ -99,7 +99,7 @@ struct GuardReportTests {
             rig.take(.guardReport(.checked(.failing(inARow: failures, .tookTooLong))))
             rig.leadOn(for: .seconds(1))
         }
-        #expect(rig.state()?.command?.since == .seconds(3))
+        #expect(rig.state()?.command?.timeInState == .seconds(3))
     }
 
     @Test("a command that was ordered too late is logged as not started")
@@ -240,6 +240,6 @@ struct GuardReportTests {
         rig.take(.guardReport(.ended(Term(4), CommandEnd(.status(1), because: .itself))))
         #expect(rig.state()?.command?.state == .running)
         rig.take(.guardReport(.started(Term(4), process: 1)))
-        #expect(rig.state()?.command?.process == 812)
+        #expect(rig.state()?.command?.processID == 812)
     }
 }

@@ -16,12 +16,12 @@ struct InterruptionTests {
         rig.leadOn(for: .milliseconds(250), [])
         rig.take(.commandEnded(143, .lease))
         #expect(rig.state()?.command?.interruptions == 1)
-        #expect(rig.state()?.command?.sparingTimeout == nil)
+        #expect(rig.state()?.command?.suggestedElectionTimeout == nil)
         // The leader tries to hand over in vain, and is elected again after about 0.6 s of silence.
         rig.leadOn(for: .seconds(1))
         let report = rig.server.state(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)
-        #expect(report?.sparingTimeout == .milliseconds(1_300))
+        #expect(report?.suggestedElectionTimeout == .milliseconds(1_300))
         rig.pass(.seconds(3_600))
         #expect(rig.state()?.command?.interruptions == nil)
         #expect(rig.metric(metric) == "1")
@@ -37,7 +37,7 @@ struct InterruptionTests {
         rig.take(.guardReport(.ended(Term(5), CommandEnd(.signal(9), because: reason))))
         let report = rig.state()?.command
         #expect(report?.interruptions == 1)
-        #expect(report?.sparingTimeout == (seconds == 1 ? .milliseconds(1_800) : nil))
+        #expect(report?.suggestedElectionTimeout == (seconds == 1 ? .milliseconds(1_800) : nil))
     }
 
     @Test("a planned end is no interruption, even if it outlasts the lease", arguments: 0...2)

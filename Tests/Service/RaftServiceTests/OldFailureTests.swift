@@ -61,7 +61,7 @@ import Testing
         #expect(rig.state()?.command?.failures == (isForgotten ? nil : 2))
         #expect(rig.server.peer.fitness.failure == .init(.run, in: Term(5)), "the order is kept")
         crash()
-        #expect(rig.state()?.command?.nextTry == .milliseconds(isForgotten ? 100 : 400))
+        #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(isForgotten ? 100 : 400))
     }
 
     @Test mutating func aHandOverBetweenTwoOtherPeersEndsTheSeriesToo() {
@@ -88,7 +88,7 @@ import Testing
         rig.leadOn(for: .seconds(10))
         #expect(rig.state()?.command?.failures == 2)
         crash()
-        #expect(rig.state()?.command?.nextTry == .milliseconds(400))
+        #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(400))
     }
 
     @Test mutating func forgettingASeriesKeepsTheDelayBeforeAPreemption() {

@@ -42,7 +42,7 @@ struct StoreQuestionTests {
         _ part: StoreDatagram.Part, _ rig: inout Rig, _ number: UInt64 = 1,
         from client: SocketAddress = Rig.client
     ) -> StoreReply? {
-        let reply = rig.ask(.store(StoreDatagram(number: number, part)), from: client)
+        let reply = rig.ask(.store(StoreDatagram(requestID: number, part)), from: client)
         return if case .store(let report)? = reply { report } else { nil }
     }
 
@@ -196,14 +196,14 @@ struct StoreQuestionTests {
             Issue.record("no answer")
             return
         }
-        var joined = JoinedPieces(wholeBytes: first.wholeBytes)
-        for offset in Piece.offsets(of: first.wholeBytes) {
+        var joined = PieceAssembler(totalBytes: first.totalBytes)
+        for offset in Piece.offsets(of: first.totalBytes) {
             guard case .response(let piece)? = ask(.response(from: offset), &leader, 2) else {
                 continue
             }
             joined.add(piece)
         }
-        guard case .value(let entry)? = joined.whole.flatMap({ StoreResponse($0) }) else {
+        guard case .value(let entry)? = joined.payload.flatMap({ StoreResponse($0) }) else {
             Issue.record("not all pieces came")
             return
         }
@@ -238,7 +238,7 @@ struct StoreQuestionTests {
         #expect(ask(.position, &leader, from: Self.stranger) == .forbidden)
         #expect(ask(.position, &leader, from: other) == answer(.position(.zero)))
         let inquiry = StoreDatagram(
-            number: 9, .request(Piece(of: StoreRequest.position.encoded, at: 0)))
+            requestID: 9, .request(Piece(of: StoreRequest.position.encoded, at: 0)))
         #expect(leader.ask(.store(inquiry), bytes: 120) == nil)
         #expect(leader.dropped(.shortQuery) == "1")
     }
@@ -253,7 +253,7 @@ struct StoreQuestionTests {
         var client = keyed.client()
         func query(_ number: UInt64) -> [UInt8] {
             let part = StoreDatagram.Part.request(Piece(of: StoreRequest.position.encoded, at: 0))
-            let query = Datagram.query(.store(StoreDatagram(number: number, part)), sequence: 9)
+            let query = Datagram.query(.store(StoreDatagram(requestID: number, part)), sequence: 9)
             return (try? Rig.codec.encode(query)) ?? []
         }
         #expect(keyed.ask(query(1)) == [])
@@ -290,7 +290,7 @@ struct StoreQuestionTests {
         var leader = peer()
         let piece = Piece(of: [9, 9], at: 0)
         #expect(ask(.request(piece), &leader) == answer(.notUnderstood))
-        let endless = Piece(offset: 0, wholeBytes: 1 << 40, data: .init(repeating: 0, count: 624))
+        let endless = Piece(offset: 0, totalBytes: 1 << 40, data: .init(repeating: 0, count: 624))
         #expect(ask(.request(endless), &leader, 2) == answer(.notUnderstood))
         #expect(leader.server.node.log.last == .zero)
     }

@@ -39,7 +39,7 @@ struct StoreConversationTests {
         arguments: [(8 << 20) + 1, 1 << 52])
     mutating func enormous(bytes: Int) {
         var conversation = conversation(10, to: [0])
-        let piece = Piece(offset: 0, wholeBytes: bytes, data: [UInt8](repeating: 1, count: 624))
+        let piece = Piece(offset: 0, totalBytes: bytes, data: [UInt8](repeating: 1, count: 624))
         let request = conversation.requests(at: instant(0))[0]
         conversation.handle(reply(.response(piece), to: request), at: instant(1))
         #expect(conversation.outcome == .response([]))
@@ -49,7 +49,7 @@ struct StoreConversationTests {
     mutating func loss() {
         var conversation = conversation(100_000, to: [0])
         let answer = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 / 3) }
-        var question = JoinedPieces(wholeBytes: 100_000)
+        var question = PieceAssembler(totalBytes: 100_000)
         var now: UInt64 = 0
         while conversation.outcome == nil, now < 60_000 {
             now += 10
@@ -63,7 +63,7 @@ struct StoreConversationTests {
                 switch inquiry.part {
                 case .request(let piece):
                     question.add(piece)
-                    if question.whole != nil { report = .response(Piece(of: answer, at: 0)) }
+                    if question.payload != nil { report = .response(Piece(of: answer, at: 0)) }
                 case .response(let from): report = .response(Piece(of: answer, at: from))
                 }
                 for _ in 0..<generator {

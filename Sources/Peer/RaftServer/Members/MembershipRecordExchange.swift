@@ -18,7 +18,7 @@ struct MembershipRecordExchange: Hashable, Sendable {
     struct PartialRecord: Hashable {
         let clusterID: UInt64?
         let version: MembershipRecord.Version?
-        var pieces: JoinedPieces
+        var pieces: PieceAssembler
     }
 
     /// The state for talking to a foreign peer, which is a machine that uses this cluster's name
@@ -177,14 +177,15 @@ extension RaftServer {
         guard let standing, recordExchange.transfers[peer] != nil else { return }
         var incoming = recordExchange.transfers[peer]?.incoming.take()
         if incoming?.clusterID != standing.clusterID || incoming?.version != standing.version
-            || incoming?.pieces.wholeBytes != piece.wholeBytes
+            || incoming?.pieces.totalBytes != piece.totalBytes
         {
             incoming = MembershipRecordExchange.PartialRecord(
                 clusterID: standing.clusterID, version: standing.version,
-                pieces: JoinedPieces(wholeBytes: piece.wholeBytes, in: MembershipRecord.pieceBytes))
+                pieces: PieceAssembler(
+                    totalBytes: piece.totalBytes, in: MembershipRecord.pieceBytes))
         }
         incoming?.pieces.add(piece)
-        guard let bytes = incoming?.pieces.whole else {
+        guard let bytes = incoming?.pieces.payload else {
             recordExchange.transfers[peer]?.incoming = incoming
             return
         }

@@ -191,7 +191,7 @@ extension RaftServer {
             return MovedPeer(peer.id, at: "\(contact.source)")
         }
         let ordered = moved.filter { $0.id == node.leader } + moved.filter { $0.id != node.leader }
-        return Array(ordered.prefix(MovedPeer.greatestCount))
+        return Array(ordered.prefix(MovedPeer.maximumPerReport))
     }
 
     /// Returns the reply to a client's GetMembers request.

@@ -41,14 +41,16 @@ struct DistantFollowerDetector: Hashable, Sendable {
     ///
     /// Followers that have stopped replying are left out.
     func add(to report: inout StateReport, _ node: RaftNode, at now: Instant) {
-        report.distant = node.others.filter {
+        report.distantFollowers = node.others.filter {
             guard node.isLeader, let last = followers[$0], last.lateRepliesLeft <= 0 else {
                 return false
             }
             return now < last.lastLateReplyTime + last.roundTrip
                 + node.timing.electionTimeout.upperBound
         }
-        report.fittingTimeout = report.distant.compactMap { followers[$0]?.roundTrip }.max()
+        report.suggestedElectionTimeout = report.distantFollowers.compactMap {
+            followers[$0]?.roundTrip
+        }.max()
             .flatMap { node.timing.electionTimeout(forRoundTrip: $0)?.lowerBound }
     }
 }

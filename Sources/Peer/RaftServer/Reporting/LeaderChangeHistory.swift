@@ -170,7 +170,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
         var from = max(.zero, end - changes[index].time)
         if let last = gaps.last {
             guard let start = last.until else { return }
-            if cause == last.cause, from - start < ServiceGap.leastRun {
+            if cause == last.cause, from - start < ServiceGap.minimumUptime {
                 from = gaps.removeLast().from
             }
         }

@@ -103,10 +103,10 @@ extension RaftServer {
     ) throws(DropReason) -> ReplyRecipient? {
         let signer: QuerySender?
         switch proof {
-        case .missing where query.changesSomething && !authentication.acceptsUnsigned:
+        case .missing where query.isPrivileged && !authentication.acceptsUnsigned:
             throw .unauthenticated
         case .notNeeded, .signed, .unsignedAccepted, .missing: signer = nil
-        case .client(let client) where query.changesSomething:
+        case .client(let client) where query.isPrivileged:
             guard
                 let challenge = authentication.authenticator?.challenge(
                     client, at: turn.now - .zero, using: &turn.secrets)

@@ -152,13 +152,13 @@ extension RaftServer {
     /// If the reply would be too long to send, nothing is changed and the result is `nil`, because
     /// the client would never learn the outcome.
     private mutating func executeChange(
-        _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
+        _ reply: (ControlReport) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
         _ turn: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
     ) -> [UInt8]? {
         var changed = self
         var changedStep = turn
-        let refusal = isAllowed ? change(&changed, &changedStep) : TransferReport.notLocal
-        let report = TransferReport(
+        let refusal = isAllowed ? change(&changed, &changedStep) : ControlReport.notLocalReason
+        let report = ControlReport(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal)
         guard let bytes = encode(reply(report), for: client) else { return nil }
@@ -260,12 +260,12 @@ extension RaftServer {
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusingPeers(at: now)
         let connectivity = connectivityChecks.results(node, peers, at: now)
-        report.unheard = connectivity.unheard
-        report.untried = connectivity.untried
-        report.replayed = authentication.reusedCounters.suspects(node.timing, at: now)
+        report.silentMembers = connectivity.unheard
+        report.membersBeingProbed = connectivity.untried
+        report.replayingPeers = authentication.reusedCounters.suspects(node.timing, at: now)
         distantFollowers.add(to: &report, node, at: now)
-        report.isChanging = membersPolicy.isChanging(node)
-        report.refusal = reloadState.refusal
+        report.isChangingMembers = membersPolicy.isChanging(node)
+        report.reloadError = reloadState.refusal
         report.restartKeys =
             reloadState.restartKeys.isEmpty ? nil : reloadState.restartKeys.joined(separator: ", ")
         report.members = node.record?.ids ?? []
@@ -301,7 +301,7 @@ extension StateReport {
     /// fourth step on, the report is marked with `isShortened`.
     fileprivate static let shorteningSteps: [@Sendable (inout StateReport) -> Void] = [
         { $0.command?.unit = nil },
-        { $0.refusal = $0.refusal?.truncated(toBytes: 120) },
+        { $0.reloadError = $0.reloadError?.truncated(toBytes: 120) },
         { $0.moved = Array($0.moved.prefix(2)) },
         {
             $0.isShortened = true
@@ -309,13 +309,13 @@ extension StateReport {
             $0.electionTimer = nil
         },
         {
-            $0.distant = []
-            $0.fittingTimeout = nil
+            $0.distantFollowers = []
+            $0.suggestedElectionTimeout = nil
             $0.command?.interruptions = nil
-            $0.command?.sparingTimeout = nil
+            $0.command?.suggestedElectionTimeout = nil
         },
         {
-            $0.refusal = $0.refusal.map { _ in "" }
+            $0.reloadError = $0.reloadError.map { _ in "" }
             $0.restartKeys = nil
         },
         // A long list of members would crowd out everything else.
@@ -325,7 +325,7 @@ extension StateReport {
         {
             $0.command?.pathThatExposesRoot = nil
             $0.command?.reason = nil
-            $0.command?.nextTry = nil
+            $0.command?.timeUntilRestart = nil
         },
         { $0.store = nil },
         { $0.version = nil },
@@ -343,13 +343,13 @@ extension StateReport {
         },
         {
             $0.mayBootstrap = true
-            $0.isChanging = false
-            $0.refusal = nil
+            $0.isChangingMembers = false
+            $0.reloadError = nil
         },
-        { $0.replayed = [] },
+        { $0.replayingPeers = [] },
         {
-            $0.unheard = []
-            $0.untried = []
+            $0.silentMembers = []
+            $0.membersBeingProbed = []
             $0.members = []
         },
         // The flag is redundant if the report includes the lease itself.

@@ -114,7 +114,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         codec = DatagramCodec(cluster: settings.cluster, datagramBytes: settings.datagramBytes)
         node = RaftNode(
             settings.id, disk: settings.disk, file: settings.membership, record: settings.record,
-            timing: settings.timing, limits: codec.replication, restoring: durable, log: log,
+            timing: settings.timing, limits: codec.replicationLimits, restoring: durable, log: log,
             snapshot: snapshot, at: now,
             using: &generator)
         let restored = initialStateMachine.flatMap { initial in

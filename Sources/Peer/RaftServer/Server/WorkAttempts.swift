@@ -5,7 +5,7 @@ internal import RaftWire
 /// form as the runs of a service.
 struct WorkAttempts: Hashable, Sendable {
     private(set) var failures = WorkFailureTracker()
-    private var report = CommandReport(state: .idle, since: .zero)
+    private var report = CommandReport(state: .idle, timeInState: .zero)
     private var stateStartTime: Instant
 
     /// The term in which the work returned without an error.
@@ -53,7 +53,7 @@ struct WorkAttempts: Hashable, Sendable {
 
     func report(_ fitness: Fitness, at now: Instant) -> CommandReport {
         var report = report
-        report.since = now - stateStartTime
+        report.timeInState = now - stateStartTime
         report.failing = fitness.reason
         if report.state == .running {
             report.failures = failures.consecutiveFailures(

@@ -63,10 +63,12 @@ extension FieldReader {
 
     private func wholeNumber(_ field: String) throws(WireError) -> UInt64? {
         guard let location = self[field], !document.isNull(location) else { return nil }
-        guard let number = document.number(at: location), number <= Limits.number else {
+        guard let maximumNumber = document.number(at: location),
+            maximumNumber <= Limits.maximumNumber
+        else {
             throw malformed(field)
         }
-        return number
+        return maximumNumber
     }
 
     /// Reads an integer, or returns `nil` if the field is null.
@@ -84,8 +86,10 @@ extension FieldReader {
         guard let text = try textIfPresent(field) else { return [] }
         var numbers: [Number] = []
         for word in text.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let number = UInt64(word), number <= Limits.number else { throw malformed(field) }
-            numbers.append(Number(number))
+            guard let maximumNumber = UInt64(word), maximumNumber <= Limits.maximumNumber else {
+                throw malformed(field)
+            }
+            numbers.append(Number(maximumNumber))
         }
         return numbers
     }
@@ -140,7 +144,7 @@ extension FieldReader {
     }
 
     /// Reads a string, and returns the enum case that has it as its raw value.
-    func name<Name: RawRepresentable<String>>(_ field: String) throws(WireError) -> Name {
+    func enumCase<Name: RawRepresentable<String>>(_ field: String) throws(WireError) -> Name {
         guard let name = Name(rawValue: try text(field)) else { throw malformed(field) }
         return name
     }

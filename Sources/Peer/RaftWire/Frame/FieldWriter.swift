@@ -12,7 +12,7 @@ struct FieldWriter {
     ///
     /// Throws if it is above ``Limits/maximumNumber``, because no peer would accept it.
     mutating func write(_ value: some WireNumber, _ field: String) throws(WireError) {
-        guard value.number <= Limits.number else { throw .malformed(field: field) }
+        guard value.number <= Limits.maximumNumber else { throw .malformed(field: field) }
         json.write(value.number, field)
     }
 
@@ -81,7 +81,7 @@ struct FieldWriter {
         _ field: String, with write: (inout FieldWriter) throws(WireError) -> Void
     ) throws(WireError) {
         json.open("{", field)
-        do { try write(&self) } catch { throw error.inside(field) }
+        do { try write(&self) } catch { throw error.nested(in: field) }
         json.close("}")
     }
 
@@ -93,7 +93,7 @@ struct FieldWriter {
         json.open("[", field)
         for element in elements {
             json.open("{")
-            do { try element.write(to: &self) } catch { throw error.inside("\(field)[]") }
+            do { try element.write(to: &self) } catch { throw error.nested(in: "\(field)[]") }
             json.close("}")
         }
         json.close("]")
@@ -103,7 +103,7 @@ struct FieldWriter {
 extension WireError {
     /// Returns the error with the name of the enclosing object added to the front of its field
     /// path.
-    fileprivate func inside(_ object: String) -> WireError {
+    fileprivate func nested(in object: String) -> WireError {
         if case .malformed(let field) = self {
             .malformed(field: "\(object).\(field)")
         } else {

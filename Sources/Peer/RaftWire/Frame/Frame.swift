@@ -35,7 +35,7 @@ extension DatagramCodec {
     ///
     /// This order ensures that a datagram of another version or cluster is reported as such,
     /// whatever else it contains.
-    func datagram(in bytes: [UInt8]) throws(WireError) -> Datagram {
+    func parseDatagram(_ bytes: [UInt8]) throws(WireError) -> Datagram {
         guard let document = try? JSONParser.parseDocument(bytes) else { throw .notJSON }
         let fields = try FieldReader(document)
         let version: UInt64 = try fields.number("v")
@@ -64,7 +64,7 @@ extension Datagram {
         guard isReply != frame.contains("args") else { throw frame.malformed("args") }
         let sequence: UInt64 = try frame.number("seq")
         let fields = try frame.object(isReply ? "reply" : "args")
-        switch try isReply ? rpc.reply(fields) : rpc.request(fields) {
+        switch try isReply ? rpc.decodeReply(fields) : rpc.decodeRequest(fields) {
         case .message(let message):
             self = .peer(
                 from: try frame.sender(of: message), to: try frame.number("to"), sequence: sequence,
@@ -90,7 +90,7 @@ extension Datagram {
             try frame.write(to, "to")
             try frame.write(sequence, "seq")
             try frame.writeIfPresent(configuration)
-            let (rpc, body) = message.wire
+            let (rpc, body) = message.wireForm
             frame.write(rpc.name, "rpc")
             try frame.write(body, message.isReply ? "reply" : "args")
         case .record(let piece, let from, let to, let configuration):
@@ -107,7 +107,7 @@ extension Datagram {
         case .reply(let reply, let from, let sequence):
             try frame.write(from, "from")
             try frame.write(sequence, "seq")
-            let (rpc, report) = reply.wire
+            let (rpc, report) = reply.wireForm
             frame.write(rpc.name, "rpc")
             try frame.write(report, "reply")
         }

@@ -24,14 +24,14 @@ struct RPC: Sendable {
     let name: String
 
     /// Decodes the `args` object of a request.
-    let request: @Sendable (FieldReader) throws(WireError) -> Body
+    let decodeRequest: @Sendable (FieldReader) throws(WireError) -> Body
 
     /// Decodes the `reply` object of a response.
-    let reply: @Sendable (FieldReader) throws(WireError) -> Body
+    let decodeReply: @Sendable (FieldReader) throws(WireError) -> Body
 
     /// Whether a client must have the cluster's key to make this call, because the call changes
     /// something or reads protected data.
-    let changesSomething: Bool
+    let isPrivileged: Bool
 
     /// The size in bytes to which a client pads a query for this RPC.
     ///
@@ -39,43 +39,46 @@ struct RPC: Sendable {
     let queryBytes: Int
 
     init(
-        name: String, request: @escaping @Sendable (FieldReader) throws(WireError) -> Body,
-        reply: @escaping @Sendable (FieldReader) throws(WireError) -> Body
+        name: String, decodeRequest: @escaping @Sendable (FieldReader) throws(WireError) -> Body,
+        decodeReply: @escaping @Sendable (FieldReader) throws(WireError) -> Body
     ) {
         self.name = name
-        self.request = request
-        self.reply = reply
-        changesSomething = false
+        self.decodeRequest = decodeRequest
+        self.decodeReply = decodeReply
+        isPrivileged = false
         queryBytes = 0
     }
 
     init<Request: WireObject, Response: WireObject>(
-        _ name: String, _ request: @escaping @Sendable (Request) -> Message,
-        _ reply: @escaping @Sendable (Response) -> Message
+        _ name: String, _ decodeRequest: @escaping @Sendable (Request) -> Message,
+        _ decodeReply: @escaping @Sendable (Response) -> Message
     ) {
         self.name = name
-        self.request = { fields throws(WireError) in .message(request(try Request(fields))) }
-        self.reply = { fields throws(WireError) in .message(reply(try Response(fields))) }
-        changesSomething = false
+        self.decodeRequest = { fields throws(WireError) in
+            .message(decodeRequest(try Request(fields)))
+        }
+        self.decodeReply = { fields throws(WireError) in .message(decodeReply(try Response(fields)))
+        }
+        isPrivileged = false
         queryBytes = 0
     }
 
-    init<Fields: Report>(
+    init<Fields: ReplyBody>(
         _ name: String, _ body: @escaping @Sendable (Fields) -> Reply,
-        changesSomething: Bool, queryBytes: Int = Limits.queryBytes,
+        isPrivileged: Bool, queryBytes: Int = Limits.queryBytes,
         query: @escaping @Sendable (FieldReader) throws(WireError) -> Query
     ) {
         self.name = name
-        self.changesSomething = changesSomething
+        self.isPrivileged = isPrivileged
         self.queryBytes = queryBytes
-        request = { fields throws(WireError) in .query(try query(fields)) }
-        reply = { fields throws(WireError) in .reply(body(try Fields(fields))) }
+        decodeRequest = { fields throws(WireError) in .query(try query(fields)) }
+        decodeReply = { fields throws(WireError) in .reply(body(try Fields(fields))) }
     }
 }
 
 extension Message {
     /// The RPC that carries this message, and the object that encodes the message's fields.
-    var wire: (rpc: RPC, body: any WireObject) {
+    var wireForm: (rpc: RPC, body: any WireObject) {
         switch self {
         case .requestVote(let request): (.requestVote, request)
         case .requestVoteReply(let reply): (.requestVote, reply)

@@ -15,13 +15,13 @@ package enum MembersPage: Hashable, Sendable {
 
 extension RPC {
     static let getMembers = RPC(
-        "GetMembers", Reply.members, changesSomething: false, queryBytes: Limits.datagramBytes
+        "GetMembers", Reply.members, isPrivileged: false, queryBytes: Limits.datagramBytes
     ) { fields throws(WireError) in
         .members(from: (try fields.numberIfPresent("from") as UInt64?).map { Int($0) })
     }
 
     static let recover = RPC(
-        "Recover", Reply.recover, changesSomething: true
+        "Recover", Reply.recover, isPrivileged: true
     ) { fields throws(WireError) in .recover(gone: try fields.numbers("gone")) }
 
     /// The RPC with which a peer sends its membership record to another peer.
@@ -29,18 +29,20 @@ extension RPC {
     /// It has no reply, because every later datagram of the receiver shows which record it has.
     static let setMembers = RPC(
         name: "SetMembers",
-        request: { fields throws(WireError) in .record(try MembershipRecord.piece(fields)) },
-        reply: { _ throws(WireError) in throw .malformed(field: "reply") })
+        decodeRequest: { fields throws(WireError) in
+            .record(try MembershipRecord.readPiece(from: fields))
+        },
+        decodeReply: { _ throws(WireError) in throw .malformed(field: "reply") })
 }
 
-extension MembersPage: Report {
+extension MembersPage: ReplyBody {
     var nextPage: Query? {
         switch self {
         case .first(let file, _, _):
             return file.membershipHeader?.clusterID == nil ? nil : .members(from: 0)
         case .piece(let piece):
             let end = piece.offset + piece.data.count
-            return end < piece.wholeBytes ? .members(from: end) : nil
+            return end < piece.totalBytes ? .members(from: end) : nil
         }
     }
 
@@ -49,7 +51,7 @@ extension MembersPage: Report {
             self = .first(
                 file, waitingFor: try fields.textIfPresent("waitingFor"), try fields.foreignPeer())
         } else {
-            self = .piece(try MembershipRecord.piece(fields))
+            self = .piece(try MembershipRecord.readPiece(from: fields))
         }
     }
 
@@ -73,11 +75,11 @@ extension MembershipRecord {
     /// The maximum size of an encoded membership record in bytes.
     ///
     /// It has room for the peers of three full cluster files with the longest addresses.
-    private static let greatestBytes = 1 << 18
+    private static let maximumBytes = 1 << 18
 
-    fileprivate static func piece(_ fields: FieldReader) throws(WireError) -> Piece {
+    fileprivate static func readPiece(from fields: FieldReader) throws(WireError) -> Piece {
         let piece = try Piece(fields, in: pieceBytes)
-        guard piece.wholeBytes <= greatestBytes else { throw fields.malformed("bytes") }
+        guard piece.totalBytes <= maximumBytes else { throw fields.malformed("bytes") }
         return piece
     }
 }

@@ -25,7 +25,7 @@ extension MembershipRecord: WireObject {
             version: Version(try fields.number("term"), try fields.number("number")),
             members: try fields.list("members"))
         ancestors = try fields.numbers("ancestors")
-        phase = try fields.name("phase")
+        phase = try fields.enumCase("phase")
         guard isWellFormed, version.number < 1 << 48 else { throw fields.malformed("members") }
     }
 
@@ -49,7 +49,7 @@ extension MembershipRecord.Member: WireObject {
             try fields.number("id"), disk: try fields.number("disk"),
             address: try fields.text("address"), priority: Int(priority))
         formerAddress = try fields.textIfPresent("formerAddress")
-        status = try fields.name("part")
+        status = try fields.enumCase("part")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {

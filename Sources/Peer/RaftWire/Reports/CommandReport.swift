@@ -52,12 +52,12 @@ package struct CommandReport: Hashable, Sendable {
     /// The process id of the service's command.
     ///
     /// It is `nil` while the command is not running.
-    package var process: UInt64?
+    package var processID: UInt64?
 
     /// How long the service has been in its current state, sent in whole milliseconds.
     ///
     /// This is a duration rather than a timestamp, because the clocks of two hosts may disagree.
-    package var since: Duration
+    package var timeInState: Duration
 
     /// The number of times that the service has exited on its own since the peer started.
     package var exits: UInt64
@@ -68,7 +68,7 @@ package struct CommandReport: Hashable, Sendable {
     /// The time until the next attempt to start the service, sent in whole milliseconds.
     ///
     /// It is `nil` if no attempt is planned.
-    package var nextTry: Duration?
+    package var timeUntilRestart: Duration?
 
     /// The reason why the service cannot be started or stopped, limited to a few dozen bytes.
     package var reason: String?
@@ -93,12 +93,12 @@ package struct CommandReport: Hashable, Sendable {
     /// ``interruptions``.
     ///
     /// It is `nil` if no allowed timeout would have.
-    package var sparingTimeout: Duration?
+    package var suggestedElectionTimeout: Duration?
 
     /// How the service's `--cleanup` command failed, such as `took too long`.
     ///
     /// It is `nil` unless the peer is still retrying the cleanup.
-    package var cleanup: String?
+    package var cleanupFailure: String?
 
     /// Whether the service can start processes as another user, which the peer would not be
     /// permitted to kill.
@@ -166,15 +166,15 @@ package struct CommandReport: Hashable, Sendable {
     }
 
     package init(
-        state: State, process: UInt64? = nil, since: Duration, exits: UInt64 = 0,
-        lastStatus: UInt64? = nil, nextTry: Duration? = nil, reason: String? = nil
+        state: State, processID: UInt64? = nil, timeInState: Duration, exits: UInt64 = 0,
+        lastStatus: UInt64? = nil, timeUntilRestart: Duration? = nil, reason: String? = nil
     ) {
         self.state = state
-        self.process = process
-        self.since = since
+        self.processID = processID
+        self.timeInState = timeInState
         self.exits = exits
         self.lastStatus = lastStatus
-        self.nextTry = nextTry
+        self.timeUntilRestart = timeUntilRestart
         self.reason = reason
     }
 }
@@ -182,16 +182,16 @@ package struct CommandReport: Hashable, Sendable {
 extension CommandReport: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
-            state: try fields.name("state"), process: try fields.numberIfPresent("pid"),
-            since: try fields.milliseconds("since"), exits: try fields.number("exits"),
+            state: try fields.enumCase("state"), processID: try fields.numberIfPresent("pid"),
+            timeInState: try fields.milliseconds("since"), exits: try fields.number("exits"),
             lastStatus: try fields.numberIfPresent("lastStatus"),
-            nextTry: try fields.millisecondsIfPresent("nextTry"),
+            timeUntilRestart: try fields.millisecondsIfPresent("nextTry"),
             reason: try fields.textIfPresent("reason"))
         failures = try fields.numberIfPresent("failures")
         failedCheck = try fields.flagIfPresent("failedCheck")
         interruptions = try fields.numberIfPresent("interruptions")
-        sparingTimeout = try fields.millisecondsIfPresent("sparingTimeout")
-        cleanup = try fields.textIfPresent("cleanup")
+        suggestedElectionTimeout = try fields.millisecondsIfPresent("sparingTimeout")
+        cleanupFailure = try fields.textIfPresent("cleanup")
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
         lacksGate = try fields.flagIfPresent("lacksGate")
@@ -209,17 +209,17 @@ extension CommandReport: WireObject {
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         fields.write(state.rawValue, "state")
-        try fields.writeIfPresent(process, "pid")
-        try fields.write(since, "since")
+        try fields.writeIfPresent(processID, "pid")
+        try fields.write(timeInState, "since")
         try fields.write(exits, "exits")
         try fields.writeIfPresent(lastStatus, "lastStatus")
-        try fields.writeIfPresent(nextTry, "nextTry")
+        try fields.writeIfPresent(timeUntilRestart, "nextTry")
         fields.writeIfPresent(reason, "reason")
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfSet(failedCheck, "failedCheck")
         try fields.writeIfPresent(interruptions, "interruptions")
-        try fields.writeIfPresent(sparingTimeout, "sparingTimeout")
-        fields.writeIfPresent(cleanup, "cleanup")
+        try fields.writeIfPresent(suggestedElectionTimeout, "sparingTimeout")
+        fields.writeIfPresent(cleanupFailure, "cleanup")
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")
         fields.writeIfSet(lacksGate, "lacksGate")

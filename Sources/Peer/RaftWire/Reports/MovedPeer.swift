@@ -11,7 +11,7 @@ package struct MovedPeer: Hashable, Sendable {
     /// The maximum number of moved members in one report.
     ///
     /// It covers all other members of a cluster of seven.
-    package static let greatestCount = 6
+    package static let maximumPerReport = 6
 
     package init(_ id: NodeID, at address: String) {
         self.id = id
@@ -23,12 +23,14 @@ extension FieldReader {
     func movedPeers() throws(WireError) -> [MovedPeer] {
         let entries = try textIfPresent("moved")?.split(separator: ",") ?? []
         var peers: [MovedPeer] = []
-        for entry in entries.prefix(MovedPeer.greatestCount) {
+        for entry in entries.prefix(MovedPeer.maximumPerReport) {
             let words = entry.split(separator: "@")
-            guard words.count == 2, let number = UInt64(words[0]), number <= Limits.number else {
+            guard words.count == 2, let maximumNumber = UInt64(words[0]),
+                maximumNumber <= Limits.maximumNumber
+            else {
                 throw malformed("moved")
             }
-            peers.append(MovedPeer(NodeID(number), at: String(words[1])))
+            peers.append(MovedPeer(NodeID(maximumNumber), at: String(words[1])))
         }
         return peers
     }

@@ -99,11 +99,11 @@ extension LeaderChange: WireObject {
 
 extension RPC {
     static let leaderChanges = RPC(
-        "History", Reply.leaderChanges, changesSomething: false, queryBytes: Limits.datagramBytes
+        "History", Reply.leaderChanges, isPrivileged: false, queryBytes: Limits.datagramBytes
     ) { fields throws(WireError) in .leaderChanges(after: try fields.number("after")) }
 }
 
-extension LeaderChangePage: Report {
+extension LeaderChangePage: ReplyBody {
     var nextPage: Query? { hasMore ? changes.last.map { .leaderChanges(after: $0.number) } : nil }
 
     init(_ fields: FieldReader) throws(WireError) {
@@ -135,11 +135,11 @@ package struct MetricsPage: Hashable, Sendable {
 
 extension RPC {
     static let metrics = RPC(
-        "Metrics", Reply.metrics, changesSomething: false, queryBytes: Limits.datagramBytes
+        "Metrics", Reply.metrics, isPrivileged: false, queryBytes: Limits.datagramBytes
     ) { fields throws(WireError) in .metrics(after: try fields.number("after")) }
 }
 
-extension MetricsPage: Report {
+extension MetricsPage: ReplyBody {
     var nextPage: Query? { next.map { .metrics(after: $0) } }
 
     init(_ fields: FieldReader) throws(WireError) {

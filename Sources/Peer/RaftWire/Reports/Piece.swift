@@ -7,19 +7,19 @@ package struct Piece: Hashable, Sendable {
     package var offset: Int
 
     /// The size of the complete payload in bytes.
-    package var wholeBytes: Int
+    package var totalBytes: Int
 
     package var data: [UInt8]
 
-    package init(offset: Int, wholeBytes totalBytes: Int, data: [UInt8]) {
+    package init(offset: Int, totalBytes: Int, data: [UInt8]) {
         self.offset = offset
-        self.wholeBytes = totalBytes
+        self.totalBytes = totalBytes
         self.data = data
     }
 
     package init(of payload: [UInt8], at offset: Int, in pieceBytes: Int = Limits.pieceBytes) {
         let data = payload.dropFirst(offset).prefix(pieceBytes)
-        self.init(offset: offset, wholeBytes: payload.count, data: Array(data))
+        self.init(offset: offset, totalBytes: payload.count, data: Array(data))
     }
 
     /// Returns the offsets of all pieces of a payload with the given size.
@@ -39,36 +39,36 @@ extension Piece: WireObject {
         guard offset.isMultiple(of: UInt64(pieceBytes)), offset < totalBytes,
             data.count == min(UInt64(pieceBytes), totalBytes - offset)
         else { throw fields.malformed("data") }
-        self.init(offset: Int(offset), wholeBytes: Int(totalBytes), data: data)
+        self.init(offset: Int(offset), totalBytes: Int(totalBytes), data: data)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(UInt64(offset), "offset")
-        try fields.write(UInt64(wholeBytes), "bytes")
+        try fields.write(UInt64(totalBytes), "bytes")
         fields.write(base64: data, "data")
     }
 }
 
 /// Reassembles a payload from pieces that may arrive in any order and more than once.
-package struct JoinedPieces: Hashable, Sendable {
+package struct PieceAssembler: Hashable, Sendable {
     private var bytes: [UInt8]
     private var missing: Set<Int>
 
     /// Creates an assembler that expects a payload of the given size.
-    package init(wholeBytes totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes) {
+    package init(totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes) {
         bytes = [UInt8](repeating: 0, count: totalBytes)
         missing = Set(Piece.offsets(of: totalBytes, in: pieceBytes))
     }
 
     /// The size of the complete payload in bytes.
-    package var wholeBytes: Int { bytes.count }
+    package var totalBytes: Int { bytes.count }
 
     /// Adds a piece to the payload.
     ///
     /// A duplicate is ignored, and so is a piece that does not fit this payload.
     package mutating func add(_ piece: Piece) {
         let end = piece.offset + piece.data.count
-        guard piece.wholeBytes == bytes.count, end <= bytes.count,
+        guard piece.totalBytes == bytes.count, end <= bytes.count,
             missing.remove(piece.offset) != nil
         else { return }
         bytes.replaceSubrange(piece.offset..<end, with: piece.data)
@@ -77,5 +77,5 @@ package struct JoinedPieces: Hashable, Sendable {
     /// The complete payload.
     ///
     /// It is `nil` while any piece is missing.
-    package var whole: [UInt8]? { missing.isEmpty ? bytes : nil }
+    package var payload: [UInt8]? { missing.isEmpty ? bytes : nil }
 }

@@ -5,7 +5,7 @@ package struct ServiceGap: Hashable, Sendable {
     /// How long a restarted service must stay up to count as restored.
     ///
     /// If it fails sooner, the previous gap continues, so a crash loop is reported as a single gap.
-    package static let leastRun = Duration.seconds(1)
+    package static let minimumUptime = Duration.seconds(1)
 
     package var cause: Cause
 

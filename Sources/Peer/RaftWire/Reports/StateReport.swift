@@ -65,11 +65,11 @@ package struct StateReport: Hashable, Sendable {
     ///
     /// This is for display only, and clients must not rely on it.
     package var holdsLease: Bool {
-        get { saysLeaseHeld || lease != nil }
-        set { saysLeaseHeld = newValue }
+        get { reportsLeaseHeld || lease != nil }
+        set { reportsLeaseHeld = newValue }
     }
 
-    private var saysLeaseHeld = false
+    private var reportsLeaseHeld = false
 
     /// The time until the peer starts an election unless it hears from a leader, in whole
     /// milliseconds.
@@ -100,34 +100,34 @@ package struct StateReport: Hashable, Sendable {
     /// The members from which the peer receives no datagrams.
     ///
     /// A member is listed only if it is the peer's leader, or if the peer has finished probing it.
-    package var unheard: [NodeID] = []
+    package var silentMembers: [NodeID] = []
 
     /// The silent members that the peer is still probing to find out whether it can reach them.
-    package var untried: [NodeID] = []
+    package var membersBeingProbed: [NodeID] = []
 
     /// The peers that appear silent because their datagrams keep being dropped as replays.
     ///
     /// This happens after a machine is reverted to a VM snapshot.
-    package var replayed: [NodeID] = []
+    package var replayingPeers: [NodeID] = []
 
     /// The followers whose round trips are too long to keep this leader's lease alive.
-    package var distant: [NodeID] = []
+    package var distantFollowers: [NodeID] = []
 
     /// The shortest election timeout that is long enough for the round trips to the
     /// ``distantFollowers``.
     ///
     /// It is `nil` if there are no such followers, or if no allowed timeout is long enough.
-    package var fittingTimeout: Duration?
+    package var suggestedElectionTimeout: Duration?
 
     /// Whether a membership change is in progress on the peer, or is waiting to begin while the
     /// peer leads.
-    package var isChanging = false
+    package var isChangingMembers = false
 
     /// The reason why the peer rejected the last reload of its configuration.
     ///
     /// It is `nil` if the reload was not rejected, and empty if the reply had no room for the
     /// reason.
-    package var refusal: String?
+    package var reloadError: String?
 
     /// The comma-separated keys of the reloaded cluster file whose new values take effect only
     /// after the peer restarts.
@@ -245,19 +245,19 @@ package struct StateReport: Hashable, Sendable {
 
 extension RPC {
     static let getState = RPC(
-        "GetState", Reply.state, changesSomething: false
+        "GetState", Reply.state, isPrivileged: false
     ) { fields throws(WireError) in
         guard try !fields.flagIfPresent("lease", else: true) else { return .lease }
         return try fields.flagIfPresent("paths") ? .paths : .state
     }
 }
 
-extension StateReport: Report {
+extension StateReport: ReplyBody {
     var claimedSender: NodeID? { id }
 
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
-            id: try fields.number("id"), role: try fields.name("role"),
+            id: try fields.number("id"), role: try fields.enumCase("role"),
             term: try fields.number("term"), leader: try fields.numberOrNull("leader"),
             votedFor: try fields.numberOrNull("votedFor"),
             commitIndex: try fields.number("commitIndex"),
@@ -269,7 +269,7 @@ extension StateReport: Report {
             key: try fields.textIfPresent("key"),
             command: try fields.contains("command")
                 ? CommandReport(fields.object("command")) : nil)
-        saysLeaseHeld = try fields.flagIfPresent("holdsLease")
+        reportsLeaseHeld = try fields.flagIfPresent("holdsLease")
         electionTimer = try fields.millisecondsIfPresent("electionTimer")
         isDrained = try fields.flagIfPresent("drained")
         isPaused = try fields.flagIfPresent("paused")
@@ -281,13 +281,13 @@ extension StateReport: Report {
         self.priority = priority.map { Int(clamping: $0) }
         awaitedPeers = try fields.numbers("awaitedPeers")
         refusingPeers = try fields.numbers("refusingPeers")
-        unheard = try fields.numbers("unheard")
-        untried = try fields.numbers("untried")
-        replayed = try fields.numbers("replayed")
-        distant = try fields.numbers("distant")
-        fittingTimeout = try fields.millisecondsIfPresent("fittingTimeout")
-        isChanging = try fields.flagIfPresent("changing")
-        refusal = try fields.textIfPresent("reloadRefused")
+        silentMembers = try fields.numbers("unheard")
+        membersBeingProbed = try fields.numbers("untried")
+        replayingPeers = try fields.numbers("replayed")
+        distantFollowers = try fields.numbers("distant")
+        suggestedElectionTimeout = try fields.millisecondsIfPresent("fittingTimeout")
+        isChangingMembers = try fields.flagIfPresent("changing")
+        reloadError = try fields.textIfPresent("reloadRefused")
         restartKeys = try fields.textIfPresent("restartKeys")
         members = try fields.numbers("members")
         moved = try fields.movedPeers()
@@ -313,18 +313,18 @@ extension StateReport: Report {
         try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfPresent(cause, "cause")
         try fields.writeIfPresent(lease, "lease")
-        fields.writeIfSet(saysLeaseHeld, "holdsLease")
+        fields.writeIfSet(reportsLeaseHeld, "holdsLease")
         try fields.writeIfPresent(electionTimer, "electionTimer")
         if let mayVote { fields.write(mayVote, "mayVote") }
         fields.write(numbers: awaitedPeers, "awaitedPeers")
         fields.write(numbers: refusingPeers, "refusingPeers")
-        fields.write(numbers: unheard, "unheard")
-        fields.write(numbers: untried, "untried")
-        fields.write(numbers: replayed, "replayed")
-        fields.write(numbers: distant, "distant")
-        try fields.writeIfPresent(fittingTimeout, "fittingTimeout")
-        fields.writeIfSet(isChanging, "changing")
-        fields.writeIfPresent(refusal, "reloadRefused")
+        fields.write(numbers: silentMembers, "unheard")
+        fields.write(numbers: membersBeingProbed, "untried")
+        fields.write(numbers: replayingPeers, "replayed")
+        fields.write(numbers: distantFollowers, "distant")
+        try fields.writeIfPresent(suggestedElectionTimeout, "fittingTimeout")
+        fields.writeIfSet(isChangingMembers, "changing")
+        fields.writeIfPresent(reloadError, "reloadRefused")
         fields.writeIfPresent(restartKeys, "restartKeys")
         fields.write(numbers: members, "members")
         fields.write(moved: moved)

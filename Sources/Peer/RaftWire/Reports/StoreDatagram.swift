@@ -12,12 +12,12 @@ package struct StoreDatagram: Hashable, Sendable {
     }
 
     /// A random number that is the same in all datagrams that belong to one store request.
-    package var number: UInt64
+    package var requestID: UInt64
 
     package var part: Part
 
-    package init(number requestID: UInt64, _ part: Part) {
-        self.number = requestID
+    package init(requestID: UInt64, _ part: Part) {
+        self.requestID = requestID
         self.part = part
     }
 }
@@ -55,13 +55,13 @@ package enum StoreReply: Hashable, Sendable {
 
 extension RPC {
     static let store = RPC(
-        "Store", Reply.store, changesSomething: true, queryBytes: Limits.datagramBytes
+        "Store", Reply.store, isPrivileged: true, queryBytes: Limits.datagramBytes
     ) { fields throws(WireError) in .store(try StoreDatagram(fields)) }
 }
 
 extension StoreDatagram: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
-        number = try fields.number("question")
+        requestID = try fields.number("question")
         if let from: UInt64 = try fields.numberIfPresent("from") {
             part = .response(from: Int(from))
         } else {
@@ -70,7 +70,7 @@ extension StoreDatagram: WireObject {
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
-        try fields.write(number, "question")
+        try fields.write(requestID, "question")
         switch part {
         case .request(let piece): try piece.write(to: &fields)
         case .response(let from): try fields.write(UInt64(from), "from")
@@ -78,14 +78,14 @@ extension StoreDatagram: WireObject {
     }
 }
 
-extension StoreReply: Report {
+extension StoreReply: ReplyBody {
     private enum Status: String {
         case answer, incomplete, pending, unknownQuestion, notLeader, busy, undecided, forbidden,
             noStore
     }
 
     init(_ fields: FieldReader) throws(WireError) {
-        let status: Status = try fields.name("status")
+        let status: Status = try fields.enumCase("status")
         switch status {
         case .answer: self = .response(try Piece(fields))
         case .incomplete: self = .incomplete

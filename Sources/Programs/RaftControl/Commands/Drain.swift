@@ -94,7 +94,7 @@ extension CommandContext {
     /// Prints the outcome of a drain or undrain, followed by the leader that the peer's reply
     /// names.
     fileprivate func printOutcome(
-        _ outcome: String, _ report: TransferReport, _ machines: MachineNames
+        _ outcome: String, _ report: ControlReport, _ machines: MachineNames
     ) throws
         -> ExitStatus
     {

@@ -38,10 +38,10 @@ extension LeaderTimeline {
     /// An outage that lasts through several leaders appears only once.
     var outages: [Outage] {
         unmergedOutages.sorted { $0.since < $1.since }.reduce(into: []) { all, next in
-            let leastRun = next.cause == .failed ? ServiceGap.leastRun : .zero
+            let minimumUptime = next.cause == .failed ? ServiceGap.minimumUptime : .zero
             guard let last = all.last else { return all.append(next) }
             guard let end = last.until else { return }
-            guard next.since <= end + leastRun else { return all.append(next) }
+            guard next.since <= end + minimumUptime else { return all.append(next) }
             all[all.count - 1].until = next.until.map { max($0, end) }
         }
     }

@@ -65,13 +65,13 @@ struct ExtendableDeadline {
         else { return }
         let message =
             "the service is \(command.state.rawValue) on \(view.machines.names([leader.id]))"
-        if command.since >= .seconds(2), printedMessages.insert(message).inserted {
+        if command.timeInState >= .seconds(2), printedMessages.insert(message).inserted {
             context.console.printNotice("waiting: \(message)")
         }
         // If the stop or start began before this wait, that earlier part has used none of the
         // timeout and does not count.
         let waited = context.timeout + (now - context.deadline)
-        let duration = min(command.since, waited)
+        let duration = min(command.timeInState, waited)
         guard !context.arguments.has(.timeout),
             duration > longestDurations[command.state, default: .zero]
         else { return }

@@ -51,10 +51,10 @@ extension ClusterView {
     /// been in its state, and the time until its next start.
     var withoutTimers: ClusterView {
         changingReports {
-            $0.command?.since = .zero
-            $0.command?.nextTry = nil
+            $0.command?.timeInState = .zero
+            $0.command?.timeUntilRestart = nil
             $0.electionTimer = nil
-            $0.untried = []
+            $0.membersBeingProbed = []
         }
     }
 

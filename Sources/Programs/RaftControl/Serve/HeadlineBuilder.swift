@@ -75,7 +75,7 @@ struct HeadlineBuilder {
     {
         let service = serviceName ?? verdict.view.cluster
         let machine = machines.name(of: leader.id)
-        let since = leader.command.map { now - $0.since }
+        let timeInState = leader.command.map { now - $0.timeInState }
         var headline = Headline(
             text: "\(machines.sentenceInitialName(of: leader.id)) leads", tone: verdict.colour.tone)
         if verdict.leaderServiceStatus == .failing {
@@ -83,7 +83,7 @@ struct HeadlineBuilder {
                 "\(service) on \(machine) \(leader.command?.problemPredicate ?? "fails")"
         } else if verdict.leaderServiceStatus == .warming {
             headline.text = "\(service) has been warming up on \(machine) for {for}"
-            headline.since = since
+            headline.since = timeInState
         } else if isInNormalFailover(verdict, at: now) {
             headline.text = "\(service) moves to \(machine)"
         } else if verdict.leaderServiceStatus == .stopped {
@@ -92,8 +92,8 @@ struct HeadlineBuilder {
                 "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
         } else {
             lastSeen = now
-            headline.since = since
-            if since != nil {
+            headline.since = timeInState
+            if timeInState != nil {
                 headline.text =
                     "\(service) runs on \(machines.nameWithAddress(of: leader.id)) since {since}"
             }

@@ -147,7 +147,7 @@ enum FirstStartStatus: Equatable {
         } else {
             let isActive =
                 command.state == .running && command.waitingStandby == nil && !command.isUnchecked
-            self = isActive && command.since >= Self.minimumRunTime ? .done : .pending
+            self = isActive && command.timeInState >= Self.minimumRunTime ? .done : .pending
         }
     }
 }

@@ -118,7 +118,7 @@ struct InstalledState {
             let version = report.configuration?.membershipHeader?.version
         {
             guard let record else { return report.members }
-            if record.version < version, !report.isChanging { return report.members }
+            if record.version < version, !report.isChangingMembers { return report.members }
         }
         if record == nil, let view, view.mayBootstrap { return view.members }
         return voters

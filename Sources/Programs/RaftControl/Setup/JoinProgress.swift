@@ -95,7 +95,7 @@ extension Finding {
         case .serviceNotRunning: view.leaderReport?.command?.state == .starting
         case .notReady:
             peers.compactMap(view.report).allSatisfy {
-                $0.command?.reason == nil && $0.unheard.isEmpty
+                $0.command?.reason == nil && $0.silentMembers.isEmpty
             }
         default: false
         }

@@ -56,12 +56,14 @@ extension StateReport {
         if let key { json.write(key, "key") }
         if let mayVote { json.write(mayVote, "mayVote") }
         if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
-        if !unheard.isEmpty { json.write(unheard.map(\.number), "unheard") }
-        if !replayed.isEmpty { json.write(replayed.map(\.number), "replayed") }
-        if !distant.isEmpty { json.write(distant.map(\.number), "distant") }
-        if let fittingTimeout { json.write(milliseconds: fittingTimeout, "fittingTimeout") }
+        if !silentMembers.isEmpty { json.write(silentMembers.map(\.number), "unheard") }
+        if !replayingPeers.isEmpty { json.write(replayingPeers.map(\.number), "replayed") }
+        if !distantFollowers.isEmpty { json.write(distantFollowers.map(\.number), "distant") }
+        if let suggestedElectionTimeout {
+            json.write(milliseconds: suggestedElectionTimeout, "fittingTimeout")
+        }
         if isShortened { json.write(true, "shortened") }
-        if let refusal { json.write(refusal, "reloadRefused") }
+        if let reloadError { json.write(reloadError, "reloadRefused") }
         if let restartKeys { json.write(restartKeys, "restartKeys") }
         if !members.isEmpty { json.write(members.map(\.number), "members") }
         if !peersWithOtherClusterID.isEmpty {
@@ -112,18 +114,20 @@ extension StoreReport {
 extension CommandReport {
     fileprivate func write(to json: inout JSONWriter) {
         json.write(state.rawValue, "state")
-        json.write(process, "pid")
-        json.write(milliseconds: since, "since")
+        json.write(processID, "pid")
+        json.write(milliseconds: timeInState, "since")
         json.write(exits, "exits")
         json.write(lastStatus, "lastStatus")
-        json.write(milliseconds: nextTry, "nextTry")
+        json.write(milliseconds: timeUntilRestart, "nextTry")
         json.write(reason, "reason")
         if let failures { json.write(failures, "failures") }
         if failedCheck { json.write(true, "failedCheck") }
         if let interruptions { json.write(interruptions, "interruptions") }
-        if let sparingTimeout { json.write(milliseconds: sparingTimeout, "sparingTimeout") }
+        if let suggestedElectionTimeout {
+            json.write(milliseconds: suggestedElectionTimeout, "sparingTimeout")
+        }
         if let waitingStandby { json.write(waitingStandby.rawValue, "standby") }
-        if let cleanup { json.write(cleanup, "cleanup") }
+        if let cleanupFailure { json.write(cleanupFailure, "cleanup") }
         if mayEscape { json.write(true, "mayEscape") }
         if isUnchecked { json.write(true, "unchecked") }
         if lacksGate { json.write(true, "lacksGate") }

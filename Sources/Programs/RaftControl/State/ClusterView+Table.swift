@@ -119,12 +119,13 @@ extension Verdict {
     fileprivate func commandText(of peer: StateReport) -> String {
         guard var command = peer.command else { return "-" }
         let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)
-        if codes.contains(.cleanupFailed) { command.cleanup = nil }
+        if codes.contains(.cleanupFailed) { command.cleanupFailure = nil }
         let findingHasDetails = codes.contains {
             [.serviceFails, .cannotStart, .networkUnfit].contains($0)
         }
         guard findingHasDetails else { return command.text }
-        return command.nextTry.map { "next try in \($0.inWords)" } ?? activity(of: peer).text
+        return command.timeUntilRestart.map { "next try in \($0.inWords)" }
+            ?? activity(of: peer).text
     }
 }
 
@@ -149,8 +150,9 @@ extension CommandReport {
     /// A description of the service's state for the `COMMAND` column, including the next start
     /// attempt and a failed cleanup.
     fileprivate var text: String {
-        let next = nextTry.map { ", next try in \($0.inWords)" } ?? ""
-        return stateDescription + next + (cleanup.map { "; the clean-up \($0.printable)" } ?? "")
+        let next = timeUntilRestart.map { ", next try in \($0.inWords)" } ?? ""
+        return stateDescription + next
+            + (cleanupFailure.map { "; the clean-up \($0.printable)" } ?? "")
     }
 
     private var stateDescription: String {
@@ -161,6 +163,6 @@ extension CommandReport {
                 ? "\(word): \(problemDescription)" : problemDescription
         }
         let showsDuration = standby != nil || state == .running
-        return showsDuration ? "\(word) for \(since.inWords)" : word
+        return showsDuration ? "\(word) for \(timeInState.inWords)" : word
     }
 }

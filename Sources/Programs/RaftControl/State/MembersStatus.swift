@@ -211,11 +211,11 @@ struct MembersStatus {
     /// has refused to reload its cluster file, so such reports do not count.
     private var isLeaderHeard: Bool {
         reports.contains { $0.waitingFor != nil && !hasRefusedReload($0) }
-            || states.contains { $0.leader.map($0.unheard.contains) == false }
+            || states.contains { $0.leader.map($0.silentMembers.contains) == false }
     }
 
     private func hasRefusedReload(_ report: MembersReport) -> Bool {
-        states.contains { $0.id == report.id && $0.refusal != nil }
+        states.contains { $0.id == report.id && $0.reloadError != nil }
     }
 
     /// Returns a message that asks the operator to stop a member's old disk, which still runs

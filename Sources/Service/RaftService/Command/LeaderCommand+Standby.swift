@@ -153,7 +153,7 @@ extension LeaderCommand {
         }
         report.standby = fitness(on: peer, at: now).readiness == .ready ? .ready : .warming
         if run == nil, phase != .idle {
-            report.nextTry = max(.zero, exitTracker.failures.backoffEnd - now)
+            report.timeUntilRestart = max(.zero, exitTracker.failures.backoffEnd - now)
         }
         switch phase {
         case .backingOff where !exitTracker.wasLastRunStandby: return report

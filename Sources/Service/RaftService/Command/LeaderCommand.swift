@@ -356,9 +356,9 @@ extension LeaderCommand {
     func report(of node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
         let nextTry = isWanted ? earliestStart(of: node).map { max(.zero, $0 - now) } : nil
         var report = CommandReport(
-            state: .idle, since: now - phaseStartTime, exits: exitTracker.exits,
+            state: .idle, timeInState: now - phaseStartTime, exits: exitTracker.exits,
             lastStatus: exitTracker.lastStatus.map { UInt64($0) }, reason: unkillableProcess)
-        report.cleanup = failedCleanup?.problem
+        report.cleanupFailure = failedCleanup?.problem
         report.failedCheck = exitTracker.hasFailedCheck
         interruptions.addSummary(to: &report, node.timing, at: now)
         report.mayEscape = settings.mayEscape
@@ -370,7 +370,7 @@ extension LeaderCommand {
             report.reason = "\(failure)"
         case .ordered(let run):
             report.state = run.state
-            report.process = run.process.map { UInt64($0) }
+            report.processID = run.process.map { UInt64($0) }
             if isPaused, run.state == .starting { report.state = .idle }
             report.reason =
                 run.problem ?? unkillableProcess ?? socketProblem.map { "it has no socket: \($0)" }
@@ -380,11 +380,11 @@ extension LeaderCommand {
             report.failures = exitTracker.failures.consecutiveFailures(currentRun: uptime, at: now)
         case .backingOff:
             report.state = .backingOff
-            report.nextTry = nextTry
+            report.timeUntilRestart = nextTry
             report.reason = unkillableProcess ?? exitTracker.advice
         case .cannotStart(let failure):
             report.state = .cannotStart
-            report.nextTry = nextTry
+            report.timeUntilRestart = nextTry
             report.reason = "\(failure)"
         }
         report.failing = node.fitness.reason
@@ -416,13 +416,13 @@ extension LeaderCommand {
         text.addGauge(
             "raft_command_next_try_seconds",
             "How long until the guarded command is started again; 0 where that is not to be.",
-            (report.nextTry ?? .zero).inSeconds)
+            (report.timeUntilRestart ?? .zero).inSeconds)
         text.addGauge(
             "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
             run?.suspendedProcess == nil ? "0" : "1")
         text.addGauge(
             "raft_cleanup_failed", "Whether the clean-up has failed, and is being repeated.",
-            report.cleanup == nil ? "0" : "1")
+            report.cleanupFailure == nil ? "0" : "1")
     }
 }
 

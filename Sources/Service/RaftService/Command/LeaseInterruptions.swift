@@ -53,6 +53,6 @@ struct LeaseInterruptions: Hashable, Sendable {
         let recent = records.filter { now < $0.leaseUntil + Self.retention }
         guard let longest = recent.map({ $0.outage ?? Self.retention }).max() else { return }
         report.interruptions = UInt64(recent.count)
-        report.sparingTimeout = timing.longerTimeout(surviving: longest)
+        report.suggestedElectionTimeout = timing.longerTimeout(surviving: longest)
     }
 }

@@ -46,7 +46,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         var client: ReplyRecipient?
 
         enum State: Hashable {
-            case incomplete(JoinedPieces)
+            case incomplete(PieceAssembler)
             case executing(StoreRequest, ticket: UInt64)
             case answered([UInt8])
             /// The leadership ended during the request, so it is unknown whether a change took
@@ -77,20 +77,20 @@ struct StoreDatagramHandler: Hashable, Sendable {
         at now: Instant
     ) -> Action {
         var request: TrackedRequest
-        if let known = requests.firstIndex(where: { $0.number == datagram.number }) {
+        if let known = requests.firstIndex(where: { $0.number == datagram.requestID }) {
             request = requests.remove(at: known)
         } else {
             // A request is remembered for longer than its client repeats it, so this request is
             // new.
             guard case .request(let piece) = datagram.part else { return .reply(.unknownRequest) }
             if let refusal { return .reply(refusal) }
-            guard piece.wholeBytes <= Applier.longestCommand else {
+            guard piece.totalBytes <= Applier.longestCommand else {
                 return .reply(.response(Piece(of: StoreResponse.notUnderstood.encoded, at: 0)))
             }
-            guard makeRoom(for: piece.wholeBytes, at: now) else { return .reply(.busy) }
+            guard makeRoom(for: piece.totalBytes, at: now) else { return .reply(.busy) }
             request = TrackedRequest(
-                number: datagram.number, lastDatagramTime: now,
-                state: .incomplete(JoinedPieces(wholeBytes: piece.wholeBytes)))
+                number: datagram.requestID, lastDatagramTime: now,
+                state: .incomplete(PieceAssembler(totalBytes: piece.totalBytes)))
         }
         request.lastDatagramTime = now
         defer { requests.append(request) }
@@ -105,8 +105,8 @@ struct StoreDatagramHandler: Hashable, Sendable {
         case (.incomplete(var pieces), .request(let piece)):
             pieces.add(piece)
             request.state = .incomplete(pieces)
-            guard let whole = pieces.whole else { return .reply(.incomplete) }
-            guard let decoded = StoreRequest(whole) else {
+            guard let payload = pieces.payload else { return .reply(.incomplete) }
+            guard let decoded = StoreRequest(payload) else {
                 request.state = .answered(StoreResponse.notUnderstood.encoded)
                 return applyDatagram(&request, by: part, from: client)
             }
@@ -193,7 +193,7 @@ extension StoreDatagramHandler.TrackedRequest {
     /// The number of bytes that this request counts against the handler's memory limit.
     fileprivate var bytes: Int {
         switch state {
-        case .incomplete(let pieces): pieces.wholeBytes
+        case .incomplete(let pieces): pieces.totalBytes
         case .answered(let answer): answer.count
         case .executing, .undecided: 0
         }

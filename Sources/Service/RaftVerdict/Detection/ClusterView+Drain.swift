@@ -37,7 +37,7 @@ extension ClusterView {
             return verdict.sentence(for: problem).cause
         }
         guard let command = leader.command,
-            command.since < CommandReport.probationPeriod || command.failing != nil
+            command.timeInState < CommandReport.probationPeriod || command.failing != nil
         else { return nil }
         return "the service has only just started on \(machines.names([leader.id]))"
     }

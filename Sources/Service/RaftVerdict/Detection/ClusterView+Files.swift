@@ -7,7 +7,7 @@ internal import RaftWire
 extension ClusterView {
     /// The findings about the cluster files, such as a rejected reload or files that differ.
     var clusterFileFindings: [Finding] {
-        detect(.reloadRefused, groupedBy: \.refusal)
+        detect(.reloadRefused, groupedBy: \.reloadError)
             + detect(.needsRestart, groupedBy: \.restartKeys) + fileMismatchFindings
             + mixedBootstrapFindings + sharedHostFindings
     }

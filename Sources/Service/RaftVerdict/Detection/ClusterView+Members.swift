@@ -56,7 +56,7 @@ extension ClusterView {
             ForeignPeer.findings(heard) + splitClusterFindings
             + detect(.waitsToJoin, where: \.isWaitingToJoin)
         if membersDifferFromFile { found.append(Finding(.otherMembers, members)) }
-        if leaderReport?.isChanging == true { found.append(Finding(.membersChanging)) }
+        if leaderReport?.isChangingMembers == true { found.append(Finding(.membersChanging)) }
         let earlier = ids(where: \.predatesMembershipRecords)
         if earlier.count == 1, outdatedPeers.isEmpty, reports.count == peers.count {
             found.append(Finding(.lastUpgrade, earlier))

@@ -70,7 +70,7 @@ extension ClusterView {
     }
 
     /// The followers whose round trips to the leader are too long to keep the leader's lease alive.
-    var distantPeers: [NodeID] { leaderReport?.distant ?? [] }
+    var distantPeers: [NodeID] { leaderReport?.distantFollowers ?? [] }
 
     /// Returns a phrase that explains why a peer is not ready, such as "its disk takes no writes".
     ///
@@ -107,7 +107,7 @@ extension ClusterView {
             return .notFollowingAgreedLeader
         }
         if leader.suspectsRevert(of: own.id) { return .revertedToSnapshot }
-        guard !own.unheard.contains(leader.id), !leader.unheard.contains(own.id) else {
+        guard !own.silentMembers.contains(leader.id), !leader.silentMembers.contains(own.id) else {
             return .pathToLeaderCut
         }
         if distantPeers.contains(own.id), sparePeerCount == 0 { return .tooFarFromLeader }

@@ -21,7 +21,7 @@ extension ClusterView {
             detect(.stillStopping) {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
             },
-            detect(.cleanupFailed, groupedBy: \.command?.cleanup),
+            detect(.cleanupFailed, groupedBy: \.command?.cleanupFailure),
             detect(.checkFails) { $0.id != leader && $0.failsHealthCheck },
             detect(.cannotStart) { peer -> String? in
                 guard peer.id != leader, !peer.isUnfit, !peer.failsHealthCheck else { return nil }
@@ -73,7 +73,8 @@ extension ClusterView {
         let failed = earlierFailureFindings.flatMap(\.peers)
         return successors.filter { peer in
             guard let command = peer.command else { return !peer.lacksCommand }
-            return !command.cannotTakeOver && command.startError == nil && command.cleanup == nil
+            return !command.cannotTakeOver && command.startError == nil
+                && command.cleanupFailure == nil
                 && command.failing != .stuck && !failed.contains(peer.id)
                 && command.addresses == leaderReport?.command?.addresses
         }
@@ -93,7 +94,7 @@ extension ClusterView {
         return detect(.failedBefore) { peer in
             guard peer.id != leaderReport?.id, let command = peer.command else { return false }
             guard command.hasFailed else { return false }
-            return !hasHealthySuccessor || command.since < .seconds(3_600)
+            return !hasHealthySuccessor || command.timeInState < .seconds(3_600)
         }
     }
 
@@ -263,7 +264,7 @@ extension CommandReport {
 
     /// Whether the service could not take over right now if its peer became the leader.
     fileprivate var cannotTakeOver: Bool {
-        let hasFailedRecently = hasFailed && since < Self.cooldownAfterFailure
+        let hasFailedRecently = hasFailed && timeInState < Self.cooldownAfterFailure
         return waitingStandby == .warming || state == .cannotStart || failing == .check
             || hasFailedRecently
     }

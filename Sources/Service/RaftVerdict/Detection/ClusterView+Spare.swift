@@ -66,7 +66,9 @@ extension ClusterView {
     /// The findings about network paths between members that are cut or are still being probed.
     package var pathFindings: [Finding] {
         let all = communicatingMembers
-        let trying = all.filter { report in all.contains { report.untried.contains($0.id) } }
+        let trying = all.filter { report in
+            all.contains { report.membersBeingProbed.contains($0.id) }
+        }
         return cutPaths(among: all) + detect(.pathsUntried, where: trying.contains)
     }
 
@@ -124,10 +126,10 @@ extension StateReport {
     /// that the peer seems silent. Replays alone prove nothing, because anybody can record
     /// datagrams and send them again.
     func suspectsRevert(of other: NodeID) -> Bool {
-        unheard.contains(other) && replayed.contains(other)
+        silentMembers.contains(other) && replayingPeers.contains(other)
     }
 
     fileprivate func isCut(from other: StateReport) -> Bool {
-        unheard.contains(other.id) || other.unheard.contains(id)
+        silentMembers.contains(other.id) || other.silentMembers.contains(id)
     }
 }

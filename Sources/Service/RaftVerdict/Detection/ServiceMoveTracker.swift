@@ -95,7 +95,7 @@ package struct ServiceMoveTracker {
         if initialExitCounts[peer.id] == nil { initialExitCounts[peer.id] = command.exits }
         // A follower keeps reporting its last failure until it leads again, so only the age of the
         // failure shows whether it happened after the drain.
-        let isNew = command.since <= now - startTime
+        let isNew = command.timeInState <= now - startTime
         // A standby is restarted immediately, so its failure shows only in its exit count.
         let hasExited = exitsSinceDrain(on: peer) > 0 && command.failing != nil
         let hasNewFailure = command.isDown && isNew

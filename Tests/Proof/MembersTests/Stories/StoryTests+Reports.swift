@@ -21,17 +21,17 @@ extension StoryTests {
         }
         world.run(for: .seconds(5))
         #expect(sent == 0)
-        #expect(state(2)?.unheard == [])
+        #expect(state(2)?.silentMembers == [])
         world.ask(world[2], .paths)
-        #expect(state(2)?.untried == [NodeID(3)])
+        #expect(state(2)?.membersBeingProbed == [NodeID(3)])
         world.run(for: .seconds(5))
-        #expect(state(2)?.unheard == [NodeID(3)])
-        #expect(state(2)?.untried == [])
+        #expect(state(2)?.silentMembers == [NodeID(3)])
+        #expect(state(2)?.membersBeingProbed == [])
         #expect(sent <= 8)
         world.drops = { _, _, _ in false }
         world.ask(world[2], .paths)
         world.run(for: .milliseconds(10))
-        #expect(state(2)?.unheard == [])
+        #expect(state(2)?.silentMembers == [])
     }
 
     @Test("a follower names the cut path to a member whose previous disk it has heard last")
@@ -44,7 +44,7 @@ extension StoryTests {
         try settle(on: three)
         world.ask(world[2], .paths)
         world.run(for: .seconds(2))
-        #expect(state(2)?.unheard == [NodeID(3)])
+        #expect(state(2)?.silentMembers == [NodeID(3)])
     }
 
     @Test("a peer without the command is not chosen, and hands over if it leads all the same")
@@ -83,9 +83,9 @@ extension StoryTests {
     func refusedReload() throws {
         try begin(three)
         world.reload(world[1], with: file(4...6))
-        #expect(state(1)?.refusal != nil)
-        #expect(state(2)?.refusal == nil)
+        #expect(state(1)?.reloadError != nil)
+        #expect(state(2)?.reloadError == nil)
         world.reload(world[1], with: three)
-        #expect(state(1)?.refusal == nil)
+        #expect(state(1)?.reloadError == nil)
     }
 }

@@ -1,7 +1,7 @@
 package import Raft
 
 /// A peer's reply to a control request such as Transfer, Drain or Pause.
-package struct TransferReport: Hashable, Sendable {
+package struct ControlReport: Hashable, Sendable {
     /// Whether the peer has begun the requested leadership transfer, or is now in the requested
     /// state.
     package var isAccepted: Bool
@@ -21,7 +21,8 @@ package struct TransferReport: Hashable, Sendable {
 
     /// The reason that a peer without keys gives when it rejects a control request from another
     /// machine.
-    package static let notLocal = "accepted only from its own machine, over a loopback address"
+    package static let notLocalReason =
+        "accepted only from its own machine, over a loopback address"
 
     package init(isAccepted: Bool, leader: NodeID?, term: Term, reason: String? = nil) {
         self.isAccepted = isAccepted
@@ -33,20 +34,20 @@ package struct TransferReport: Hashable, Sendable {
 
 extension RPC {
     static let transfer = RPC(
-        "Transfer", Reply.transfer, changesSomething: true
+        "Transfer", Reply.transfer, isPrivileged: true
     ) { fields throws(WireError) in .transfer(to: try fields.numberIfPresent("to")) }
 
-    static let drain = RPC("Drain", Reply.drain, changesSomething: true) { _ in .drain }
-    static let undrain = RPC("Undrain", Reply.undrain, changesSomething: true) { _ in .undrain }
+    static let drain = RPC("Drain", Reply.drain, isPrivileged: true) { _ in .drain }
+    static let undrain = RPC("Undrain", Reply.undrain, isPrivileged: true) { _ in .undrain }
     static let pause = RPC(
-        "Pause", Reply.pause, changesSomething: true
+        "Pause", Reply.pause, isPrivileged: true
     ) { fields throws(WireError) in .pause(try fields.flag("paused")) }
     static let vouch = RPC(
-        "Vouch", Reply.vouch, changesSomething: true
+        "Vouch", Reply.vouch, isPrivileged: true
     ) { fields throws(WireError) in try fields.flagIfPresent("file") ? .vouchForFile : .vouch }
 }
 
-extension TransferReport: Report {
+extension ControlReport: ReplyBody {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
             isAccepted: try fields.flag("accepted"),
