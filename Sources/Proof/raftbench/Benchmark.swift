@@ -22,13 +22,13 @@ struct Benchmark: Sendable {
     /// The smallest number of peers with which the benchmark can run.
     ///
     /// A benchmark that takes a peer down needs three, so that a majority remains.
-    var leastPeers: UInt64 = 1
+    var minimumPeers: UInt64 = 1
 
     /// The signals that the user can choose with `--signal` to take the leader down.
     var signals: [Signal] = []
 
     /// The function that runs the benchmark and returns its results.
-    let measure: @Sendable (Options, Progress) throws -> [Report]
+    let measure: @Sendable (Options, ProgressIndicator) throws -> [Report]
 }
 
 extension Flag {

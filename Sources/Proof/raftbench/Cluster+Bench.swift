@@ -10,7 +10,7 @@ extension Cluster {
     /// as the only argument.
     static func started(_ plan: ClusterPlan, guarding command: String? = nil) throws -> Cluster {
         var plan = plan
-        if let command { plan.arguments = ["--", ownProgram, command] }
+        if let command { plan.arguments = ["--", raftbenchPath, command] }
         let cluster = try Cluster(plan)
         try cluster.startAll()
         return cluster
@@ -21,7 +21,7 @@ extension Cluster {
     ///
     /// A restarted peer does not vote until it is sure that it breaks no promise from before its
     /// restart. After this wait, the cluster behaves as if no peer had restarted.
-    func waitUntilCalm() throws -> LeaderAndTerm {
+    func waitForStableLeader() throws -> LeaderAndTerm {
         let duration = max(.seconds(1), timing.electionTimeout.upperBound)
         var agreement: (leadership: LeaderAndTerm, start: Instant)?
         let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
@@ -37,7 +37,7 @@ extension Cluster {
 
     /// Waits for the given duration without querying any peer, while the proxy keeps forwarding
     /// datagrams.
-    func rest(for duration: Duration) throws {
+    func idle(for duration: Duration) throws {
         _ = try poll(for: duration, asking: []) { _ in nil as Never? }
     }
 
@@ -66,21 +66,21 @@ final class OwnedProcess {
     init(_ launch: LaunchConfiguration) throws { process = try ChildProcess(launch) }
 }
 
-let ownProgram = siblingProgram("raftbench")
+let raftbenchPath = siblingProgram("raftbench")
 
 /// A failure that a benchmark inflicts on the leader in order to cause a failover.
 enum Fault: Equatable {
     /// The leader's `raftd` is sent a signal, and so is its guard process if `withGuard` is `true`.
     case signal(Signal, withGuard: Bool)
     /// The leader can still send datagrams, but no longer receives any.
-    case deafness
+    case incomingTrafficLoss
 
     /// A phrase that describes the fault in the title of a report.
     var title: String {
         switch self {
         case .signal(let signal, let withGuard):
             "SIG\(signal.shortName) to the leader" + (withGuard ? " and its guard" : "")
-        case .deafness: "the moment when the leader hears nobody"
+        case .incomingTrafficLoss: "the moment when the leader hears nobody"
         }
     }
 
@@ -88,11 +88,11 @@ enum Fault: Equatable {
     var name: String {
         switch self {
         case .signal(let signal, _): signal.shortName
-        case .deafness: "DEAF"
+        case .incomingTrafficLoss: "DEAF"
         }
     }
 
-    var hitsGuard: Bool {
+    var affectsGuard: Bool {
         if case .signal(_, let withGuard) = self { withGuard } else { false }
     }
 
@@ -103,7 +103,7 @@ enum Fault: Equatable {
             // to the other peers.
             for guardian in withGuard ? cluster[id].guards : [] { try? guardian.send(signal) }
             cluster[id].send(signal)
-        case .deafness: cluster.proxy?.cutIncoming(of: id)
+        case .incomingTrafficLoss: cluster.proxy?.cutIncoming(of: id)
         }
     }
 
@@ -111,7 +111,7 @@ enum Fault: Equatable {
     func heal(_ id: NodeID, of cluster: Cluster) throws {
         switch self {
         case .signal(let signal, _): try cluster.revive(id, after: signal)
-        case .deafness: cluster.proxy?.setAll(.perfect)
+        case .incomingTrafficLoss: cluster.proxy?.setAll(.perfect)
         }
     }
 }

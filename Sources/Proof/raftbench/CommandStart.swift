@@ -8,7 +8,7 @@ import RaftTesting
 /// The service is `raftbench` itself. It announces its start with a line on standard error, which
 /// the benchmark finds in the peer's log.
 struct CommandStart {
-    let at: Instant
+    let time: Instant
     let term: Term
 
     /// The path of the store's Unix socket, or `nil` if the measured version of `raftd` has no
@@ -17,13 +17,13 @@ struct CommandStart {
 
     /// The hidden argument that makes `raftbench` act as a service that only announces when it has
     /// started.
-    static let stamp = "--stamp"
+    static let announceArgument = "--stamp"
 
     /// The hidden argument that makes `raftbench` act as a service that reads the key `cursor` from
     /// the store before it announces its start.
-    static let stampWithCursor = "--stamp-with-cursor"
+    static let readAndAnnounceArgument = "--stamp-with-cursor"
 
-    fileprivate static let mark = "raftbench-stamp"
+    fileprivate static let linePrefix = "raftbench-stamp"
 
     /// Acts as the service by announcing its start on standard error, and then waiting until it is
     /// killed.
@@ -34,7 +34,7 @@ struct CommandStart {
         }
         let now = Instant.now
         let term = Environment.inherited["RAFT_TERM"] ?? ""
-        StandardStream.error.write("\(mark) \(term) \(now.microseconds) \(socket)\n")
+        StandardStream.error.write("\(linePrefix) \(term) \(now.microseconds) \(socket)\n")
         while true { _ = try Poll.wait(for: [], until: nil) }
     }
 
@@ -42,13 +42,13 @@ struct CommandStart {
     /// there is none.
     fileprivate static func last(in log: String) -> CommandStart? {
         let line = log.utf8.suffix(8_192).split(separator: UInt8(ascii: "\n"))
-            .last { $0.starts(with: mark.utf8) }
+            .last { $0.starts(with: linePrefix.utf8) }
         let words = line.map { String(decoding: $0, as: UTF8.self).split(separator: " ") } ?? []
         guard words.count >= 3, let term = UInt64(words[1]), let at = UInt64(words[2]) else {
             return nil
         }
         return CommandStart(
-            at: Instant(microseconds: at), term: Term(term),
+            time: Instant(microseconds: at), term: Term(term),
             socket: words.count > 3 ? String(words[3]) : nil)
     }
 }
@@ -60,12 +60,12 @@ extension Cluster {
     /// The total number of times that the service has started on any peer.
     var commandStartCount: Int {
         peers.flatMap { $0.log.utf8.split(separator: UInt8(ascii: "\n")) }
-            .count { $0.starts(with: CommandStart.mark.utf8) }
+            .count { $0.starts(with: CommandStart.linePrefix.utf8) }
     }
 
     /// Waits until the service has announced its start, and returns the path of the store's socket
     /// on the peer that runs it.
-    func storeSocket() throws -> String {
+    func waitForStoreSocket() throws -> String {
         try wait(for: "the command to start", upTo: .seconds(20)) { _ in
             commandStarts.max { $0.term < $1.term }?.socket
         }

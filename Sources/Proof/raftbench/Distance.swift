@@ -17,7 +17,7 @@ extension Benchmark {
                 """,
             flags: [.rounds, .loss, .delay, .against], excluding: [.peers],
             examples: ["raftbench distance --rounds 3 --loss 1"]),
-        leastPeers: 3
+        minimumPeers: 3
     ) { options, progress in
         try options.variants.map { try measureDistance($0, options, progress) }
     }
@@ -26,25 +26,28 @@ extension Benchmark {
 /// Measures how long a 64 KiB write and the catch-up of a wiped follower take over links with a
 /// round trip of 50 ms.
 private func measureDistance(
-    _ variant: Variant, _ options: Options, _ progress: Progress
+    _ variant: Variant, _ options: Options, _ progress: ProgressIndicator
 ) throws -> Report {
     var plan = options.plan(variant)
     plan.isProxied = true
-    let cluster = try Cluster.started(plan, guarding: CommandStart.stamp)
+    let cluster = try Cluster.started(plan, guarding: CommandStart.announceArgument)
     cluster.proxy?.isRecording = false
-    let leader = try cluster.waitUntilCalm().leader
+    let leader = try cluster.waitForStableLeader().leader
     let follower = cluster.ids.filter { $0 != leader }[0]
-    let client = try HTTPClient(at: cluster.storeSocket())
+    let client = try HTTPClient(at: cluster.waitForStoreSocket())
     func put(_ number: Int) throws -> Duration {
         let value = String(repeating: "x", count: 65_536)
-        return try client.time(HTTPClient.request(.put, "/store/s\(number)", value), in: cluster)
+        return try client.measureLatency(
+            of: HTTPClient.request(.put, "/store/s\(number)", value), in: cluster)
     }
     for number in 0..<62 { _ = try put(number) }
-    let delay = Duration.milliseconds(25) ... .milliseconds(25 + options.delay)
-    cluster.proxy?.setAll(LinkQuality(loss: Double(options.loss) / 100, delay: delay))
+    let maxDelayMilliseconds =
+        Duration.milliseconds(25) ... .milliseconds(25 + options.maxDelayMilliseconds)
+    cluster.proxy?.setAll(
+        LinkQuality(loss: Double(options.lossPercent) / 100, delay: maxDelayMilliseconds))
     var changes: [Duration] = []
     var catchUps: [Duration] = []
-    try progress.rounds(options.rounds) {
+    try progress.runRounds(options.rounds) {
         changes += try (0..<5).map(put)
         try cluster[follower].kill()
         cluster.wipe(follower)
@@ -60,7 +63,7 @@ private func measureDistance(
     let change = DurationSample(changes)
     let catchUp = DurationSample(catchUps)
     return Report(lines: [
-        "a round trip of 50 ms, \(options.loss) % loss, \(options.delay) ms jitter\(variant.title)",
+        "a round trip of 50 ms, \(options.lossPercent) % loss, \(options.maxDelayMilliseconds) ms jitter\(variant.titleSuffix)",
         "  a value of 64 KiB: \(change.summary)",
         "  an emptied follower gets 4 MiB: \(catchUp.summary)",
     ]) { json in

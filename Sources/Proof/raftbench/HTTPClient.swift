@@ -32,7 +32,7 @@ final class HTTPClient {
     func fetch(_ request: [UInt8]) throws -> [UInt8] {
         try send(request)
         while true {
-            guard try !Poll.wait(for: [connection.rawValue], until: limit)[0].isEmpty
+            guard try !Poll.wait(for: [connection.rawValue], until: responseDeadline)[0].isEmpty
             else { throw Timeout("no answer within \(Self.responseTimeout)") }
             if let answer = try readResponse() { return answer.body }
         }
@@ -41,7 +41,7 @@ final class HTTPClient {
     /// Sends a request, and returns how long the response took to arrive.
     ///
     /// The cluster's proxy keeps forwarding datagrams during the wait.
-    func time(_ request: [UInt8], in cluster: Cluster) throws -> Duration {
+    func measureLatency(of request: [UInt8], in cluster: Cluster) throws -> Duration {
         try send(request)
         let latency = try cluster.poll(
             for: Self.responseTimeout, asking: [], every: .milliseconds(1)
@@ -89,7 +89,9 @@ final class HTTPClient {
 
     /// Makes each client repeat its request for the given duration, and returns the number of
     /// responses per second and in total.
-    static func rate(of clients: [HTTPClient], for duration: Duration, _ requests: [[UInt8]]) throws
+    static func measureThroughput(
+        of clients: [HTTPClient], for duration: Duration, _ requests: [[UInt8]]
+    ) throws
         -> (perSecond: Int, count: Int)
     {
         let start = Instant.now
@@ -97,13 +99,15 @@ final class HTTPClient {
         return (count * 1_000_000 / Int((Instant.now - start).wholeMicroseconds), count)
     }
 
-    private var limit: Instant { requestTime + Self.responseTimeout }
+    private var responseDeadline: Instant { requestTime + Self.responseTimeout }
 
     private func send(_ request: [UInt8]) throws {
         requestTime = .now
         var rest = request[...]
         while !rest.isEmpty {
-            guard case .written(let count) = try connection.write(rest) else { throw Self.closed }
+            guard case .written(let count) = try connection.write(rest) else {
+                throw Self.connectionClosedError
+            }
             rest = rest.dropFirst(count)
         }
     }
@@ -113,7 +117,7 @@ final class HTTPClient {
     /// The result is `nil` if the response is not complete yet.
     private func readResponse() throws -> (body: [UInt8], latency: Duration)? {
         guard case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16) else {
-            throw Self.closed
+            throw Self.connectionClosedError
         }
         received += bytes
         guard let response = ReceivedResponse(received) else { return nil }
@@ -125,5 +129,5 @@ final class HTTPClient {
         return (response.body, Instant.now - requestTime)
     }
 
-    private static let closed = Timeout("the connection was closed")
+    private static let connectionClosedError = Timeout("the connection was closed")
 }

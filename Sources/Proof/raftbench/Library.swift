@@ -16,30 +16,32 @@ extension Benchmark {
                 """,
             flags: [.rounds, .bytes, .memory], excluding: [.peers, .raftd],
             examples: ["raftbench library --memory"]),
-        leastPeers: 3
+        minimumPeers: 3
     ) { options, progress in
         try options.variants.map { try measureLibrary($0, options, progress) }
     }
 }
 
 /// Measures the latency and the throughput of proposals made through the `RaftPeer` library.
-private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: Progress) throws
+private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: ProgressIndicator)
+    throws
     -> Report
 {
     let library = try LibraryCluster(options.plan(variant))
     defer { library.stop() }
     var latencies: [Duration] = []
     var rates: [Int] = []
-    try progress.rounds(options.rounds) {
+    try progress.runRounds(options.rounds) {
         latencies += try library.propose(options.bytes, for: .milliseconds(100))
         rates.append(
             5 * (try library.propose(options.bytes, for: .milliseconds(200), tasks: 64).count))
     }
     let sample = DurationSample(latencies)
     return Report(lines: [
-        "three peers in one process\(variant.title)",
-        "  a proposal of \(options.bytes) bytes, one after the other:", "    \(sample.fineSummary)",
-        "  proposals a second, 64 at a time: \(rates.spread)",
+        "three peers in one process\(variant.titleSuffix)",
+        "  a proposal of \(options.bytes) bytes, one after the other:",
+        "    \(sample.microsecondSummary)",
+        "  proposals a second, 64 at a time: \(rates.medianAndRange)",
     ]) { json in
         json.write(variant.isInMemory, "isInMemory")
         json.writeObject("proposal") { sample.write(to: &$0) }
@@ -51,7 +53,7 @@ private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: 
 /// `raftd` processes.
 final class LibraryCluster {
     /// A state machine that ignores every command, so that the benchmark measures only replication.
-    private struct Sink: StateMachine {
+    private struct NoOpStateMachine: StateMachine {
         init() {}
         init?(snapshot: [UInt8]) {}
         func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] { [] }
@@ -59,18 +61,18 @@ final class LibraryCluster {
     }
 
     private let cluster: Cluster
-    private let peers: [Peer<Sink>]
-    private let runs: [Task<Void, any Error>]
+    private let peers: [Peer<NoOpStateMachine>]
+    private let runTasks: [Task<Void, any Error>]
 
     init(_ plan: ClusterPlan) throws {
         let cluster = try Cluster(plan)
         self.cluster = cluster
         peers = try cluster.ids.map { id in
             try Peer(
-                Sink(), configuration: cluster.directory.file("cluster.json"), id: id,
+                NoOpStateMachine(), configuration: cluster.directory.file("cluster.json"), id: id,
                 dataDirectory: cluster.directory.file("data-\(id)"))
         }
-        runs = peers.map { peer in Task { try await peer.run() } }
+        runTasks = peers.map { peer in Task { try await peer.run() } }
     }
 
     /// Proposes commands of the given size to the leader for the given duration, and returns the
@@ -81,7 +83,7 @@ final class LibraryCluster {
     func propose(_ bytes: Int, for duration: Duration, tasks: Int = 1) throws -> [Duration] {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
-        return try waiting {
+        return try runBlocking {
             try await peer.read { _ in }
             let end = Instant.now + duration
             let command = [UInt8](repeating: 1, count: bytes)
@@ -102,16 +104,16 @@ final class LibraryCluster {
     }
 
     func stop() {
-        for run in runs {
+        for run in runTasks {
             run.cancel()
-            try? waiting { try await run.value }
+            try? runBlocking { try await run.value }
         }
     }
 
     /// Runs an asynchronous closure in a task, and blocks the main thread until the closure has
     /// returned.
-    private func waiting<Value: Sendable>(
-        for body: @escaping @Sendable () async throws -> Value
+    private func runBlocking<Value: Sendable>(
+        _ body: @escaping @Sendable () async throws -> Value
     ) throws -> Value {
         let result = Locked(Result<Value, any Error>?.none)
         Task {

@@ -19,10 +19,10 @@ struct Options {
     let etcd: String?
     let seconds: Int
     let minutes: Int
-    let loss: Int
-    let delay: Int
+    let lossPercent: Int
+    let maxDelayMilliseconds: Int
     let restarts: Int
-    let busy: Int
+    let busyProcesses: Int
     let megabytes: Int
     let bytes: Int
     let timing: Timing
@@ -33,7 +33,7 @@ struct Options {
             preconditionFailure("the syntax has no other commands")
         }
         self.benchmark = benchmark
-        peers = try arguments.count(.peers, in: benchmark.leastPeers...101, default: 3)
+        peers = try arguments.count(.peers, in: benchmark.minimumPeers...101, default: 3)
         rounds = try arguments.count(.rounds, in: 1...100_000, default: 50)
         fault = try arguments.fault(among: benchmark.signals)
         isJSON = arguments.has(.json)
@@ -48,12 +48,12 @@ struct Options {
             ?? (LaunchConfiguration.problem(ofProgram: "etcd") == nil ? "etcd" : nil)
         seconds = try arguments.count(.seconds, in: 1...86_400, default: 20)
         minutes = try arguments.count(.minutes, in: 1...10_000, default: 5)
-        loss = try arguments.count(.loss, in: 0...99, default: 0)
-        delay = try arguments.count(.delay, in: 0...10_000, default: 0)
+        lossPercent = try arguments.count(.loss, in: 0...99, default: 0)
+        maxDelayMilliseconds = try arguments.count(.delay, in: 0...10_000, default: 0)
         restarts = try arguments.count(.restarts, in: 1...100_000, default: 0)
         megabytes = try arguments.count(.megabytes, in: 0...4_096, default: 10)
         bytes = try arguments.count(.bytes, in: 0...65_536, default: 100)
-        busy = try arguments.count(.busy, in: 1...1_024, default: 0)
+        busyProcesses = try arguments.count(.busy, in: 1...1_024, default: 0)
         let timeout = try arguments.duration(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         timing = timeout.map(Timing.init(shortestTimeout:)) ?? Timing()
@@ -65,7 +65,7 @@ struct Options {
         var plan = ClusterPlan(variant.program ?? program, peers: peers)
         plan.timing = Timing(electionTimeout: timing.electionTimeout, isProbing: variant.isProbing)
         plan.isInMemory = variant.isInMemory
-        plan.isProxied = fault == .deafness
+        plan.isProxied = fault == .incomingTrafficLoss
         if variant.hasKeys { plan.keys = [String(repeating: "0f", count: 32)] }
         return plan
     }
@@ -81,7 +81,7 @@ extension ParsedArguments {
     fileprivate func fault(among signals: [Signal]) throws(UsageError) -> Fault {
         let flag = Flag.signal(signals)
         if has(.deaf) {
-            guard has(flag) || has(.withGuard) else { return .deafness }
+            guard has(flag) || has(.withGuard) else { return .incomingTrafficLoss }
             throw UsageError("--deaf sends no signal: leave out --signal and --with-guard")
         }
         guard let text = value(flag) else { return .signal(.kill, withGuard: has(.withGuard)) }
@@ -107,7 +107,7 @@ struct Variant {
 
     /// The text to append to a report's title to identify this variant, which is empty for the
     /// baseline.
-    var title: String {
+    var titleSuffix: String {
         (isProbing ? "" : ", without probing") + (hasKeys ? ", with keys" : "")
             + (isInMemory ? ", state in memory" : "") + (program.map { ", \($0)" } ?? "")
     }

@@ -32,7 +32,7 @@ extension DurationSample {
     /// The minimum, the median, the 90th percentile and the maximum, in microseconds on one line.
     ///
     /// This suits durations of less than a millisecond.
-    var fineSummary: String {
+    var microsecondSummary: String {
         let figures = [
             ("min", minimum), ("median", median), ("p90", percentile(90)), ("max", maximum),
         ]
@@ -55,7 +55,7 @@ extension [Int] {
     var median: Int { sorted()[count / 2] }
 
     /// The median, the minimum and the maximum of the numbers, formatted for a report.
-    var spread: String { "median \(median), from \(self.min() ?? 0) to \(self.max() ?? 0)" }
+    var medianAndRange: String { "median \(median), from \(self.min() ?? 0) to \(self.max() ?? 0)" }
 }
 
 extension Duration {
@@ -75,7 +75,7 @@ extension Duration {
 ///
 /// It also catches `SIGINT` and `SIGTERM` and turns them into an error, so that an interrupted
 /// benchmark leaves no process or directory behind.
-final class Progress {
+final class ProgressIndicator {
     private let stream = StandardStream.error
     private let signals: SignalPipe
     var title: String
@@ -91,14 +91,14 @@ final class Progress {
     func show(_ text: String) throws {
         guard signals.next() == nil else {
             clear()
-            throw Interrupted()
+            throw InterruptedError()
         }
         if stream.isTerminal { stream.write("\r\u{1B}[K\(title): \(text)") }
     }
 
     /// Calls `work` the given number of times, and shows the number of completed rounds on the
     /// progress line.
-    func rounds(_ count: Int, _ name: String = "round", _ work: () throws -> Void) throws {
+    func runRounds(_ count: Int, _ name: String = "round", _ work: () throws -> Void) throws {
         for round in 1...count {
             try work()
             try show("\(name) \(round) of \(count)")
@@ -111,6 +111,6 @@ final class Progress {
 }
 
 /// An error that indicates that a signal ended the benchmark before it was complete.
-struct Interrupted: Error, CustomStringConvertible {
+struct InterruptedError: Error, CustomStringConvertible {
     var description: String { "interrupted, so nothing is reported" }
 }

@@ -22,16 +22,16 @@ extension Benchmark {
                 "raftbench standby --rounds 10 --megabytes 300",
                 "raftbench standby --rounds 10 --signal STOP --with-guard",
             ]),
-        leastPeers: 3, signals: [.kill, .terminate, .stop], measure: ServiceGap.measure)
+        minimumPeers: 3, signals: [.kill, .terminate, .stop], measure: StandbyBenchmark.measure)
 }
 
 /// Measures how long a Java service is unavailable to its clients after the leader fails, for
 /// `raftbench standby`.
-struct ServiceGap {
+struct StandbyBenchmark {
     private let cluster: Cluster
     private let options: Options
     /// Whether the peers run with `--standby`, so that the followers start the service in advance.
-    private let isWarm: Bool
+    private let usesStandby: Bool
 
     /// For each round, the time from the fault until the new leader's service first responded.
     private var gaps: [Duration] = []
@@ -46,40 +46,40 @@ struct ServiceGap {
 
     /// Measures a cluster with standbys, a cluster without them, and a cluster whose service starts
     /// instantly, in alternating rounds.
-    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+    static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         if let problem = LaunchConfiguration.problem(ofProgram: "java") {
             throw Timeout("java cannot be started: \(problem)")
         }
-        var runs = try [true, false].map { try ServiceGap(options, isWarm: $0) }
-        var baseline = Failover(
-            cluster: try .started(options.plan(), guarding: CommandStart.stamp),
-            fault: options.fault, isOfCommand: true)
-        try progress.rounds(options.rounds) {
+        var runs = try [true, false].map { try StandbyBenchmark(options, usesStandby: $0) }
+        var baseline = FailoverBenchmark(
+            cluster: try .started(options.plan(), guarding: CommandStart.announceArgument),
+            fault: options.fault, waitsForService: true)
+        try progress.runRounds(options.rounds) {
             for index in runs.indices {
                 // A JVM that starts in one cluster must not slow down the failover of another.
-                for run in runs { _ = try run.waitUntilWarm() }
-                if index == 0 { try baseline.perform() }
-                try runs[index].perform()
+                for run in runs { _ = try run.waitUntilServiceIsReady() }
+                if index == 0 { try baseline.runRound() }
+                try runs[index].runRound()
             }
         }
         return runs.map(\.report) + [baseline.report(of: Variant())]
     }
 
-    private init(_ options: Options, isWarm: Bool) throws {
+    private init(_ options: Options, usesStandby: Bool) throws {
         var plan = options.plan()
         plan.arguments =
-            (isWarm ? ["--standby"] : []) + JavaService.command(megabytes: options.megabytes)
+            (usesStandby ? ["--standby"] : []) + JavaService.command(megabytes: options.megabytes)
         plan.wrapper = ClusterPlan.clusterDirectoryWrapper
         cluster = try Cluster(plan)
         self.options = options
-        self.isWarm = isWarm
+        self.usesStandby = usesStandby
         try cluster.directory.write(JavaService.source, to: JavaService.fileName)
         try cluster.startAll()
     }
 
     /// Waits until the service responds on the leader and no standby is still warming up, and
     /// returns the leader and the service's process id.
-    private func waitUntilWarm() throws -> (LeaderAndTerm, ProcessID) {
+    private func waitUntilServiceIsReady() throws -> (LeaderAndTerm, ProcessID) {
         let found = try cluster.poll(for: .seconds(120), every: .milliseconds(50)) {
             reports -> (LeaderAndTerm, ProcessID)? in
             guard let leadership = reports.values.agreedLeader(namedBy: cluster.ids.count),
@@ -108,11 +108,11 @@ struct ServiceGap {
 
     /// Takes the leader down, queries the other peers until the service responds in a later term,
     /// and brings the old leader back.
-    private mutating func perform() throws {
-        _ = try cluster.waitUntilCalm()
-        let (old, process) = try waitUntilWarm()
+    private mutating func runRound() throws {
+        _ = try cluster.waitForStableLeader()
+        let (old, process) = try waitUntilServiceIsReady()
         let watch = try ProcessExitMonitor(process)
-        try cluster.rest(for: .microseconds(Int64.random(in: 0..<100_000)))
+        try cluster.idle(for: .microseconds(Int64.random(in: 0..<100_000)))
         let faultTime = Instant.now
         options.fault.inject(into: old.leader, of: cluster)
         var exitTime: Duration?
@@ -145,11 +145,11 @@ struct ServiceGap {
             ("rest", "from then on", timesAfterExit),
         ].filter { !$0.2.isEmpty }
         let title =
-            "\(isWarm ? "warm" : "cold") Java service with a cache of \(options.megabytes) MB, from "
+            "\(usesStandby ? "warm" : "cold") Java service with a cache of \(options.megabytes) MB, from "
             + "\(options.fault.title) until its successor answers, \(gaps.count) rounds"
         return Report(lines: [title] + parts.map { "  \($1): \(DurationSample($2).summary)" }) {
-            [isWarm] json in
-            json.write(isWarm, "standby")
+            [usesStandby] json in
+            json.write(usesStandby, "standby")
             for (key, _, durations) in parts {
                 json.writeObject(key) { DurationSample(durations).write(to: &$0) }
             }

@@ -18,18 +18,20 @@ extension Benchmark {
 
 /// Measures how long a new cluster takes to elect its first leader, alternating between the
 /// variants after each round.
-private func measureStarts(_ options: Options, _ progress: Progress) throws -> [Report] {
+private func measureStarts(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
     var launches = options.variants.map { _ in [(duration: Duration, term: Term)]() }
-    try progress.rounds(options.rounds) {
+    try progress.runRounds(options.rounds) {
         for (index, variant) in options.variants.enumerated() {
-            launches[index].append(try launch(Cluster(options.plan(variant))))
+            launches[index].append(try measureLaunch(of: Cluster(options.plan(variant))))
         }
     }
     return zip(options.variants, launches).map { variant, launches in
         let sample = DurationSample(launches.map(\.duration))
         let terms = launches.reduce(0) { $0 + $1.term.number }
         let title = "\(options.peers) new peers, from launch to agreement, \(launches.count) rounds"
-        return Report(lines: [title + variant.title] + sample.chart + ["  terms used \(terms)"]) {
+        return Report(
+            lines: [title + variant.titleSuffix] + sample.chart + ["  terms used \(terms)"]
+        ) {
             json in
             json.write(UInt64(options.peers), "peers")
             if let program = variant.program { json.write(program, "program") }
@@ -41,7 +43,7 @@ private func measureStarts(_ options: Options, _ progress: Progress) throws -> [
 
 /// Starts a new cluster, and returns the term of its first leader and the time from just before the
 /// first process was launched until all peers agreed on that leader.
-private func launch(_ cluster: Cluster) throws -> (duration: Duration, term: Term) {
+private func measureLaunch(of cluster: Cluster) throws -> (duration: Duration, term: Term) {
     let start = Instant.now
     try cluster.startAll()
     let found = try cluster.poll(for: .seconds(30), every: .milliseconds(1)) { reports in

@@ -16,37 +16,38 @@ extension Benchmark {
                 """,
             flags: [.rounds, .etcd, .bytes, .keys, .against], excluding: [.peers],
             examples: ["raftbench store --bytes 4096"]),
-        leastPeers: 3, measure: measureStores)
+        minimumPeers: 3, measure: measureStores)
 }
 
 /// Measures the key-value store through the Unix socket that the service uses, in rounds that
 /// alternate with etcd if etcd is available.
-private func measureStores(_ options: Options, _ progress: Progress) throws -> [Report] {
-    let cluster = try Cluster.started(options.plan(), guarding: CommandStart.stampWithCursor)
-    let etcd = try options.etcd.map { try Etcd($0) }
+private func measureStores(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
+    let cluster = try Cluster.started(
+        options.plan(), guarding: CommandStart.readAndAnnounceArgument)
+    let etcd = try options.etcd.map { try EtcdCluster($0) }
     defer { withExtendedLifetime(etcd) {} }
     let others = try options.variants.dropFirst().map {
-        ($0, try Cluster.started(options.plan($0), guarding: CommandStart.stampWithCursor))
+        ($0, try Cluster.started(options.plan($0), guarding: CommandStart.readAndAnnounceArgument))
     }
     defer { withExtendedLifetime(others) {} }
     var stores = try ([(Variant(), cluster)] + others).map {
-        try Contender($1, "raftd" + $0.title, bytes: options.bytes)
+        try MeasuredStore($1, "raftd" + $0.titleSuffix, bytes: options.bytes)
     }
-    if let etcd { stores.append(try Contender(etcd, bytes: options.bytes)) }
-    try progress.rounds(options.rounds) {
-        for index in stores.indices { try stores[index].perform() }
+    if let etcd { stores.append(try MeasuredStore(etcd, bytes: options.bytes)) }
+    try progress.runRounds(options.rounds) {
+        for index in stores.indices { try stores[index].runRound() }
     }
     for index in stores.indices { try stores[index].measureMemory() }
-    var failover = Failover(
-        cluster: cluster, fault: .signal(.kill, withGuard: false), isOfCommand: true)
-    try progress.rounds(options.rounds, "failover") { try failover.perform() }
-    stores[0].recovery = DurationSample(failover.rounds.map(\.duration))
+    var failover = FailoverBenchmark(
+        cluster: cluster, fault: .signal(.kill, withGuard: false), waitsForService: true)
+    try progress.runRounds(options.rounds, "failover") { try failover.runRound() }
+    stores[0].failoverTimes = DurationSample(failover.rounds.map(\.duration))
     return stores.map(\.report)
 }
 
 /// One of the key-value stores that `raftbench store` compares, with its clients and the results so
 /// far.
-private struct Contender {
+private struct MeasuredStore {
     /// The number of concurrent clients with which throughput is measured.
     private static let clientCount = 32
 
@@ -57,8 +58,8 @@ private struct Contender {
     private let name: String
     private let processes: [ProcessID]
     private let clients: [HTTPClient]
-    private let changes: [[UInt8]]
-    private let reads: [[UInt8]]
+    private let writeRequests: [[UInt8]]
+    private let readRequests: [[UInt8]]
 
     /// The latency of each write by a single client.
     private var writeLatencies: [Duration] = []
@@ -79,7 +80,7 @@ private struct Contender {
     /// its key from the store.
     ///
     /// This is `nil` for a store whose failover is not measured.
-    var recovery: DurationSample?
+    var failoverTimes: DurationSample?
 
     /// Connects clients to the store of a `raftd` cluster, whose memory use includes that of its
     /// guard processes.
@@ -88,38 +89,44 @@ private struct Contender {
         processes = cluster.peers.flatMap { peer in
             (peer.processID.map { [$0] } ?? []) + peer.guards
         }
-        let path = try cluster.storeSocket()
+        let path = try cluster.waitForStoreSocket()
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
         let value = String(repeating: "x", count: bytes)
-        changes = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
+        writeRequests = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
         _ = try clients[0].fetch(HTTPClient.request(.put, "/store/read", Self.shortValue))
-        reads = clients.map { _ in HTTPClient.request(.get, "/store/read") }
+        readRequests = clients.map { _ in HTTPClient.request(.get, "/store/read") }
     }
 
     /// Connects clients to the leader of an etcd cluster.
-    init(_ etcd: Etcd, bytes: Int) throws {
+    init(_ etcd: EtcdCluster, bytes: Int) throws {
         name = "etcd"
         processes = etcd.processes
-        let path = try etcd.leader()
+        let path = try etcd.waitForLeaderSocket()
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
         let value = Base64.encode([UInt8](repeating: 0x78, count: bytes))
         let keys = clients.indices.map { Base64.encode(Array("k\($0)".utf8)) }
-        changes = keys.map {
+        writeRequests = keys.map {
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
         }
         let short = Base64.encode(Array(Self.shortValue.utf8))
         _ = try clients[0].fetch(
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"read","value":"\#(short)"}"#))
-        reads = keys.map { _ in HTTPClient.request(.post, "/v3/kv/range", #"{"key":"read"}"#) }
+        readRequests = keys.map { _ in HTTPClient.request(.post, "/v3/kv/range", #"{"key":"read"}"#)
+        }
     }
 
     /// Measures writes and reads, each first with a single client and then with all clients.
-    mutating func perform() throws {
-        writeLatencies += try HTTPClient.generateLoad([clients[0]], for: .milliseconds(60), changes)
+    mutating func runRound() throws {
+        writeLatencies += try HTTPClient.generateLoad(
+            [clients[0]], for: .milliseconds(60), writeRequests)
         writeRates.append(
-            try HTTPClient.rate(of: clients, for: .milliseconds(100), changes).perSecond)
-        readLatencies += try HTTPClient.generateLoad([clients[0]], for: .milliseconds(30), reads)
-        readRates.append(try HTTPClient.rate(of: clients, for: .milliseconds(60), reads).perSecond)
+            try HTTPClient.measureThroughput(of: clients, for: .milliseconds(100), writeRequests)
+                .perSecond)
+        readLatencies += try HTTPClient.generateLoad(
+            [clients[0]], for: .milliseconds(30), readRequests)
+        readRates.append(
+            try HTTPClient.measureThroughput(of: clients, for: .milliseconds(60), readRequests)
+                .perSecond)
     }
 
     mutating func measureMemory() throws {
@@ -131,15 +138,15 @@ private struct Contender {
         let read = DurationSample(readLatencies)
         var lines = [
             "\(name), three peers, \(writeRates.count) rounds",
-            "  a change, one client: " + change.fineSummary,
-            "  changes a second, 32 clients: \(writeRates.spread)",
-            "  a read, one client: " + read.fineSummary,
-            "  reads a second, 32 clients: \(readRates.spread)",
+            "  a change, one client: " + change.microsecondSummary,
+            "  changes a second, 32 clients: \(writeRates.medianAndRange)",
+            "  a read, one client: " + read.microsecondSummary,
+            "  reads a second, 32 clients: \(readRates.medianAndRange)",
             "  memory of a peer: \(memory / 100_000 / 10).\(memory / 100_000 % 10) MB",
         ]
-        if let recovery {
+        if let failoverTimes {
             lines.append(
-                "  after kill -9 of the leader, the service has read its cursor: \(recovery.summary)"
+                "  after kill -9 of the leader, the service has read its cursor: \(failoverTimes.summary)"
             )
         }
         return Report(lines: lines) { json in
@@ -149,7 +156,7 @@ private struct Contender {
             json.writeObject("read") { read.write(to: &$0) }
             json.write(UInt64(readRates.median), "readsPerSecond")
             json.write(memory, "privateBytes")
-            if let recovery { json.writeObject("recovery") { recovery.write(to: &$0) } }
+            if let failoverTimes { json.writeObject("recovery") { failoverTimes.write(to: &$0) } }
         }
     }
 }
@@ -157,7 +164,7 @@ private struct Contender {
 /// A three-member etcd cluster with default settings, which keeps its data on this machine's disk.
 ///
 /// Clients reach it through etcd's JSON gateway, on a Unix socket.
-private final class Etcd {
+private final class EtcdCluster {
     private let directory: TemporaryDirectory
     private var members: [OwnedProcess] = []
 
@@ -183,7 +190,7 @@ private final class Etcd {
     var processes: [ProcessID] { members.map { $0.process.id } }
 
     /// Waits until the etcd cluster has a leader, and returns the path of the leader's socket.
-    func leader() throws -> String {
+    func waitForLeaderSocket() throws -> String {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             for number in 1...3 {

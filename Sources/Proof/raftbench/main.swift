@@ -8,9 +8,10 @@ ThisProcess.exit(run(ThisProcess.arguments).rawValue)
 private func run(_ arguments: [String]) -> ExitStatus {
     do {
         switch arguments {
-        case [CommandStart.stamp]: try CommandStart.announceAndWait(readsCursor: false)
-        case [CommandStart.stampWithCursor]: try CommandStart.announceAndWait(readsCursor: true)
-        case [Calm.spinArgument]: Calm.spin()
+        case [CommandStart.announceArgument]: try CommandStart.announceAndWait(readsCursor: false)
+        case [CommandStart.readAndAnnounceArgument]:
+            try CommandStart.announceAndWait(readsCursor: true)
+        case [StabilityBenchmark.spinArgument]: StabilityBenchmark.spin()
         case _: break
         }
         switch try syntax.parse(arguments.isEmpty ? [Flag.help.name] : arguments) {
@@ -30,7 +31,7 @@ private func run(_ arguments: [String]) -> ExitStatus {
 /// Runs the selected benchmark, and returns its reports as text or as JSON.
 private func measure(_ options: Options) throws -> String {
     let name = options.benchmark.syntax.name
-    let progress = try Progress(name)
+    let progress = try ProgressIndicator(name)
     let reports = try options.benchmark.measure(options, progress)
     progress.clear()
     guard options.isJSON else { return reports.flatMap(\.lines).map { $0 + "\n" }.joined() }

@@ -18,42 +18,44 @@ extension Benchmark {
                 follower takes to get 4 MiB, and a start with 8 MiB of log.
                 """,
             flags: [.rounds, .bytes], excluding: [.peers], examples: ["raftbench log"]),
-        leastPeers: 3, measure: Log.measure)
+        minimumPeers: 3, measure: LogBenchmark.measure)
 }
 
 /// Measures the performance of the replicated log, for `raftbench log`.
 ///
 /// The benchmark writes to the key-value store, because that is the only way for a client to add
 /// entries to the log of `raftd`.
-struct Log {
+struct LogBenchmark {
     private let cluster: Cluster
-    private let progress: Progress
+    private let progress: ProgressIndicator
 
     /// The number of clients that write concurrently.
-    private static let writers = 32
+    private static let writerCount = 32
 
     /// The size of each command in bytes, of which the key and the header take up 52.
-    private let bytes: Int
+    private let commandSize: Int
 
     /// One `PUT` request for each writer, which produces a command of `commandSize` bytes.
-    private var changes: [[UInt8]] {
-        (10..<10 + Self.writers).map {
+    private var writeRequests: [[UInt8]] {
+        (10..<10 + Self.writerCount).map {
             HTTPClient.request(
-                .put, "/store/k\($0)", String(repeating: "x", count: max(0, bytes - 52)))
+                .put, "/store/k\($0)", String(repeating: "x", count: max(0, commandSize - 52)))
         }
     }
 
     /// The number of values of the maximum size that fit into the store.
-    private static let values = 62
+    private static let maxLargeValues = 62
 
-    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
-        let log = Log(
-            cluster: try .started(options.plan(), guarding: CommandStart.stamp), progress: progress,
-            bytes: options.bytes)
-        let flushes = try log.flushes()
-        let commands = try log.commands(options.rounds, beside: LibraryCluster(options.plan()))
-        let failovers = try log.failovers(options.rounds)
-        let catchUps = try log.catchUps()
+    static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
+        let log = LogBenchmark(
+            cluster: try .started(options.plan(), guarding: CommandStart.announceArgument),
+            progress: progress,
+            commandSize: options.bytes)
+        let flushes = try log.measureFlushes()
+        let commands = try log.measureCommands(
+            options.rounds, comparingWith: LibraryCluster(options.plan()))
+        let failovers = try log.measureFailovers(options.rounds)
+        let catchUps = try log.measureCatchUps()
         let samples = [
             ("flush", "a flush of this disk", flushes),
             (
@@ -71,10 +73,12 @@ struct Log {
             ),
             ("nextCommand", "the same until the next command is committed", failovers.command),
             ("catchUp", "a follower without a log gets 4 MiB", catchUps.durations),
-            ("start", "a start with 8 MiB of log", try log.starts()),
+            ("start", "a start with 8 MiB of log", try log.measureRestarts()),
         ].map { (key: $0, title: $1, sample: DurationSample($2)) }
-        var lines = ["three peers", "  commands a second, 32 at a time: \(commands.rates.spread)"]
-        lines += samples.flatMap { ["  \($0.title):", "    \($0.sample.fineSummary)"] }
+        var lines = [
+            "three peers", "  commands a second, 32 at a time: \(commands.rates.medianAndRange)",
+        ]
+        lines += samples.flatMap { ["  \($0.title):", "    \($0.sample.microsecondSummary)"] }
         lines.append("  late heartbeats while the follower caught up: \(catchUps.lateHeartbeats)")
         let report = Report(lines: lines) { json in
             json.write(UInt64(commands.rates.median), "commandsPerSecond")
@@ -86,7 +90,7 @@ struct Log {
 
     /// Measures how long the disk takes to write and flush a few bytes in a file that does not
     /// grow.
-    private func flushes() throws -> [Duration] {
+    private func measureFlushes() throws -> [Duration] {
         let directory = try TemporaryDirectory(isInMemory: false)
         let file = try LocalFileSystem().openDirectory(directory.path).create("flushes")
         try file.write([UInt8](repeating: 0, count: 1 << 20), at: 0)
@@ -100,7 +104,7 @@ struct Log {
     }
 
     private func connect(_ count: Int) throws -> [HTTPClient] {
-        let path = try cluster.storeSocket()
+        let path = try cluster.waitForStoreSocket()
         return try (0..<count).map { _ in try HTTPClient(at: path) }
     }
 
@@ -109,21 +113,22 @@ struct Log {
     ///
     /// For comparison, each round also measures sequential proposals through the `RaftPeer`
     /// library.
-    private func commands(_ rounds: Int, beside library: LibraryCluster) throws -> (
+    private func measureCommands(_ rounds: Int, comparingWith library: LibraryCluster) throws -> (
         single: [Duration], proposals: [Duration], rates: [Int], costs: [Duration]
     ) {
         defer { library.stop() }
         var proposals: [Duration] = []
-        let clients = try connect(Self.writers)
+        let clients = try connect(Self.writerCount)
         var single: [Duration] = []
         var rates: [Int] = []
         var costs: [Duration] = []
-        try progress.rounds(rounds, "commands, round") {
-            single += try HTTPClient.generateLoad([clients[0]], for: .milliseconds(100), changes)
-            proposals += try library.propose(bytes, for: .milliseconds(100))
+        try progress.runRounds(rounds, "commands, round") {
+            single += try HTTPClient.generateLoad(
+                [clients[0]], for: .milliseconds(100), writeRequests)
+            proposals += try library.propose(commandSize, for: .milliseconds(100))
             let before = try processorTime()
-            let (rate, count) = try HTTPClient.rate(
-                of: clients, for: .milliseconds(200), changes)
+            let (rate, count) = try HTTPClient.measureThroughput(
+                of: clients, for: .milliseconds(200), writeRequests)
             rates.append(rate)
             costs.append(.microseconds((try processorTime() - before) / count))
         }
@@ -139,15 +144,17 @@ struct Log {
 
     /// Repeatedly kills the leader under write load, and measures the time until there is a new
     /// leader and until the next command is committed.
-    private func failovers(_ rounds: Int) throws -> (leader: [Duration], command: [Duration]) {
+    private func measureFailovers(_ rounds: Int) throws -> (leader: [Duration], command: [Duration])
+    {
         let key = try StoreKey(checking: Array("failover".utf8))
         var durations = (leader: [Duration](), command: [Duration]())
-        try progress.rounds(rounds, "failover, round") {
-            let old = try cluster.waitUntilCalm()
+        try progress.runRounds(rounds, "failover, round") {
+            let old = try cluster.waitForStableLeader()
             _ = try HTTPClient.generateLoad(
-                try connect(Self.writers), for: .milliseconds(100), changes,
+                try connect(Self.writerCount), for: .milliseconds(100), writeRequests,
                 abandonsLastRequests: true)
-            let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
+            let (next, start) = try cluster.measureFailover(
+                from: old, causedBy: .signal(.kill, withGuard: false))
             durations.leader.append(next.duration)
             var client = StoreClient(
                 try ClusterClient(cluster.configuration), timeout: .seconds(10))
@@ -160,15 +167,15 @@ struct Log {
 
     /// Repeatedly wipes a follower's disk, and measures how long the follower takes to catch up and
     /// how many heartbeats are late meanwhile.
-    private func catchUps() throws -> (durations: [Duration], lateHeartbeats: Int) {
-        let (leader, follower) = try roles()
+    private func measureCatchUps() throws -> (durations: [Duration], lateHeartbeats: Int) {
+        let (leader, follower) = try waitForLeaderAndFollower()
         let client = try connect(1)[0]
-        for number in 10..<10 + Self.writers {
+        for number in 10..<10 + Self.writerCount {
             _ = try client.fetch(HTTPClient.request(.delete, "/store/k\(number)"))
         }
-        for number in 0..<Self.values { try fill(number, client) }
+        for number in 0..<Self.maxLargeValues { try putLargeValue(number, using: client) }
         var result = (durations: [Duration](), lateHeartbeats: 0)
-        try progress.rounds(5, "a follower without a log, round") {
+        try progress.runRounds(5, "a follower without a log, round") {
             try cluster[follower].kill()
             let late = try lateHeartbeats(ofPeers: cluster.ids.count - 1)
             cluster.wipe(follower)
@@ -186,12 +193,12 @@ struct Log {
 
     /// Waits until the cluster has a stable leader, and returns that leader and one of its
     /// followers.
-    private func roles() throws -> (leader: NodeID, follower: NodeID) {
-        let leader = try cluster.waitUntilCalm().leader
+    private func waitForLeaderAndFollower() throws -> (leader: NodeID, follower: NodeID) {
+        let leader = try cluster.waitForStableLeader().leader
         return (leader, cluster.ids.filter { $0 != leader }[0])
     }
 
-    private func fill(_ number: Int, _ client: HTTPClient) throws {
+    private func putLargeValue(_ number: Int, using client: HTTPClient) throws {
         let value = String(repeating: "x", count: 65_536)
         _ = try client.fetch(HTTPClient.request(.put, "/store/s\(number)", value))
     }
@@ -217,18 +224,18 @@ struct Log {
 
     /// Repeatedly restarts a follower that has 8 MiB of log, and measures how long the follower
     /// takes to begin listening.
-    private func starts() throws -> [Duration] {
-        let follower = try roles().follower
+    private func measureRestarts() throws -> [Duration] {
+        let follower = try waitForLeaderAndFollower().follower
         let client = try connect(1)[0]
         var bytes: UInt64 = 0
         while bytes < 8 << 20 {
-            for number in 0..<16 { try fill(number, client) }
+            for number in 0..<16 { try putLargeValue(number, using: client) }
             bytes = try cluster.wait(for: "the follower's state", upTo: .seconds(10)) {
                 $0[follower]?.store?.logBytes
             }
         }
         var durations: [Duration] = []
-        try progress.rounds(10, "a start, round") {
+        try progress.runRounds(10, "a start, round") {
             try cluster[follower].kill()
             let before = cluster[follower].logged("listening").count
             let start = Instant.now

@@ -13,7 +13,7 @@ extension Benchmark {
             flags: [.seconds, .keys, .against],
             examples: ["raftbench rest --peers 3 --json", "raftbench rest --keys"])
     ) { options, progress in
-        try options.variants.flatMap { try Rest($0, options, progress).reports }
+        try options.variants.flatMap { try IdleBenchmark($0, options, progress).reports }
     }
 }
 
@@ -21,42 +21,42 @@ extension Benchmark {
 /// `raftbench rest`.
 ///
 /// All datagrams pass through a proxy in this process, which counts them at no cost to the peers.
-private struct Rest {
+private struct IdleBenchmark {
     /// The process statistics of a peer and of its guard process.
     ///
     /// `guardian` is `nil` if the peer has no guard process, as in some versions of `raftd`.
-    private typealias Use = (peer: ProcessStatistics, guardian: ProcessStatistics?)
+    private typealias ResourceUsage = (peer: ProcessStatistics, guardian: ProcessStatistics?)
 
     private let variant: Variant
     private let ids: [NodeID]
     private let leader: NodeID
     private let duration: Duration
-    private let before: [Use]
-    private let after: [Use]
+    private let before: [ResourceUsage]
+    private let after: [ResourceUsage]
     private let captured: [CapturedDatagram]
 
-    init(_ variant: Variant, _ options: Options, _ progress: Progress) throws {
+    init(_ variant: Variant, _ options: Options, _ progress: ProgressIndicator) throws {
         var plan = options.plan(variant)
         plan.isProxied = true
         let cluster = try Cluster.started(plan)
         self.variant = variant
         ids = cluster.ids
-        leader = try cluster.waitUntilCalm().leader
+        leader = try cluster.waitForStableLeader().leader
         // Let the peers become idle again after the queries for the leader.
-        try cluster.rest(for: .seconds(1))
+        try cluster.idle(for: .seconds(1))
         _ = cluster.proxy?.takeCaptured()
         let start = Instant.now
-        before = try cluster.peers.map(Self.use)
+        before = try cluster.peers.map(Self.resourceUsage)
         for second in 0..<options.seconds {
             try progress.show("\(second) of \(options.seconds) s")
-            try cluster.rest(for: .seconds(1))
+            try cluster.idle(for: .seconds(1))
         }
         duration = Instant.now - start
-        after = try cluster.peers.map(Self.use)
+        after = try cluster.peers.map(Self.resourceUsage)
         captured = (cluster.proxy?.takeCaptured() ?? []).filter { $0.message != nil }
     }
 
-    private static func use(of peer: PeerProcess) throws -> Use {
+    private static func resourceUsage(of peer: PeerProcess) throws -> ResourceUsage {
         guard let process = peer.processID else { throw Timeout("\(peer.id) does not run") }
         return try (
             ProcessStatistics(of: process), peer.guards.first.map { try ProcessStatistics(of: $0) }
@@ -65,7 +65,7 @@ private struct Rest {
 
     var reports: [Report] { ids.indices.map { report(of: ids[$0], before[$0], after[$0]) } }
 
-    private func report(of id: NodeID, _ before: Use, _ after: Use) -> Report {
+    private func report(of id: NodeID, _ before: ResourceUsage, _ after: ResourceUsage) -> Report {
         let processorTime = after.peer.processorMicroseconds - before.peer.processorMicroseconds
         let wakeUps = after.peer.voluntarySwitches - before.peer.voluntarySwitches
         let guardian = before.guardian.flatMap { first in
@@ -75,10 +75,10 @@ private struct Rest {
         }
         let sent = UInt64(captured.count { $0.route.from == id })
         let received = UInt64(captured.count { $0.route.to == id })
-        let heartbeats = captured.mostHeartbeatsInASecond(from: id)
+        let heartbeats = captured.maxHeartbeatsPerSecond(from: id)
         let role = id == leader ? "leader" : "follower"
         var lines = [
-            "peer \(id) of \(ids.count), \(role)\(variant.title), over \(rounded(seconds)) s",
+            "peer \(id) of \(ids.count), \(role)\(variant.titleSuffix), over \(rounded(seconds)) s",
             "  \(megabytes(after.peer.residentBytes)) MB resident, "
                 + "\(rounded(Double(processorTime) / seconds / 10_000, digits: 3)) % of a core, "
                 + "\(rate(wakeUps)) wake-ups a second",
@@ -125,7 +125,7 @@ private struct Rest {
 extension [CapturedDatagram] {
     /// Returns the largest number of heartbeats that a peer sent to a single follower within any
     /// one-second window.
-    fileprivate func mostHeartbeatsInASecond(from id: NodeID) -> Int {
+    fileprivate func maxHeartbeatsPerSecond(from id: NodeID) -> Int {
         let heartbeats = filter { datagram in
             if case .appendEntries = datagram.message { datagram.route.from == id } else { false }
         }

@@ -16,7 +16,7 @@ extension Benchmark {
                 """,
             flags: [.minutes, .loss, .delay, .restarts, .busy, .against, .electionTimeout],
             examples: ["raftbench calm --loss 10 --delay 27 --minutes 10"]),
-        measure: Calm.measure)
+        measure: StabilityBenchmark.measure)
 }
 
 /// The `raftbench calm` benchmark, which counts needless leader changes and service restarts in a
@@ -24,17 +24,17 @@ extension Benchmark {
 ///
 /// The stress comes from a lossy or slow network, followers that restart, or processes that compete
 /// for the processor.
-struct Calm {
+struct StabilityBenchmark {
     private let cluster: Cluster
     private let options: Options
     private let start = Instant.now
-    private let first: LeaderAndTerm
+    private let initialLeader: LeaderAndTerm
     /// The number of times that the service had started before the measurement began.
-    private let earlierStarts: Int
-    private var newest: LeaderAndTerm
+    private let initialStartCount: Int
+    private var latestLeader: LeaderAndTerm
     private var highestTerm: Term
-    private var changes: [(after: Duration, to: LeaderAndTerm, cause: String)] = []
-    private let progress: Progress
+    private var leaderChanges: [(after: Duration, to: LeaderAndTerm, cause: String)] = []
+    private let progress: ProgressIndicator
 
     /// The hidden argument that makes `raftbench` do nothing but keep one processor core busy.
     static let spinArgument = "--spin"
@@ -47,37 +47,39 @@ struct Calm {
 
     /// Observes a cluster of each variant for the requested time, or for the requested number of
     /// follower restarts.
-    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
-        let busy = try (0..<options.busy).map { _ in
-            try OwnedProcess(LaunchConfiguration(ownProgram, [spinArgument], diesWithParent: true))
+    static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
+        let busyProcesses = try (0..<options.busyProcesses).map { _ in
+            try OwnedProcess(
+                LaunchConfiguration(raftbenchPath, [spinArgument], diesWithParent: true))
         }
-        defer { withExtendedLifetime(busy) {} }
+        defer { withExtendedLifetime(busyProcesses) {} }
         return try options.variants.map { variant in
-            var benchmark = try Calm(variant, options, progress)
-            try benchmark.watch()
+            var benchmark = try StabilityBenchmark(variant, options, progress)
+            try benchmark.run()
             return benchmark.report(of: variant)
         }
     }
 
-    private init(_ variant: Variant, _ options: Options, _ progress: Progress) throws {
+    private init(_ variant: Variant, _ options: Options, _ progress: ProgressIndicator) throws {
         var plan = options.plan(variant)
-        plan.isProxied = options.loss > 0 || options.delay > 0
-        cluster = try .started(plan, guarding: CommandStart.stamp)
+        plan.isProxied = options.lossPercent > 0 || options.maxDelayMilliseconds > 0
+        cluster = try .started(plan, guarding: CommandStart.announceArgument)
         self.options = options
         self.progress = progress
-        first = try cluster.waitUntilCalm()
-        earlierStarts = try cluster.wait(for: "the command to start", upTo: .seconds(20)) {
+        initialLeader = try cluster.waitForStableLeader()
+        initialStartCount = try cluster.wait(for: "the command to start", upTo: .seconds(20)) {
             [cluster] _ in cluster.commandStarts.isEmpty ? nil : cluster.commandStartCount
         }
-        newest = first
-        highestTerm = first.term
+        latestLeader = initialLeader
+        highestTerm = initialLeader.term
         cluster.proxy?.isRecording = false
         cluster.proxy?.setAll(
             LinkQuality(
-                loss: Double(options.loss) / 100, delay: .zero ... .milliseconds(options.delay)))
+                loss: Double(options.lossPercent) / 100,
+                delay: .zero ... .milliseconds(options.maxDelayMilliseconds)))
     }
 
-    private mutating func watch() throws {
+    private mutating func run() throws {
         guard options.restarts == 0 else {
             for round in 0..<options.restarts {
                 try restartFollower(by: round.isMultiple(of: 2) ? .kill : .terminate)
@@ -103,21 +105,22 @@ struct Calm {
             recordLeaderChanges(in: latestReports)
         }
         let elapsed = Instant.now - start
-        try progress.show("\(elapsed.components.seconds) s, changes of leader: \(changes.count)")
+        try progress.show(
+            "\(elapsed.components.seconds) s, changes of leader: \(leaderChanges.count)")
     }
 
     private mutating func recordLeaderChanges(in reports: Cluster.Reports) {
         highestTerm = max(highestTerm, reports.values.map(\.term).max() ?? .zero)
-        for report in reports.values where report.isLeader && report.term > newest.term {
-            newest = LeaderAndTerm(leader: report.id, term: report.term)
-            changes.append((Instant.now - start, newest, report.cause ?? "unknown"))
+        for report in reports.values where report.isLeader && report.term > latestLeader.term {
+            latestLeader = LeaderAndTerm(leader: report.id, term: report.term)
+            leaderChanges.append((Instant.now - start, latestLeader, report.cause ?? "unknown"))
         }
     }
 
     /// Ends a random follower with the given signal, restarts it, and observes the cluster for up
     /// to a second.
     private mutating func restartFollower(by signal: Signal) throws {
-        let followers = cluster.ids.filter { $0 != newest.leader }
+        let followers = cluster.ids.filter { $0 != latestLeader.leader }
         guard let id = followers.randomElement() else { throw Timeout("there is no follower") }
         cluster[id].send(signal)
         try cluster.revive(id, after: signal)
@@ -126,30 +129,36 @@ struct Calm {
 
     private func report(of variant: Variant) -> Report {
         let duration = Instant.now - start
-        let terms = highestTerm.number - first.term.number
+        let terms = highestTerm.number - initialLeader.term.number
         var conditions = ["\(options.peers) peers", "\(duration.components.seconds) s"]
-        if options.loss > 0 { conditions.append("\(options.loss) % loss") }
-        if options.delay > 0 { conditions.append("0 to \(options.delay) ms delay") }
+        if options.lossPercent > 0 { conditions.append("\(options.lossPercent) % loss") }
+        if options.maxDelayMilliseconds > 0 {
+            conditions.append("0 to \(options.maxDelayMilliseconds) ms delay")
+        }
         if options.restarts > 0 { conditions.append("\(options.restarts) restarts of followers") }
-        if options.busy > 0 { conditions.append("\(options.busy) busy processes") }
-        let serviceRestarts = cluster.commandStartCount - earlierStarts
+        if options.busyProcesses > 0 {
+            conditions.append("\(options.busyProcesses) busy processes")
+        }
+        let serviceRestarts = cluster.commandStartCount - initialStartCount
         let head = [
-            conditions.joined(separator: ", ") + variant.title,
-            "  changes of leader: \(changes.count), terms used: \(terms)",
+            conditions.joined(separator: ", ") + variant.titleSuffix,
+            "  changes of leader: \(leaderChanges.count), terms used: \(terms)",
             "  restarts of the service: \(serviceRestarts)",
         ]
-        let lines = changes.map { "  after \($0.after.inMilliseconds) ms: \($0.to), \($0.cause)" }
-        return Report(lines: head + lines) { [options, changes] json in
+        let lines = leaderChanges.map {
+            "  after \($0.after.inMilliseconds) ms: \($0.to), \($0.cause)"
+        }
+        return Report(lines: head + lines) { [options, leaderChanges] json in
             json.write(UInt64(options.peers), "peers")
             if let program = variant.program { json.write(program, "program") }
-            json.write(UInt64(options.loss), "lossPercent")
-            json.write(UInt64(options.delay), "delayMilliseconds")
+            json.write(UInt64(options.lossPercent), "lossPercent")
+            json.write(UInt64(options.maxDelayMilliseconds), "delayMilliseconds")
             json.write(UInt64(options.restarts), "restarts")
-            json.write(UInt64(options.busy), "busy")
+            json.write(UInt64(options.busyProcesses), "busy")
             json.write(duration.wholeMicroseconds, "span")
             json.write(terms, "terms")
             json.write(UInt64(serviceRestarts), "serviceRestarts")
-            json.writeList(of: changes, "changes") { change, json in
+            json.writeList(of: leaderChanges, "changes") { change, json in
                 json.write(change.after.wholeMicroseconds, "after")
                 json.write(change.to.leader.number, "leader")
                 json.write(change.to.term.number, "term")

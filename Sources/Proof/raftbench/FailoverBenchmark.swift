@@ -24,7 +24,7 @@ extension Benchmark {
                 "raftbench failover --rounds 100 --signal STOP --compare",
                 "raftbench failover --against ../before/raftd",
             ]),
-        leastPeers: 3, signals: [.kill, .terminate, .stop], measure: Failover.measure)
+        minimumPeers: 3, signals: [.kill, .terminate, .stop], measure: FailoverBenchmark.measure)
 
     static let service = Benchmark(
         syntax: CommandSyntax(
@@ -40,18 +40,18 @@ extension Benchmark {
             examples: [
                 "raftbench service --signal TERM", "raftbench service --signal STOP --with-guard",
             ]),
-        leastPeers: 3, signals: [.kill, .terminate, .stop], measure: Failover.measure)
+        minimumPeers: 3, signals: [.kill, .terminate, .stop], measure: FailoverBenchmark.measure)
 }
 
 /// Repeatedly takes the leader down, and measures how long it takes until another peer leads or
 /// runs the service.
-struct Failover {
+struct FailoverBenchmark {
     let cluster: Cluster
     let fault: Fault
 
     /// Whether a round lasts until the service has started on the new leader, instead of ending
     /// with the election.
-    let isOfCommand: Bool
+    let waitsForService: Bool
 
     private(set) var rounds: [Round] = []
 
@@ -60,7 +60,7 @@ struct Failover {
         /// The time from the fault until a new leader was elected, or until its service started if
         /// the benchmark waits for that.
         let duration: Duration
-        let terms: UInt64
+        let termsUsed: UInt64
         /// The reason for the election, as the new leader reports it.
         let cause: String
     }
@@ -70,48 +70,51 @@ struct Failover {
     /// A client that has learned of the leader's lease may rely on it, so the next leader would
     /// have to wait until that lease expires. A recent query would thus lengthen the measured
     /// failover.
-    private static let quiet = Duration.milliseconds(450)
+    private static let quietPeriod = Duration.milliseconds(450)
 
     /// Measures the failovers of every variant, alternating between the variants after each round.
-    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+    static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         let isOfCommand = options.benchmark.syntax.name == "service"
         var runs = try options.variants.map { variant in
-            Failover(
+            FailoverBenchmark(
                 cluster: try .started(
-                    options.plan(variant), guarding: isOfCommand ? CommandStart.stamp : nil),
-                fault: options.fault, isOfCommand: isOfCommand)
+                    options.plan(variant),
+                    guarding: isOfCommand ? CommandStart.announceArgument : nil),
+                fault: options.fault, waitsForService: isOfCommand)
         }
         progress.title += " after \(options.fault.name)"
-        try progress.rounds(options.rounds) {
-            for index in runs.indices { try runs[index].perform() }
+        try progress.runRounds(options.rounds) {
+            for index in runs.indices { try runs[index].runRound() }
         }
         return zip(runs, options.variants).map { $0.report(of: $1) }
     }
 
     /// Takes the leader down at a random moment between two heartbeats, measures the failover, and
     /// brings the old leader back.
-    mutating func perform() throws {
-        let old = try cluster.waitUntilCalm()
+    mutating func runRound() throws {
+        let old = try cluster.waitForStableLeader()
         let phase = Duration.microseconds(
             Int64.random(in: 0..<Timing().heartbeatInterval.microseconds))
-        try cluster.rest(for: isOfCommand ? Self.quiet + phase : phase)
+        try cluster.idle(for: waitsForService ? Self.quietPeriod + phase : phase)
         rounds.append(
-            try isOfCommand ? replaceCommand(of: old) : cluster.replace(old, by: fault).round)
+            try waitsForService
+                ? measureServiceFailover(from: old)
+                : cluster.measureFailover(from: old, causedBy: fault).round)
         try fault.heal(old.leader, of: cluster)
     }
 
     /// Takes the leader down, and measures the time until the service has started in a later term.
-    private func replaceCommand(of old: LeaderAndTerm) throws -> Round {
-        guard try start(where: { $0.term == old.term }) != nil else {
+    private func measureServiceFailover(from old: LeaderAndTerm) throws -> Round {
+        guard try waitForServiceStart(where: { $0.term == old.term }) != nil else {
             throw Timeout("the command does not run on \(old)")
         }
         let faultTime = Instant.now
         fault.inject(into: old.leader, of: cluster)
-        guard let start = try start(where: { $0.term > old.term }) else {
+        guard let start = try waitForServiceStart(where: { $0.term > old.term }) else {
             throw Timeout("the command has not started again after \(old)")
         }
         return Round(
-            duration: start.at - faultTime, terms: start.term.number - old.term.number,
+            duration: start.time - faultTime, termsUsed: start.term.number - old.term.number,
             cause: "started"
         )
     }
@@ -121,37 +124,39 @@ struct Failover {
     ///
     /// The service reports its own start time, so the polling interval does not affect the
     /// measurement.
-    private func start(where isWanted: (CommandStart) -> Bool) throws -> CommandStart? {
+    private func waitForServiceStart(where isWanted: (CommandStart) -> Bool) throws -> CommandStart?
+    {
         try cluster.poll(for: .seconds(30), asking: [], every: .milliseconds(10)) { _ in
-            cluster.commandStarts.filter(isWanted).min { $0.at < $1.at }
+            cluster.commandStarts.filter(isWanted).min { $0.time < $1.time }
         }
     }
 
     func report(of variant: Variant) -> Report {
         let sample = DurationSample(rounds.map(\.duration))
-        let terms = rounds.map(\.terms).reduce(0, +)
+        let termsUsed = rounds.map(\.termsUsed).reduce(0, +)
         // Every term beyond the first of each round had no leader, or lost its leader at once.
-        let splitVotes = terms - UInt64(rounds.count)
+        let splitVotes = termsUsed - UInt64(rounds.count)
         let causes = Dictionary(grouping: rounds, by: \.cause).map { (name: $0, count: $1.count) }
             .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
         let peers = cluster.ids.count
-        let end = isOfCommand ? "its command has started elsewhere" : "another one leads"
+        let end = waitsForService ? "its command has started elsewhere" : "another one leads"
         let title = "\(peers) peers, from \(fault.title) until \(end), \(rounds.count) rounds"
         let totals = [
-            "  split votes \(splitVotes), terms used \(terms)",
+            "  split votes \(splitVotes), terms used \(termsUsed)",
             "  " + causes.map { "\($0.name) \($0.count)" }.joined(separator: ", "),
         ]
-        return Report(lines: [title + variant.title] + sample.chart + totals) { [fault] json in
+        return Report(lines: [title + variant.titleSuffix] + sample.chart + totals) {
+            [fault] json in
             json.write(UInt64(peers), "peers")
             json.write(fault.name, "signal")
             json.write(variant.isProbing, "probing")
             json.write(variant.hasKeys, "keys")
             if let program = variant.program { json.write(program, "program") }
             json.write(variant.isInMemory, "inMemory")
-            json.write(fault.hitsGuard, "withGuard")
+            json.write(fault.affectsGuard, "withGuard")
             sample.write(to: &json)
             json.write(splitVotes, "splitVotes")
-            json.write(terms, "terms")
+            json.write(termsUsed, "terms")
             json.writeObject("causes") { json in
                 for cause in causes { json.write(UInt64(cause.count), cause.name) }
             }
@@ -163,9 +168,9 @@ extension Cluster {
     /// Takes the leader down, and waits until a majority of the peers agree on a new leader.
     ///
     /// The peers are polled just often enough to measure with a resolution of one millisecond.
-    func replace(
-        _ old: LeaderAndTerm, by fault: Fault
-    ) throws -> (round: Failover.Round, start: Instant) {
+    func measureFailover(
+        from old: LeaderAndTerm, causedBy fault: Fault
+    ) throws -> (round: FailoverBenchmark.Round, start: Instant) {
         let survivors = ids.filter { $0 != old.leader }
         let majority = ids.count / 2 + 1
         let start = Instant.now
@@ -174,10 +179,10 @@ extension Cluster {
             reports in
             let others = survivors.compactMap { reports[$0] }
             guard let new = others.agreedLeader(namedBy: majority), new.term > old.term else {
-                return nil as Failover.Round?
+                return nil as FailoverBenchmark.Round?
             }
-            return Failover.Round(
-                duration: Instant.now - start, terms: new.term.number - old.term.number,
+            return FailoverBenchmark.Round(
+                duration: Instant.now - start, termsUsed: new.term.number - old.term.number,
                 cause: reports[new.leader]?.cause ?? "unknown")
         }
         guard let round else { throw Timeout("nobody has replaced \(old) within 30 seconds") }
