@@ -11,7 +11,7 @@ extension ClusterConfiguration {
     ///
     /// - Throws: `PeerIdentificationError` if this machine has the address of no peer, of several
     ///   peers, or only of peers other than the directory's owner.
-    func ownPeer(named path: String, owner: NodeID?) throws -> NodeID {
+    func identifyLocalPeer(configurationPath path: String, owner: NodeID?) throws -> NodeID {
         let machine = try SocketAddress.ownAddresses()
         let owner = owner.flatMap(peer)
         if let owner, LocalPeer(owner, on: machine) != nil { return owner.id }
@@ -19,7 +19,8 @@ extension ClusterConfiguration {
         if let owner, local.isEmpty { return owner.id }
         guard owner == nil, local.count == 1 else {
             let problems = addressProblems { $0.address.literal.map { [$0] } ?? [] }
-            throw UnclearPeer(path: path, owner: owner, local: local, problems: problems)
+            throw PeerIdentificationError(
+                path: path, owner: owner, localPeers: local, problems: problems)
         }
         return local[0].id
     }
@@ -44,7 +45,7 @@ struct LocalPeer {
 }
 
 /// The error that `raftd` reports when `--id` is missing and it cannot work out which peer to run.
-struct UnclearPeer: Error, CustomStringConvertible {
+struct PeerIdentificationError: Error, CustomStringConvertible {
     /// The path of the cluster file.
     let path: String
 
@@ -53,16 +54,17 @@ struct UnclearPeer: Error, CustomStringConvertible {
     /// The value is `nil` if the directory belongs to no peer in the cluster file.
     let owner: ClusterConfiguration.Peer?
 
-    let local: [LocalPeer]
+    let localPeers: [LocalPeer]
 
     /// Problems with the addresses in the cluster file, with one sentence per problem.
     let problems: [String]
 
     /// Whether a later attempt may succeed with the same cluster file, once the machine has its
     /// address and DNS is up to date.
-    private var mayPass: Bool {
-        if owner != nil { return local.allSatisfy(\.mayBeOutdated) }
-        return local.count { !$0.mayBeOutdated } <= 1 && Set(local.map(\.host)).count == local.count
+    private var mayBeTransient: Bool {
+        if owner != nil { return localPeers.allSatisfy(\.mayBeOutdated) }
+        return localPeers.count { !$0.mayBeOutdated } <= 1
+            && Set(localPeers.map(\.host)).count == localPeers.count
     }
 
     /// The exit status of `raftd` for this error.
@@ -70,26 +72,28 @@ struct UnclearPeer: Error, CustomStringConvertible {
     /// If the problem may be transient, the status is one that makes a service manager try again,
     /// the same as for an address that is in use.
     var exitStatus: ExitStatus {
-        if mayPass { return .systemCallFailed }
+        if mayBeTransient { return .systemCallFailed }
         return owner == nil ? .usage : .badConfiguration
     }
 
     /// A message that describes the problem and how to fix it.
     var description: String {
-        let advice = mayPass && !local.isEmpty ? ["a name may be outdated: start again later"] : []
-        return ([finding] + advice + problems).joined(separator: "; ")
+        let advice =
+            mayBeTransient && !localPeers.isEmpty
+            ? ["a name may be outdated: start again later"] : []
+        return ([summary] + advice + problems).joined(separator: "; ")
     }
 
-    private var finding: String {
+    private var summary: String {
         let file = path.printable
-        let ids = local.map(\.id)
+        let ids = localPeers.map(\.id)
         if let owner {
             return
                 "the data directory belongs to peer \(owner.id) at \(owner.address), but \(file) "
                 + "has \(ids.asPeers) on this machine; a peer keeps its id, so check the file and "
                 + "--data-dir"
         }
-        return local.isEmpty
+        return localPeers.isEmpty
             ? "--id is missing, and no peer in \(file) has an address of this machine (yet)"
             : "--id is missing, and several peers in \(file) have an address of this machine: "
                 + ids.commaSeparated

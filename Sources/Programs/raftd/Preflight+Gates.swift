@@ -11,24 +11,27 @@ extension Preflight {
     mutating func checkGates(of installed: [InstalledUnit]) {
         let units: [GatedUnit]
         do {
-            units = try installed.map { try GatedUnit($0.name, cluster: run.configuration.cluster) }
+            units = try installed.map {
+                try GatedUnit($0.name, cluster: runOptions.configuration.cluster)
+            }
         } catch {
-            return checklist.add(.bad, "\(error)")
+            return report.add(.bad, "\(error)")
         }
-        for warning in units.compactMap(\.rootWarning) { checklist.add(.doubtful, warning) }
+        for warning in units.compactMap(\.rootWarning) { report.add(.doubtful, warning) }
 
         // `raftctl init`, `join` and `update` are about to write new gates, so the old ones do not
         // matter.
-        guard !run.isBeforeSetup else { return }
+        guard !runOptions.isBeforeSetup else { return }
         for unit in units where unit.hasOutdatedGate {
-            checklist.add(
+            report.add(
                 .doubtful,
                 "the gate of \(unit.gate.unit) is out of date: run raftctl update "
-                    + "\(run.configuration.cluster.shellQuoted), or replace its drop-in as below")
+                    + "\(runOptions.configuration.cluster.shellQuoted), or replace its drop-in as below"
+            )
         }
         let missing = units.filter { !$0.settings.canBeBlocked(by: $0.gate) }
-        if !missing.isEmpty { checklist.add(.bad, "\(MissingGates(units: missing))") }
+        if !missing.isEmpty { report.add(.bad, "\(MissingGatesError(units: missing))") }
         let toWrite = units.filter { $0.hasOutdatedGate || missing.contains($0) }
-        if !toWrite.isEmpty { appendix = MissingGates(units: toWrite).dropIns }
+        if !toWrite.isEmpty { appendix = MissingGatesError(units: toWrite).dropIns }
     }
 }

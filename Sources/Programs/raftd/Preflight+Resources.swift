@@ -6,31 +6,33 @@ import RaftResources
 /// Checks whether this machine could take over the floating IP addresses and run the systemd units.
 extension Preflight {
     mutating func checkFloatingAddresses() {
-        guard !run.service.addresses.isEmpty else { return }
-        if let problem = run.addressOfPeer { return checklist.add(.bad, "\(problem)") }
-        do {
-            _ = try FloatingAddressDriver(run.service.addresses, announces: false)
-        } catch {
-            checklist.add(.bad, "\(error)")
+        guard !runOptions.service.addresses.isEmpty else { return }
+        if let problem = runOptions.floatingAddressConflict {
+            return report.add(.bad, "\(problem)")
         }
-        for floating in run.service.addresses {
+        do {
+            _ = try FloatingAddressDriver(runOptions.service.addresses, announces: false)
+        } catch {
+            report.add(.bad, "\(error)")
+        }
+        for floating in runOptions.service.addresses {
             let name = "floating address \(floating.description.printable)"
             if floating.isBroadcast {
-                checklist.add(.bad, "\(name) is its network's broadcast address; choose another")
+                report.add(.bad, "\(name) is its network's broadcast address; choose another")
             }
-            checkNames(without: floating)
+            checkNameServerDependency(on: floating)
             do {
                 let placement = try floating.findPlacement()
                 let found = "/\(placement.prefix) on \(placement.interface.name.printable)"
-                checklist.add(
+                report.add(
                     placement.problem == nil ? .good : .doubtful,
                     "\(name): \(placement.problem ?? found)")
             } catch {
-                checklist.add(
+                report.add(
                     .bad, "\(name): \(error); correct it, or write ADDRESS/PREFIX%INTERFACE")
             }
             guard floating.isAssignedLocally, !floating.isAssignedWithLifetime else { continue }
-            checklist.add(
+            report.add(
                 .doubtful,
                 "this machine has \(floating.host) already, and raftd takes it over; on every "
                     + "machine, stop keepalived or whatever adds it, and remove it from the "
@@ -43,7 +45,7 @@ extension Preflight {
     ///
     /// After a power cut, no machine would have that address until a leader is elected, and no
     /// leader could be elected without the name server.
-    private mutating func checkNames(without floating: FloatingAddress) {
+    private mutating func checkNameServerDependency(on floating: FloatingAddress) {
         func words(_ path: String) -> [String] {
             let text = String(systemBytes: (try? FileUtilities.read(path, atMost: 1 << 24)) ?? [])
             return text.split(whereSeparator: \.isNewline)
@@ -53,11 +55,11 @@ extension Preflight {
         let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].flatMap(words)
         guard servers.contains(where: floating.isMentioned) else { return }
         let known = words("/etc/hosts")
-        let names = run.configuration.peers.map(\.address).filter {
+        let names = runOptions.configuration.peers.map(\.address).filter {
             $0.isName && !known.contains($0.host.lowercased())
         }
         guard !names.isEmpty else { return }
-        checklist.add(
+        report.add(
             .doubtful,
             "\(floating.host) is this machine's name server, so the peers may not find each other after a "
                 + "power cut; add \(names.map(\.host).listed(with: "and")) to /etc/hosts, or use addresses"
@@ -67,18 +69,18 @@ extension Preflight {
     /// Reports whether each systemd unit of the service is installed, and returns the installed
     /// ones.
     mutating func checkServiceUnits() -> [InstalledUnit] {
-        let units = run.service.units.compactMap { name -> InstalledUnit? in
+        let units = runOptions.service.units.compactMap { name -> InstalledUnit? in
             do throws(ResourceError) {
                 let unit = try InstalledUnit(name)
-                checklist.add(.good, "unit \(unit.name): installed")
+                report.add(.good, "unit \(unit.name): installed")
                 return unit
             } catch {
-                checklist.add(.bad, "\(error)")
+                report.add(.bad, "\(error)")
                 return nil
             }
         }
-        for warning in UnitWarnings(units: units, options: run.service).all {
-            checklist.add(.doubtful, warning)
+        for warning in UnitWarnings(units: units, options: runOptions.service).all {
+            report.add(.doubtful, warning)
         }
         return units
     }

@@ -6,19 +6,21 @@ import RaftStorage
 /// Checks for problems that would not affect root but would affect `raftd@.service`, which runs as
 /// the user `raft`.
 extension Preflight {
-    mutating func checkUnit() {
-        if !run.isBeforeSetup {
-            checkAccess("read", "-r", run.path)
-            if let path = run.options.keyFile { checkAccess("read", "-r", path) }
+    mutating func checkDaemonUnit() {
+        if !runOptions.isBeforeSetup {
+            checkAccess("read", "-r", runOptions.configurationPath)
+            if let path = runOptions.daemonOptions.keyFile { checkAccess("read", "-r", path) }
         }
-        if let name = run.options.guardOptions.command.first,
+        if let name = runOptions.daemonOptions.guardOptions.command.first,
             let path = LaunchConfiguration.path(ofProgram: name)
         {
             checkAccess("run", "-x", path)
         }
         checkOtherDirectories()
-        if !ThisProcess.mayStartUnkillableChildren, shell(Self.lacksKill, run.path) {
-            checklist.add(.doubtful, "the unit \(RunOptions.escape)")
+        if !ThisProcess.mayStartUnkillableChildren,
+            runScript(Self.lacksKillCapabilityScript, runOptions.configurationPath)
+        {
+            report.add(.doubtful, "the unit \(RunOptions.missingKillCapabilityWarning)")
         }
     }
 
@@ -27,7 +29,7 @@ extension Preflight {
     ///
     /// Root has every capability in its bounding set. Any other user has only those that are also
     /// ambient capabilities.
-    private static let lacksKill = #"""
+    private static let lacksKillCapabilityScript = #"""
         show() { systemctl show --value --property="$1" "$unit"; }
         has() { show CapabilityBoundingSet | grep -qw "$1" && show "$set" | grep -qw "$1"; }
         unit=raftd@$(basename "$1" .json)
@@ -38,7 +40,7 @@ extension Preflight {
     /// A shell script that tests whether the user of the `raftd` unit can access a file.
     ///
     /// If that user does not exist yet, the script tests access as a member of the file's group.
-    private static let access = #"""
+    private static let accessTestScript = #"""
         command -v setpriv || exit 0
         case $(realpath "$1") in /tmp/* | /var/tmp/*) exit 1 ;; esac
         unit=raftd@$(basename "$2" .json)
@@ -59,11 +61,13 @@ extension Preflight {
         setpriv $who test "$3" "$1"
         """#
 
-    private mutating func checkAccess(_ verb: String, _ test: String, _ path: String) {
-        guard FileUtilities.exists(path), !shell(Self.access, path, run.path, test) else { return }
-        checklist.add(
-            run.isBeforeSetup ? .bad : .doubtful,
-            "\(path.printable): the unit cannot \(verb) it. It runs as user raft, unless a drop-in "
+    private mutating func checkAccess(_ verb: String, _ test: String, _ configurationPath: String) {
+        guard FileUtilities.exists(configurationPath),
+            !runScript(Self.accessTestScript, configurationPath, runOptions.configurationPath, test)
+        else { return }
+        report.add(
+            runOptions.isBeforeSetup ? .bad : .doubtful,
+            "\(configurationPath.printable): the unit cannot \(verb) it. It runs as user raft, unless a drop-in "
                 + "names another one, and has its own /tmp")
     }
 
@@ -79,17 +83,20 @@ extension Preflight {
             FileUtilities.paths(matching: "\($0)/*/identity")
         }
         for path in files.map({ String($0.dropLast("/identity".count)) }) {
-            guard shell(Self.isElsewhere, path, run.options.directory, run.path),
+            guard
+                runScript(
+                    Self.isOtherDirectoryScript, path, runOptions.daemonOptions.directory,
+                    runOptions.configurationPath),
                 (try? Storage.examine(path, of: owner, in: LocalFileSystem())) != nil
             else { continue }
-            checklist.add(
+            report.add(
                 .doubtful,
                 "\(path.printable) is a data directory of \(owner) as well; a peer that starts with "
                     + "another directory than before has forgotten its votes")
         }
     }
 
-    private static let isElsewhere = #"""
+    private static let isOtherDirectoryScript = #"""
         unit=/var/lib/raft/$(basename "$3" .json)
         ! [ -L "$1" ] && ! [ "$1" -ef "$2" ] && ! [ "$1" -ef "$unit" ]
         """#

@@ -18,73 +18,73 @@ import RaftStorage
 /// `raftctl init` and `raftctl join` run the same checks on drafts of their files, and read the
 /// report as JSON.
 struct Preflight {
-    let run: RunOptions
-    var checklist = PreflightReport()
+    let runOptions: RunOptions
+    var report = PreflightReport()
 
     /// The text to print after the report, which contains the systemd drop-ins that are missing or
     /// out of date.
     var appendix = ""
 
     /// The resolved addresses of the peers that the cluster file lists by host name.
-    var resolved: [PeerAddress: [SocketAddress]] = [:]
+    var resolvedAddresses: [PeerAddress: [SocketAddress]] = [:]
 
     var owner: DataDirectoryOwner {
-        DataDirectoryOwner(cluster: run.configuration.cluster, id: run.id)
+        DataDirectoryOwner(cluster: runOptions.configuration.cluster, id: runOptions.id)
     }
 
     /// Runs all checks.
-    init(_ run: RunOptions) {
-        self.run = run
-        let service = run.options.guardOptions
+    init(_ runOptions: RunOptions) {
+        self.runOptions = runOptions
+        let service = runOptions.daemonOptions.guardOptions
         checkConfiguration()
         checkPriorities()
         checkKeys()
         let isRunning = checkDirectory()
-        checkRoom()
+        checkDiskSpace()
         checkAddresses(isRunning: isRunning)
-        if let name = service.command.first { addProgram(name, called: "command") }
+        if let name = service.command.first { checkProgram(name, role: "command") }
         checkFloatingAddresses()
         let units = checkServiceUnits()
         checkGates(of: units)
         if service.hasService || !units.isEmpty { checkTiming() }
-        checkShell("--cleanup", service.cleanup)
-        checkShell("--check-command", service.check)
-        checkShell("--on-change", run.options.onChange)
-        if ProcessID.isRoot { checkUnit() }
+        checkShellCommand("--cleanup", service.cleanup)
+        checkShellCommand("--check-command", service.check)
+        checkShellCommand("--on-change", runOptions.daemonOptions.onChange)
+        if ProcessID.isRoot { checkDaemonUnit() }
     }
 
     private mutating func checkConfiguration() {
-        let count = run.configuration.peers.count
-        checklist.add(
+        let count = runOptions.configuration.peers.count
+        report.add(
             .good,
-            "\(run.path.printable): peer \(run.id) of \(count) in cluster "
-                + run.configuration.cluster)
-        for sentence in run.configuration.summary { checklist.add(.good, sentence) }
-        for error in run.toleratedErrors { checklist.add(.bad, error) }
-        for warning in run.warnings { checklist.add(.doubtful, warning) }
-        if let advice = run.configuration.membership.evenNumberAdvice {
-            checklist.add(.doubtful, advice)
+            "\(runOptions.configurationPath.printable): peer \(runOptions.id) of \(count) in cluster "
+                + runOptions.configuration.cluster)
+        for sentence in runOptions.configuration.summary { report.add(.good, sentence) }
+        for error in runOptions.toleratedErrors { report.add(.bad, error) }
+        for warning in runOptions.warnings { report.add(.doubtful, warning) }
+        if let advice = runOptions.configuration.membership.evenNumberAdvice {
+            report.add(.doubtful, advice)
         }
     }
 
     private mutating func checkPriorities() {
-        if run.configuration.peers.allSatisfy({ $0.priority == 0 }) {
-            checklist.add(.doubtful, "all peers have priority 0: there will never be a leader")
-        } else if run.configuration.peer(run.id)?.priority == 0 {
-            checklist.add(.good, "priority 0: this peer votes and never runs the service")
+        if runOptions.configuration.peers.allSatisfy({ $0.priority == 0 }) {
+            report.add(.doubtful, "all peers have priority 0: there will never be a leader")
+        } else if runOptions.configuration.peer(runOptions.id)?.priority == 0 {
+            report.add(.good, "priority 0: this peer votes and never runs the service")
         }
     }
 
     private mutating func checkKeys() {
-        guard let path = run.options.keyFile else { return }
+        guard let path = runOptions.daemonOptions.keyFile else { return }
         do throws(ConfigurationError) {
             let ring = try KeyFile.load(path)
-            checklist.add(.good, "key file \(path.printable): \(ring)")
+            report.add(.good, "key file \(path.printable): \(ring)")
         } catch {
-            checklist.add(.bad, "key file \(error)")
+            report.add(.bad, "key file \(error)")
         }
-        if run.configuration.unsigned == .accepted {
-            checklist.add(
+        if runOptions.configuration.unsigned == .accepted {
+            report.add(
                 .doubtful,
                 "accepts unsigned datagrams as well: remove \"unsigned\" once all peers sign"
             )
@@ -94,13 +94,13 @@ struct Preflight {
     /// Checks the data directory, and returns whether the peer that is being checked may already be
     /// running.
     private mutating func checkDirectory() -> Bool {
-        let path = run.options.directory
+        let path = runOptions.daemonOptions.directory
         guard FileUtilities.exists(path) else {
-            let parent = path.nearestParent
+            let parent = path.nearestExistingAncestor
             if FileUtilities.isWritable(parent) {
-                checklist.add(.good, "data directory \(path.printable): can be made, a new peer")
+                report.add(.good, "data directory \(path.printable): can be made, a new peer")
             } else {
-                checklist.add(
+                report.add(
                     .bad,
                     "data directory \(path.printable): cannot be made, because "
                         + "\(parent.printable) is not writable")
@@ -108,7 +108,7 @@ struct Preflight {
             return false
         }
         guard FileUtilities.isWritable(path) else {
-            checklist.add(
+            report.add(
                 .doubtful,
                 "data directory \(path.printable): this user cannot write to it; run the check as "
                     + "the user that runs the peer")
@@ -122,17 +122,17 @@ struct Preflight {
             let occupancy = try Storage.examine(path, of: owner, in: LocalFileSystem())
             let name = "data directory \(path.printable)"
             switch occupancy {
-            case .blank: checklist.add(.good, "\(name): empty, a new peer")
-            case .idle: checklist.add(.good, "\(name): that of \(owner)")
-            case .inUse: checklist.addSignOfRunningPeer("\(name): in use, \(owner) is running")
+            case .blank: report.add(.good, "\(name): empty, a new peer")
+            case .idle: report.add(.good, "\(name): that of \(owner)")
+            case .inUse: report.addAlreadyRunningWarning("\(name): in use, \(owner) is running")
             }
             checkMembers(Storage.readClusterMemory(path, of: owner, in: LocalFileSystem()))
             return occupancy == .inUse
         } catch {
             let isRepairable =
-                error.isLogDamage && !run.configuration.isOnlyMember(run.id, in: path)
+                error.isLogDamage && !runOptions.configuration.isOnlyMember(runOptions.id, in: path)
             let repair = "\(error.problem); start the peer, and it gets a new log from the others"
-            checklist.add(.bad, "data directory \((isRepairable ? repair : "\(error)").printable)")
+            report.add(.bad, "data directory \((isRepairable ? repair : "\(error)").printable)")
             return false
         }
     }
@@ -140,13 +140,13 @@ struct Preflight {
     /// The disk space that a full store can take up, in MiB (see the article "Data files").
     private static let mebibytesNeeded = 48
 
-    private mutating func checkRoom() {
-        let path = run.options.directory
-        let existing = FileUtilities.exists(path) ? path : path.nearestParent
+    private mutating func checkDiskSpace() {
+        let path = runOptions.daemonOptions.directory
+        let existing = FileUtilities.exists(path) ? path : path.nearestExistingAncestor
         guard let room = Storage.spaceAvailableForLog(existing, in: LocalFileSystem()),
             room >> 20 < Self.mebibytesNeeded
         else { return }
-        checklist.add(
+        report.add(
             .doubtful,
             "data directory \(path.printable): its disk has space for \(room >> 20) MiB, but a full "
                 + "store needs up to \(Self.mebibytesNeeded) MiB; free some, or use a larger disk")
@@ -155,13 +155,13 @@ struct Preflight {
     /// Warns if the cluster file may be outdated, because it lists other members than the peer last
     /// knew.
     private mutating func checkMembers(_ memory: ClusterMemory) {
-        let membership = run.configuration.membership
+        let membership = runOptions.configuration.membership
         guard memory.mismatch(with: membership) != nil,
-            !ClusterConfiguration.hasMembershipRecord(in: run.options.directory)
+            !ClusterConfiguration.hasMembershipRecord(in: runOptions.daemonOptions.directory)
         else { return }
-        checklist.add(
+        report.add(
             .doubtful,
-            "\(run.path.printable) names peers \(membership.members.commaSeparated), but this peer last knew a "
+            "\(runOptions.configurationPath.printable) names peers \(membership.members.commaSeparated), but this peer last knew a "
                 + "leader of peers \(memory.members.commaSeparated): if the file is old, replace it"
         )
     }
@@ -171,10 +171,10 @@ struct Preflight {
     /// With such a lease, the service would be stopped before the next round of heartbeats renews
     /// the lease, even on a network without delay.
     private mutating func checkTiming() {
-        var timing = run.configuration.timing
-        timing.leaseNotice = run.options.guardOptions.plan.noticeBeforeEnd
+        var timing = runOptions.configuration.timing
+        timing.leaseNotice = runOptions.daemonOptions.guardOptions.plan.noticeBeforeEnd
         guard !timing.fits(roundTrip: .zero) else { return }
-        checklist.add(
+        report.add(
             .doubtful,
             "the lease is so short that the command would often be ended while a peer is down; "
                 + Observation.advice(timing.electionTimeout(forRoundTrip: .zero)))
@@ -182,29 +182,29 @@ struct Preflight {
 
     /// Checks whether the shell can parse a command, and whether the first program in that command
     /// exists.
-    private mutating func checkShell(_ name: String, _ command: String?) {
+    private mutating func checkShellCommand(_ name: String, _ command: String?) {
         guard let command else { return }
-        guard shell(#"/bin/sh -n -c "$1""#, command) else {
-            return checklist.add(.bad, "\(name): the shell does not understand it")
+        guard runScript(#"/bin/sh -n -c "$1""#, command) else {
+            return report.add(.bad, "\(name): the shell does not understand it")
         }
         guard let word = command.firstPlainWord else { return }
         // A word without a path may be built into the shell.
         let isBuiltIn = LaunchConfiguration.path(ofProgram: word) == nil && !word.contains("/")
-        if isBuiltIn, shell(#"command -v "$1""#, word) { return }
-        addProgram(word, called: name)
+        if isBuiltIn, runScript(#"command -v "$1""#, word) { return }
+        checkProgram(word, role: name)
     }
 
-    private mutating func addProgram(_ name: String, called role: String) {
+    private mutating func checkProgram(_ name: String, role: String) {
         if let problem = LaunchConfiguration.problem(ofProgram: name) {
-            checklist.add(.bad, "\(role) \(name.printable): \(problem.printable)")
+            report.add(.bad, "\(role) \(name.printable): \(problem.printable)")
         } else if let path = LaunchConfiguration.path(ofProgram: name) {
-            checklist.add(.good, "\(role) \(name.printable): \(path.printable)")
+            report.add(.good, "\(role) \(name.printable): \(path.printable)")
         }
     }
 
     /// Runs a shell script with the given arguments, discards its output, and returns whether it
     /// succeeded.
-    func shell(_ script: String, _ arguments: String...) -> Bool {
+    func runScript(_ script: String, _ arguments: String...) -> Bool {
         let launch = LaunchConfiguration(
             "/bin/sh", ["-c", "exec >/dev/null 2>&1; \(script)", "sh"] + arguments)
         guard var child = try? ChildProcess(launch) else { return false }
@@ -224,7 +224,7 @@ extension String {
     }
 
     /// The nearest ancestor directory of this path that exists.
-    fileprivate var nearestParent: String {
+    fileprivate var nearestExistingAncestor: String {
         var parts = split(separator: "/", omittingEmptySubsequences: true).dropLast()
         let root = hasPrefix("/") ? "/" : "./"
         while !parts.isEmpty {

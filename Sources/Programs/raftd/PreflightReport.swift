@@ -30,5 +30,5 @@ struct PreflightReport {
     ///
     /// The JSON output omits this warning, because `raftctl join` and `raftctl update` expect the
     /// peer to be running.
-    mutating func addSignOfRunningPeer(_ text: String) { checklist.add(.doubtful, text) }
+    mutating func addAlreadyRunningWarning(_ text: String) { checklist.add(.doubtful, text) }
 }

@@ -11,25 +11,28 @@ extension RunOptions {
     /// - Returns: The daemon's options with the units filled in, and the handles.
     /// - Throws: `ResourceError` or `MissingGatesError`, whose message says what to do.
     func prepareResources() throws -> (DaemonOptions, HeldResources) {
-        if let problem = addressOfPeer { throw problem }
-        var options = options
+        if let problem = floatingAddressConflict { throw problem }
+        var daemonOptions = daemonOptions
         for unit in try service.units.map(InstalledUnit.init(_:))
-        where !options.guardOptions.units.map(\.name).contains(unit.name) {
-            options.guardOptions.units.append(unit)
+        where !daemonOptions.guardOptions.units.map(\.name).contains(unit.name) {
+            daemonOptions.guardOptions.units.append(unit)
         }
         let cluster = configuration.cluster
-        let ungated = try options.guardOptions.units
+        let ungated = try daemonOptions.guardOptions.units
             .filter { !$0.settings.hasGate(UnitGate($0.name, cluster: cluster)) }
             .map { try GatedUnit($0.name, cluster: cluster) }
-        guard ungated.isEmpty else { throw MissingGates(units: ungated) }
-        return (options, try HeldResources(options.guardOptions, cluster: cluster, id: "\(id)"))
+        guard ungated.isEmpty else { throw MissingGatesError(units: ungated) }
+        return (
+            daemonOptions,
+            try HeldResources(daemonOptions.guardOptions, cluster: cluster, id: "\(id)")
+        )
     }
 
     /// The error to report if a floating IP address is also the address of a peer, which would lose
     /// it to the leader.
     ///
     /// The value is `nil` if there is no such conflict.
-    var addressOfPeer: ResourceError? {
+    var floatingAddressConflict: ResourceError? {
         guard !service.addresses.isEmpty else { return nil }
         let peers = configuration.peers.flatMap { peer in
             let found = try? resolve(host: peer.address.host, port: peer.address.port)
@@ -52,7 +55,7 @@ extension RunOptions {
 
 /// The error that some systemd units lack a gate, the drop-in that keeps a unit from starting
 /// without the leader's lease.
-struct MissingGates: Error, CustomStringConvertible {
+struct MissingGatesError: Error, CustomStringConvertible {
     let units: [GatedUnit]
 
     var description: String {

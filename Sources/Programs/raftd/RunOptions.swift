@@ -10,7 +10,7 @@ import RaftHost
 /// The settings for one run of `raftd`, which combine its command line with the cluster file.
 struct RunOptions {
     /// The path of the cluster file.
-    let path: String
+    let configurationPath: String
 
     let configuration: ClusterConfiguration
     let id: NodeID
@@ -24,7 +24,7 @@ struct RunOptions {
     /// The options for the daemon.
     ///
     /// They lack the service's systemd units, which `prepareResources()` looks up later.
-    let options: DaemonOptions
+    let daemonOptions: DaemonOptions
 
     /// Configuration errors that `--check` rejects but that do not keep the peer from starting.
     ///
@@ -39,7 +39,7 @@ struct RunOptions {
     /// permission to kill.
     ///
     /// Callers put the subject of the sentence in front.
-    static let escape =
+    static let missingKillCapabilityWarning =
         "has CAP_SETUID without CAP_KILL, so workers of another user would outlive the lease: add "
         + "CAP_KILL to AmbientCapabilities= and CapabilityBoundingSet="
 
@@ -62,38 +62,44 @@ struct RunOptions {
         options.logLevel = try arguments.choice(.logLevel)
         options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat
         options.version = ProgramSyntax.version
-        path =
+        configurationPath =
             try ClusterConfiguration.usualPath(given: arguments.value(.configuration))
             ?? ClusterConfiguration.fallbackPath(takesOnlyCluster: arguments.has(.check))
-        let file = try ClusterConfiguration.load(path)
+        let file = try ClusterConfiguration.load(configurationPath)
         let chosenDirectory =
-            arguments.value(.directory) ?? (arguments.has(.check) ? Self.unitDirectory(path) : nil)
-        let directory = chosenDirectory ?? Self.directory(file, givenID)
+            arguments.value(.directory)
+            ?? (arguments.has(.check)
+                ? Self.systemdDataDirectory(forConfiguration: configurationPath) : nil)
+        let directory = chosenDirectory ?? Self.defaultDataDirectory(for: file, id: givenID)
         if let leavingPeer = file.includingOwner(of: directory),
             givenID == nil || givenID == leavingPeer.id
         {
             id = leavingPeer.id
             configuration = leavingPeer.file
         } else {
-            id = try givenID ?? file.ownPeer(named: path, owner: file.owner(of: directory))
+            id =
+                try givenID
+                ?? file.identifyLocalPeer(
+                    configurationPath: configurationPath, owner: file.owner(of: directory))
             configuration = file
         }
         options.guardOptions.electionTimeout = configuration.timing.electionTimeout.lowerBound
-        options.configurationPath = path
+        options.configurationPath = configurationPath
         options.watchesConfiguration = arguments.has(.watchConfiguration)
-        options.directory = chosenDirectory ?? Self.directory(configuration, id)
+        options.directory = chosenDirectory ?? Self.defaultDataDirectory(for: configuration, id: id)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
         if let problem = options.directory.pathWarning, !FileUtilities.exists(options.directory) {
             throw UsageError("--data-dir \(options.directory.printable): \(problem)")
         }
         toleratedErrors =
             configuration.warnings
-            + [path, options.directory, options.keyFile].compactMap(\.self).compactMap { path in
-                path.pathWarning.map { "\(path.printable): \($0)" }
-            }
+            + [configurationPath, options.directory, options.keyFile].compactMap(\.self).compactMap
+        { configurationPath in
+            configurationPath.pathWarning.map { "\(configurationPath.printable): \($0)" }
+        }
         let mayEscape =
             !options.guardOptions.command.isEmpty && ThisProcess.mayStartUnkillableChildren
-        let capabilityWarning = mayEscape ? "raftd \(Self.escape)" : nil
+        let capabilityWarning = mayEscape ? "raftd \(Self.missingKillCapabilityWarning)" : nil
         let unsignedWarning = configuration.unsignedSettingWarning(keyFile: options.keyFile)
         warnings =
             [unsignedWarning, capabilityWarning].compactMap(\.self)
@@ -101,7 +107,7 @@ struct RunOptions {
                 "\($0); the last one counts"
             }
         options.warnings = toleratedErrors + warnings
-        self.options = options
+        self.daemonOptions = options
     }
 
     /// Returns the data directory of the `raftd@` systemd unit that uses the given cluster file, or
@@ -109,7 +115,7 @@ struct RunOptions {
     ///
     /// When an operator types `raftd --check` in a shell, the check should be about that unit's
     /// peer. Otherwise, the address of the running peer would be reported as taken.
-    private static func unitDirectory(_ path: String) -> String? {
+    private static func systemdDataDirectory(forConfiguration path: String) -> String? {
         guard Environment.inherited["STATE_DIRECTORY"] == nil else { return nil }
         let directory = ClusterConfiguration.systemDirectory
         let file = FileUtilities.realPath(path)
@@ -126,7 +132,9 @@ struct RunOptions {
     ///
     /// This is the unit's `StateDirectory=` under systemd, and `raft-data/CLUSTER/ID` otherwise. If
     /// the peer already has data in `raft-data`, it keeps using that directory.
-    private static func directory(_ configuration: ClusterConfiguration, _ id: NodeID?) -> String {
+    private static func defaultDataDirectory(for configuration: ClusterConfiguration, id: NodeID?)
+        -> String
+    {
         let local = "raft-data/\(configuration.cluster)/\(id?.description ?? "")"
         guard !FileUtilities.exists("\(local)/identity") else { return local }
         // A drop-in may add a directory for the service, and systemd sorts the directories by name,

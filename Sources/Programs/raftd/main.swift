@@ -9,7 +9,7 @@ import RaftResources
 StandardStream.reserveClosedDescriptors()
 
 /// Writes an error message to standard error in the given log format, and exits the process.
-func leave(
+func exitWithError(
     _ status: ExitStatus, _ reason: String, as format: LogFormat = .text, of run: RunOptions? = nil,
     appending text: String = ""
 ) -> Never {
@@ -25,31 +25,31 @@ func leave(
     ThisProcess.exit(status.rawValue)
 }
 
-func status(after error: any Error) -> ExitStatus {
+func exitStatus(for error: any Error) -> ExitStatus {
     switch error {
-    case is ConfigurationError, is MissingGates: .badConfiguration
+    case is ConfigurationError, is MissingGatesError: .badConfiguration
     case let error as ResourceError: error.mayBeTransient ? .systemCallFailed : .badConfiguration
-    case let error as UnclearPeer: error.exitStatus
+    case let error as PeerIdentificationError: error.exitStatus
     case let error as HostFailure: error.exitStatus
     case _: .systemCallFailed
     }
 }
 
 /// Prints text to standard output, and exits the process with the given status.
-func finish(_ status: ExitStatus, printing text: String) throws -> Never {
+func printAndExit(_ status: ExitStatus, text: String) throws -> Never {
     try StandardStream.output.print(text)
     ThisProcess.exit(status.rawValue)
 }
 
 /// Prints the report of `raftd --check`, and exits with a status that says whether all checks
 /// passed.
-func finishCheck(
-    with report: PreflightReport, appending appendix: String = "", _ arguments: ParsedArguments
+func printReportAndExit(
+    _ report: PreflightReport, appending appendix: String = "", arguments: ParsedArguments
 ) throws -> Never {
     let list = report.lines.map { $0 + "\n" }.joined() + appendix
-    try finish(
+    try printAndExit(
         report.isGood ? .done : .badConfiguration,
-        printing: arguments.has(.json) ? report.json : list)
+        text: arguments.has(.json) ? report.json : list)
 }
 
 let arguments = ThisProcess.arguments
@@ -57,47 +57,52 @@ if let status = GuardProcess.run(arguments) { ThisProcess.exit(status.rawValue) 
 
 do {
     switch try syntax.parse(arguments) {
-    case .print(let text): try finish(.done, printing: text)
-    case .run(let arguments): try start(arguments)
+    case .print(let text): try printAndExit(.done, text: text)
+    case .run(let arguments): try loadAndRun(arguments)
     }
 } catch let error as UsageError {
-    leave(.usage, "\(error) (usage: raftd --help)")
+    exitWithError(.usage, "\(error) (usage: raftd --help)")
 } catch {
-    leave(status(after: error), "\(error)")
+    exitWithError(exitStatus(for: error), "\(error)")
 }
 
 /// Loads the configuration, and then runs or checks the peer.
 ///
 /// Errors other than usage errors are reported in the format of `--log-format`.
-func start(_ arguments: ParsedArguments) throws -> Never {
+func loadAndRun(_ arguments: ParsedArguments) throws -> Never {
     let format: LogFormat = try arguments.choice(.logFormat) ?? .text
     var loadedOptions: RunOptions?
     do {
         let options = try RunOptions(arguments)
         loadedOptions = options
-        try run(options, arguments, format)
-    } catch let error as UnclearPeer where arguments.has(.check) {
+        try runOrCheckPeer(options, arguments, format)
+    } catch let error as PeerIdentificationError where arguments.has(.check) {
         var report = PreflightReport()
         report.add(.bad, "\(error)")
-        try finishCheck(with: report, arguments)
+        try printReportAndExit(report, arguments: arguments)
     } catch let error where !(error is UsageError) {
-        let dropIns = (error as? MissingGates)?.dropIns ?? ""
-        leave(status(after: error), "\(error)", as: format, of: loadedOptions, appending: dropIns)
+        let dropIns = (error as? MissingGatesError)?.dropIns ?? ""
+        exitWithError(
+            exitStatus(for: error), "\(error)", as: format, of: loadedOptions, appending: dropIns)
     }
 }
 
 /// Runs a peer until it is stopped or, with `--check`, only tests whether it could start.
-func run(_ run: RunOptions, _ arguments: ParsedArguments, _ format: LogFormat) throws -> Never {
+func runOrCheckPeer(_ run: RunOptions, _ arguments: ParsedArguments, _ format: LogFormat) throws
+    -> Never
+{
     guard run.configuration.peer(run.id) != nil else {
         let ids = run.configuration.membership.members.map(\.description)
             .joined(separator: ", ")
-        leave(
-            .badConfiguration, "\(run.path): there is no peer \(run.id); its peers are \(ids)",
+        exitWithError(
+            .badConfiguration,
+            "\(run.configurationPath): there is no peer \(run.id); its peers are \(ids)",
             as: format, of: run)
     }
     if arguments.has(.check) {
         let preflight = Preflight(run)
-        try finishCheck(with: preflight.checklist, appending: preflight.appendix, arguments)
+        try printReportAndExit(
+            preflight.report, appending: preflight.appendix, arguments: arguments)
     }
     let (options, resources) = try run.prepareResources()
     ThisProcess.exit(try Daemon.run(run.id, of: run.configuration, options, holding: resources))
