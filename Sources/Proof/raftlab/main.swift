@@ -8,7 +8,7 @@ do {
     switch try syntax.parse(ThisProcess.arguments) {
     case .print(let text): try StandardStream.output.print(text)
     case .run(let arguments):
-        var lab = try Lab(try Options(arguments))
+        var lab = try LabPeer(try Options(arguments))
         try lab.run()
     }
     ThisProcess.exit(ExitStatus.done.rawValue)
@@ -18,5 +18,6 @@ do {
 } catch {
     StandardStream.error.write("raftlab: \(error)\n")
     ThisProcess.exit(
-        error is UnreadableLine ? ExitStatus.usage.rawValue : ExitStatus.systemCallFailed.rawValue)
+        error is InvalidLineError ? ExitStatus.usage.rawValue : ExitStatus.systemCallFailed.rawValue
+    )
 }

@@ -1,12 +1,12 @@
 import RaftJSON
 
 /// An error that indicates that a line on standard input is not a valid request.
-struct UnreadableLine: Error, CustomStringConvertible {
+struct InvalidLineError: Error, CustomStringConvertible {
     let description: String
 }
 
 /// A request from the test program to `raftlab`, parsed from one line of JSON on standard input.
-enum Line {
+enum InputLine {
     /// Delivers a datagram from the peer with the given id.
     case receive(datagram: [UInt8], from: UInt64)
     /// Proposes a command for the replicated log.
@@ -20,7 +20,7 @@ enum Line {
     init(_ bytes: [UInt8]) throws {
         guard case .object(let members)? = try? JSONParser.parseValue(bytes),
             let member = members.first, members.count == 1, case .object = member.value
-        else { throw UnreadableLine(description: "expected an object with one key") }
+        else { throw InvalidLineError(description: "expected an object with one key") }
         let fields = member.value
         switch member.key {
         case "receive":
@@ -30,7 +30,7 @@ enum Line {
         case "state": self = .state
         case "snapshot":
             self = .snapshot(index: try fields.number("index"), data: try fields.bytes("data"))
-        default: throw UnreadableLine(description: "\(member.key.quoted) is not known")
+        default: throw InvalidLineError(description: "\(member.key.quoted) is not known")
         }
     }
 }
@@ -38,13 +38,13 @@ enum Line {
 extension JSONValue {
     fileprivate func number(_ key: String) throws -> UInt64 {
         guard let number = self[key]?.number
-        else { throw UnreadableLine(description: "\(key.quoted) has to be a number") }
+        else { throw InvalidLineError(description: "\(key.quoted) has to be a number") }
         return number
     }
 
     fileprivate func bytes(_ key: String) throws -> [UInt8] {
         guard let bytes = self[key]?.text.flatMap({ Base64.decode($0) })
-        else { throw UnreadableLine(description: "\(key.quoted) has to be padded Base64") }
+        else { throw InvalidLineError(description: "\(key.quoted) has to be padded Base64") }
         return bytes
     }
 }

@@ -19,16 +19,16 @@ import RaftStorage
 /// Indexes in this protocol count only the test program's commands, from 1 and without gaps. They
 /// can differ from log indexes. For example, if the log holds command A, an entry with which a new
 /// leader began its term, and command B, then B has log index 3 but is reported with index 2.
-struct Lab: ~Copyable {
+struct LabPeer: ~Copyable {
     private let peers: [NodeID]
-    private var loop: EventLoop<EmbeddedServer<Service>>
+    private var loop: EventLoop<EmbeddedServer<CountingStateMachine>>
     private var storage: Storage
     private var generator = SystemGenerator()
 
     /// The number of commands that the latest snapshot covers.
-    private var snapshotCount: UInt64 = 0
+    private var commandsInSnapshot: UInt64 = 0
     /// The log position of each command that has been applied since the latest snapshot.
-    private var positions: [LogPosition] = []
+    private var appliedPositions: [LogPosition] = []
 
     /// The server's actions whose applied commands and installed snapshots have not been reported
     /// yet.
@@ -55,11 +55,11 @@ struct Lab: ~Copyable {
         settings.maximumPendingBytes = .max
         let peer = RaftServer(
             settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
-            stateMachine: Service(), at: .now, using: &generator)
+            stateMachine: CountingStateMachine(), at: .now, using: &generator)
         loop = EventLoop(EmbeddedServer(peer))
     }
 
-    private var server: RaftServer<Service> { loop.server.peer }
+    private var server: RaftServer<CountingStateMachine> { loop.server.peer }
 
     /// Returns a made-up socket address for the peer at the given index.
     ///
@@ -94,16 +94,16 @@ struct Lab: ~Copyable {
         while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
             let line = rest[..<end]
             rest = rest[(end + 1)...]
-            if !line.isEmpty { try handle(try Line(Array(line))) }
+            if !line.isEmpty { try handle(try InputLine(Array(line))) }
         }
         buffer = Array(rest)
     }
 
-    private mutating func handle(_ line: Line) throws {
+    private mutating func handle(_ line: InputLine) throws {
         switch line {
         case .receive(let datagram, let id):
             guard let senderIndex = peers.firstIndex(of: NodeID(id)) else {
-                throw UnreadableLine(description: "peer \(id) is none of --peers")
+                throw InvalidLineError(description: "peer \(id) is none of --peers")
             }
             try deliver(.datagram(IncomingDatagram(datagram, from: Self.endpoint(at: senderIndex))))
         case .propose(let command): try propose(command)
@@ -124,7 +124,7 @@ struct Lab: ~Copyable {
         // Write the `proposed` line before any other output that the command causes.
         let step = loop.next(at: .now, using: &generator)
         let node = server.node
-        let index = commandsInLog
+        let index = totalCommandCount
         write("proposed") {
             if node.log.last != last {
                 $0.write(index, "index")
@@ -135,18 +135,18 @@ struct Lab: ~Copyable {
             }
             $0.write(node.durable.term.number, "term")
         }
-        if let step { try carryOut(step) }
+        if let step { try perform(step) }
         try runUntilIdle()
     }
 
     /// The total number of commands in the snapshot and the log, including those that are not
     /// committed yet.
-    private var commandsInLog: UInt64 {
-        let applied = positions.last?.index ?? storage.snapshot?.last.index ?? .zero
+    private var totalCommandCount: UInt64 {
+        let applied = appliedPositions.last?.index ?? storage.snapshot?.last.index ?? .zero
         let waiting = server.node.log.suffix(after: applied).count {
             $0.command.first == EntryKind.command.rawValue
         }
-        return snapshotCount + UInt64(positions.count + waiting)
+        return commandsInSnapshot + UInt64(appliedPositions.count + waiting)
     }
 
     /// Saves the test program's state after the command with the given index as a snapshot, and
@@ -155,12 +155,14 @@ struct Lab: ~Copyable {
     /// Nothing is saved if that command has not been applied yet, or if the latest snapshot already
     /// covers it.
     private mutating func takeSnapshot(after index: UInt64, _ data: [UInt8]) throws {
-        if index > snapshotCount, index - snapshotCount <= UInt64(positions.count) {
-            let count = Int(index - snapshotCount)
+        if index > commandsInSnapshot, index - commandsInSnapshot <= UInt64(appliedPositions.count)
+        {
+            let count = Int(index - commandsInSnapshot)
             let snapshot = Snapshot(
-                last: positions[count - 1], data: Service(count: index, data: data).snapshot())
-            snapshotCount = index
-            positions = Array(positions.dropFirst(count))
+                last: appliedPositions[count - 1],
+                data: CountingStateMachine(count: index, data: data).snapshot())
+            commandsInSnapshot = index
+            appliedPositions = Array(appliedPositions.dropFirst(count))
             try deliver(.event(.snapshotTaken(snapshot)))
         }
         write("snapshot") { $0.write(UInt64(storage.logBytes), "logBytes") }
@@ -175,7 +177,7 @@ struct Lab: ~Copyable {
     /// Runs the event loop until it has nothing left to do, and then reports the installed
     /// snapshots and applied commands.
     private mutating func runUntilIdle() throws {
-        while let effect = loop.next(at: .now, using: &generator) { try carryOut(effect) }
+        while let effect = loop.next(at: .now, using: &generator) { try perform(effect) }
         for actions in unreportedActions {
             if let snapshot = actions.installed { reportInstalled(snapshot) }
             for applied in actions.applied { reportApplied(applied) }
@@ -183,7 +185,9 @@ struct Lab: ~Copyable {
         unreportedActions = []
     }
 
-    private mutating func carryOut(_ effect: EventLoop<EmbeddedServer<Service>>.Effect) throws {
+    private mutating func perform(_ effect: EventLoop<EmbeddedServer<CountingStateMachine>>.Effect)
+        throws
+    {
         switch effect {
         case .step(_, let output): send(output.requests)
         case .perform(let actions):
@@ -211,9 +215,9 @@ struct Lab: ~Copyable {
     }
 
     private mutating func reportApplied(_ applied: AppliedCommand) {
-        positions.append(applied.position)
+        appliedPositions.append(applied.position)
         write("applied") {
-            $0.write(snapshotCount + UInt64(positions.count), "index")
+            $0.write(commandsInSnapshot + UInt64(appliedPositions.count), "index")
             $0.write(applied.position.term.number, "term")
             $0.write(Base64.encode(applied.command), "command")
             $0.write(UInt64(storage.logBytes), "logBytes")
@@ -221,9 +225,9 @@ struct Lab: ~Copyable {
     }
 
     private mutating func reportInstalled(_ snapshot: Snapshot) {
-        guard let service = Service(snapshot: snapshot.data) else { return }
-        snapshotCount = service.count
-        positions = []
+        guard let service = CountingStateMachine(snapshot: snapshot.data) else { return }
+        commandsInSnapshot = service.count
+        appliedPositions = []
         write("installed") {
             $0.write(service.count, "index")
             $0.write(snapshot.last.term.number, "term")
@@ -242,7 +246,7 @@ struct Lab: ~Copyable {
 
 /// The state machine of a `raftlab` peer, which only counts commands because the test program keeps
 /// the real state.
-struct Service {
+struct CountingStateMachine {
     /// The number of commands that have been applied.
     var count: UInt64 = 0
 
@@ -250,7 +254,7 @@ struct Service {
     var data: [UInt8] = []
 }
 
-extension Service: StateMachine {
+extension CountingStateMachine: StateMachine {
     init?(snapshot: [UInt8]) {
         guard snapshot.count >= 8 else { return nil }
         count = snapshot.prefix(8).reversed().reduce(0) { $0 << 8 | UInt64($1) }
