@@ -58,7 +58,7 @@ extension Flag {
     static let trace = Flag("--trace", .none, "print the events as the daemon logs them")
     static let details = Flag("--details", .none, "with --trace: also the debug-level events")
     static let page = Flag("--page", .file, "write a page that plays the run, for a browser")
-    static let picture = Flag("--svg", .file, "draw the run as an SVG image")
+    static let svg = Flag("--svg", .file, "draw the run as an SVG image")
 
     /// A flag that is ignored, but is still accepted for compatibility with earlier releases.
     static let noBytes = Flag("--no-bytes", .none, "", isHidden: true)
@@ -89,9 +89,9 @@ let syntax = ProgramSyntax(
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
         .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .electionTimeout,
         .with,
-        .without, .trace, .details, .page, .picture, .worker, .noBytes, .members,
+        .without, .trace, .details, .page, .svg, .worker, .noBytes, .members,
     ],
-    commands: [Explore.syntax, Distance.syntax],
+    commands: [ExploreCommand.syntax, DistanceCommand.syntax],
     sections: [
         .init(
             "Exit status",

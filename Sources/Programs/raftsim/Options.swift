@@ -27,8 +27,8 @@ struct Options {
     let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups, hasDefects: Bool
     let showsTrace: Bool
     let showsDetails: Bool
-    let page, picture: String?
-    let with, without: [FaultKind]
+    let pagePath, svgPath: String?
+    let requiredFaults, disabledFaults: [FaultKind]
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
         sizes = try arguments.sizes()
@@ -48,13 +48,13 @@ struct Options {
         changes = try arguments.count(.changes, in: 1...100)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
-        page = arguments.value(.page)
-        picture = arguments.value(.picture)
-        with = try arguments.faultKinds(.with)
-        without = try arguments.faultKinds(.without)
+        pagePath = arguments.value(.page)
+        svgPath = arguments.value(.svg)
+        requiredFaults = try arguments.faultKinds(.with)
+        disabledFaults = try arguments.faultKinds(.without)
         let ordinary: [Flag] = [.verdict, .resources, .with, .burst, .pace, .seconds]
         let incompatible: KeyValuePairs<Flag, [Flag]> = [
-            .changes: [.fixed, .page, .picture], .hiccups: [.changes, .standby],
+            .changes: [.fixed, .page, .svg], .hiccups: [.changes, .standby],
             .defects: [.changes, .standby, .hiccups],
         ]
         for (mode, flags) in incompatible where arguments.has(mode) {
@@ -119,25 +119,25 @@ extension Options {
     /// Returns the simulation for a seed, adjusted by these options.
     func simulation(of seed: UInt64) -> Simulation {
         let peers = sizes.lowerBound + Int(seed % UInt64(sizes.count))
-        var simulation = drawn(peers: peers, seed: seed)
+        var simulation = baseSimulation(peers: peers, seed: seed)
         simulation.settings.pace = pace
         simulation.settings.storeClients = clients ?? simulation.settings.storeClients
         simulation.settings.keepsWholeTrace = showsTrace
-        simulation.settings.recordsDatagrams = page != nil || picture != nil
+        simulation.settings.recordsDatagrams = pagePath != nil || svgPath != nil
         if let timeout { simulation.settings.useTimeout(timeout) }
         if let burst { simulation.settings.proposeInBursts(of: burst) }
-        for kind in with { simulation.settings.require(kind) }
+        for kind in requiredFaults { simulation.settings.require(kind) }
         if hasStandbys { simulation.settings.useStandbys() }
         if hasResources { simulation.settings.useResources() }
         simulation.settings.recordsMembers = !isFixed
         simulation.checksVerdict = checksVerdict
-        for kind in without { simulation.settings.mix[kind] = 0 }
+        for kind in disabledFaults { simulation.settings.mix[kind] = 0 }
         return simulation
     }
 
     /// Returns the simulation for a seed, of the kind that the options select but before their
     /// adjustments.
-    private func drawn(peers: Int, seed: UInt64) -> Simulation {
+    private func baseSimulation(peers: Int, seed: UInt64) -> Simulation {
         if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
         if hasDefects { return Simulation(defectsAmong: peers, seed: seed) }
         return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
@@ -147,9 +147,9 @@ extension Options {
     /// Returns the command line that reproduces a simulation.
     func command(for simulation: Simulation) -> String {
         let peers = simulation.settings.peers
-        let baseMix = drawn(peers: peers, seed: simulation.settings.seed).settings.mix
+        let baseMix = baseSimulation(peers: peers, seed: simulation.settings.seed).settings.mix
         // The settings that `--with` enables remain even if `--without` disables the kind.
-        let kinds = FaultKind.allCases.filter { baseMix[$0] > 0 || with.contains($0) }
+        let kinds = FaultKind.allCases.filter { baseMix[$0] > 0 || requiredFaults.contains($0) }
         let without = kinds.filter { simulation.settings.mix[$0] == 0 }
         let seconds = Double(simulation.faultyMilliseconds) / 1_000
         let flags = flags(peers: "\(peers)", seconds: seconds, without: without)
@@ -165,7 +165,7 @@ extension Options {
             .peers: peers,
             .seconds: changes == nil && !hasHiccups && !hasDefects ? "\(seconds)" : nil,
             .changes: changes?.description, .pace: pace == 1 ? nil : "\(pace)",
-            .clients: clients?.description, .burst: burst?.description, .with: list(with),
+            .clients: clients?.description, .burst: burst?.description, .with: list(requiredFaults),
             .without: list(without), .electionTimeout: timeout.map { "\($0.milliseconds)ms" },
         ]
         let switches: KeyValuePairs<Flag, Bool> = [

@@ -27,23 +27,24 @@ enum Program {
 
     private static func run(_ arguments: ParsedArguments) throws -> CInt {
         switch arguments.command {
-        case Explore.syntax.name: try Explore.run(arguments)
-        case Distance.syntax.name: try Distance.measure(arguments) ? success : violation
-        case _: try carryOut(arguments) ? success : violation
+        case ExploreCommand.syntax.name: try ExploreCommand.run(arguments)
+        case DistanceCommand.syntax.name:
+            try DistanceCommand.measure(arguments) ? success : violation
+        case _: try runTask(arguments) ? success : violation
         }
     }
 
     /// Runs the task that the flags select when there is no subcommand, and returns whether it
     /// succeeded.
-    private static func carryOut(_ arguments: ParsedArguments) throws -> Bool {
+    private static func runTask(_ arguments: ParsedArguments) throws -> Bool {
         func options() throws -> Options { try Options(arguments) }
         if let seeds = try arguments.range(.worker) {
-            try options().work(on: seeds)
+            try options().runWorker(seeds: seeds)
         } else if let seeds = try arguments.range(.seeds) {
-            var runs = ManyRuns(options: try options(), seeds: seeds)
+            var runs = ParallelRunner(options: try options(), seeds: seeds)
             return try runs.run()
         } else if let seed = try arguments.number(.seed, in: 0...UInt64.max) {
-            return try options().runOne(seed)
+            return try options().runSeed(seed)
         } else if let seed = try arguments.number(.shrink, in: 0...UInt64.max) {
             return try options().shrink(seed)
         } else if let directory = arguments.value(.stories) {
@@ -58,7 +59,7 @@ enum Program {
 }
 
 /// Prints a line to standard output.
-func say(_ line: String) { StandardStream.output.write(line + "\n") }
+func printLine(_ line: String) { StandardStream.output.write(line + "\n") }
 
 /// A progress indicator that overwrites a single line on standard error, and prints nothing unless
 /// that is a terminal.
@@ -66,7 +67,7 @@ struct ProgressLine {
     private let start = Instant.now
 
     /// The number of seconds since the progress line was created.
-    var seconds: Double { (.now - start) / .seconds(1) }
+    var elapsedSeconds: Double { (.now - start) / .seconds(1) }
 
     func show(_ text: String) {
         if StandardStream.error.isTerminal { StandardStream.error.write("\r\(text)") }

@@ -12,7 +12,7 @@ extension Options {
         for lesson in lessons {
             try write(Page(playing: lesson.json).html, to: "\(directory)/\(lesson.name).html")
         }
-        try write(startPage(of: lessons), to: "\(directory)/index.html")
+        try write(indexPage(for: lessons), to: "\(directory)/index.html")
         let errors = lessons.flatMap { lesson in
             lesson.unsupportedClaims.map { "\(lesson.name): \($0)" }
         }
@@ -30,10 +30,10 @@ extension Options {
 
     private func write(_ page: String, to path: String) throws {
         try FileUtilities.write(page, to: path)
-        say(path)
+        printLine(path)
     }
 
-    private func startPage(of lessons: [Lesson]) -> String {
+    private func indexPage(for lessons: [Lesson]) -> String {
         let items = lessons.map { lesson in
             """
             <li><a href="\(lesson.name).html">\(lesson.title)</a><br>

@@ -6,22 +6,22 @@ import RaftSimulation
 // `ParallelRunner` implements.
 extension Options {
     /// Runs one seed, writes the requested output, and returns `true` if there was no violation.
-    func runOne(_ seed: UInt64) throws -> Bool {
+    func runSeed(_ seed: UInt64) throws -> Bool {
         let simulation = simulation(of: seed)
         let cluster = simulation.run()
-        if let page, var recording = cluster.recording {
+        if let pagePath, var recording = cluster.recording {
             recording.command = command(for: simulation)
-            try FileUtilities.write(Page(playing: recording.json).html, to: page)
+            try FileUtilities.write(Page(playing: recording.json).html, to: pagePath)
         }
-        if let picture, let recording = cluster.recording {
-            try FileUtilities.write(recording.svgImage, to: picture)
+        if let svgPath, let recording = cluster.recording {
+            try FileUtilities.write(recording.svgImage, to: svgPath)
         }
         StandardStream.output.write(
             showsTrace
                 ? cluster.trace.text(withDetails: showsDetails)
                 : "seed \(seed): \(simulation.settings.mix)\n\(cluster.statistics.summary)")
         guard !cluster.violations.isEmpty else { return true }
-        report(on: cluster, of: simulation)
+        printViolations(in: cluster, of: simulation)
         return false
     }
 
@@ -37,9 +37,9 @@ extension Options {
         let cluster = simplest.run()
         let hasPassed = cluster.violations.isEmpty
         if hasPassed {
-            say("seed \(seed) keeps every promise")
+            printLine("seed \(seed) keeps every promise")
         } else {
-            report(on: cluster, of: simplest)
+            printViolations(in: cluster, of: simplest)
         }
         return hasPassed
     }
@@ -49,15 +49,15 @@ extension Options {
     ///
     /// For each seed, the worker prints `begun SEED` followed by `kept SEED` if there was no
     /// violation or `failed SEED` otherwise. The last line begins with `statistics`.
-    func work(on seeds: Range<UInt64>) {
+    func runWorker(seeds: Range<UInt64>) {
         var total = RunStatistics()
         for seed in seeds {
-            say("begun \(seed)")
+            printLine("begun \(seed)")
             let cluster = simulation(of: seed).run()
             total.add(cluster.statistics)
-            say("\(cluster.violations.isEmpty ? "kept" : "failed") \(seed)")
+            printLine("\(cluster.violations.isEmpty ? "kept" : "failed") \(seed)")
         }
-        say("statistics \(total.line)")
+        printLine("statistics \(total.line)")
     }
 
     /// Measures how much faster than real time one core simulates a healthy cluster.
@@ -74,16 +74,17 @@ extension Options {
             let used = try ProcessStatistics(of: .current).processorMicroseconds - start
             return simulatedSeconds * 1_000_000 / Double(max(1, used))
         }
-        say("\(Int(speeds.max() ?? 0)) simulated seconds of \(peers) healthy peers per CPU second")
+        printLine(
+            "\(Int(speeds.max() ?? 0)) simulated seconds of \(peers) healthy peers per CPU second")
     }
 
     /// Prints the violations of a run, the end of its trace, and the command line that reproduces
     /// it.
-    func report(on cluster: SimulatedCluster, of simulation: Simulation) {
+    func printViolations(in cluster: SimulatedCluster, of simulation: Simulation) {
         let settings = simulation.settings
-        say("\nseed \(settings.seed) breaks a promise; its faults: \(settings.mix)")
-        if !showsTrace { for line in cluster.trace.lines.suffix(60) { say("\(line)") } }
-        for violation in cluster.violations { say("VIOLATION \(violation)") }
-        say("to reproduce it: \(command(for: simulation)) --trace\n")
+        printLine("\nseed \(settings.seed) breaks a promise; its faults: \(settings.mix)")
+        if !showsTrace { for line in cluster.trace.lines.suffix(60) { printLine("\(line)") } }
+        for violation in cluster.violations { printLine("VIOLATION \(violation)") }
+        printLine("to reproduce it: \(command(for: simulation)) --trace\n")
     }
 }

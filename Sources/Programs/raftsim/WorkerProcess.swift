@@ -22,7 +22,8 @@ final class WorkerProcess {
         let writer = pipe.takeWriter()
         reader = pipe.takeReader()
         let peers = options.sizes.count == 1 ? "\(options.sizes.lowerBound)" : "all"
-        let flags = options.flags(peers: peers, seconds: options.seconds, without: options.without)
+        let flags = options.flags(
+            peers: peers, seconds: options.seconds, without: options.disabledFaults)
         child = try ChildProcess(
             LaunchConfiguration(
                 "/proc/self/exe", ["--worker", "\(seeds)"] + flags, standardOutput: writer.rawValue,
@@ -31,7 +32,7 @@ final class WorkerProcess {
 
     /// Returns the complete lines that the worker has printed since the last call, without
     /// blocking.
-    func newLines() throws(SystemError) -> [Substring] {
+    func readNewLines() throws(SystemError) -> [Substring] {
         reading: while !hasEnded {
             switch try reader.read(maximumBytes: 65_536) {
             case .bytes(let bytes): unread += bytes
@@ -46,13 +47,13 @@ final class WorkerProcess {
 
     /// Waits for the worker to exit, and returns an error message if it failed or `nil` if it
     /// succeeded.
-    func finish() throws(SystemError) -> String? {
+    func waitForExit() throws(SystemError) -> String? {
         switch try child.wait() {
         case .status(0): nil
-        case .status(let status): "a worker exited with status \(status)\(inSeed)"
-        case .signal(let number): "a worker was killed by signal \(number)\(inSeed)"
+        case .status(let status): "a worker exited with status \(status)\(currentSeedSuffix)"
+        case .signal(let number): "a worker was killed by signal \(number)\(currentSeedSuffix)"
         }
     }
 
-    private var inSeed: String { seed.map { " while running seed \($0)" } ?? "" }
+    private var currentSeedSuffix: String { seed.map { " while running seed \($0)" } ?? "" }
 }

@@ -4,7 +4,7 @@ import RaftExploration
 
 /// The `raftsim explore` command, which takes a small cluster through every possible order of
 /// events within given bounds.
-enum Explore {
+enum ExploreCommand {
     static let peers = Flag("--peers", .required("N"), "how many peers, 1 to 7 (default 3)")
     static let terms = Flag("--terms", .required("N"), "the highest term, 1 to 12 (default 2)")
     static let crashes = Flag(
@@ -54,18 +54,20 @@ enum Explore {
         var peak = 0.0
         var stopReason = String?.none
         let report = Explorer.explore(bounds) { progress in
-            guard line.seconds - lastProgressTime > 0.2 else { return true }
-            lastProgressTime = line.seconds
+            guard line.elapsedSeconds - lastProgressTime > 0.2 else { return true }
+            lastProgressTime = line.elapsedSeconds
             peak = max(peak, residentGibibytes)
             line.show(
                 "\(progress.states) states, \(progress.unexpandedStates) still to explore, "
                     + "depth \(progress.depth) ")
             if peak > memoryLimit { stopReason = "reached the limit of \(memoryLimit) GiB" }
-            if line.seconds > timeLimit { stopReason = "reached the limit of \(timeLimit) s" }
+            if line.elapsedSeconds > timeLimit {
+                stopReason = "reached the limit of \(timeLimit) s"
+            }
             return stopReason == nil
         }
         line.clear()
-        say(
+        printLine(
             """
             \(bounds)
             peer states  \(report.peerStates), of which \(report.stateClasses) behave differently
@@ -73,10 +75,10 @@ enum Explore {
             states       \(report.progress.states)
             transitions  \(report.progress.transitions)
             depth        \(report.progress.depth)
-            time         \((line.seconds * 10).rounded() / 10) s
+            time         \((line.elapsedSeconds * 10).rounded() / 10) s
             memory       \(Int(max(peak, residentGibibytes) * 1_024)) MiB resident
             """)
-        return conclude(report.conclusion, stoppedBecause: stopReason)
+        return printOutcome(report.conclusion, stoppedBecause: stopReason)
     }
 
     private static func bounds(_ arguments: ParsedArguments) throws(UsageError) -> Explorer.Bounds {
@@ -106,18 +108,19 @@ enum Explore {
     }
 
     /// Prints how the exploration ended, and returns the corresponding exit status.
-    private static func conclude(_ end: Explorer.Conclusion, stoppedBecause reason: String?) -> CInt
+    private static func printOutcome(_ end: Explorer.Conclusion, stoppedBecause reason: String?)
+        -> CInt
     {
         switch end {
         case .exhausted:
-            say("exhausted within the bounds, no violation")
+            printLine("exhausted within the bounds, no violation")
             return 0
         case .violation(let story):
-            say("violation: \(story.violations.joined(separator: "; "))")
-            for (index, step) in story.lines.enumerated() { say("\(index + 1). \(step)") }
+            printLine("violation: \(story.violations.joined(separator: "; "))")
+            for (index, step) in story.lines.enumerated() { printLine("\(index + 1). \(step)") }
             return 1
         case .stopped:
-            say("not exhausted: \(reason ?? "stopped")")
+            printLine("not exhausted: \(reason ?? "stopped")")
             return 2
         }
     }

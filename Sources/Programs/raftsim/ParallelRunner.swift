@@ -12,17 +12,17 @@ import RaftSimulation
 ///
 /// If a worker dies, the summary is marked as incomplete and `run()` throws, so that a crash cannot
 /// pass for a run without violations.
-struct ManyRuns {
+struct ParallelRunner {
     let options: Options
     let seeds: Range<UInt64>
-    var done = 0
-    var failed: [UInt64] = []
+    var finishedCount = 0
+    var failedSeeds: [UInt64] = []
     var total = RunStatistics()
     let progress = ProgressLine()
 
     /// An error that indicates that some runs did not finish, so that violations might have been
     /// missed.
-    private struct Incomplete: Error, CustomStringConvertible {
+    private struct IncompleteRunsError: Error, CustomStringConvertible {
         let reasons: [String]
 
         var description: String { "some seeds were not run: \(reasons.joined(separator: "; "))" }
@@ -30,28 +30,28 @@ struct ManyRuns {
 
     /// Runs all seeds, and returns `true` if there was no violation.
     mutating func run() throws -> Bool {
-        let workers = try share().map { try WorkerProcess(options, $0) }
+        let workers = try divideSeeds().map { try WorkerProcess(options, $0) }
         while !workers.allSatisfy(\.hasEnded) {
             _ = try Poll.wait(
                 for: workers.filter { !$0.hasEnded }.map(\.descriptor),
                 until: .now + .seconds(1))
             for worker in workers {
-                for line in try worker.newLines() { handleOutputLine(line, from: worker) }
+                for line in try worker.readNewLines() { handleOutputLine(line, from: worker) }
             }
             progress.show(
-                "\(done) of \(seeds.count) runs (\(done * 100 / seeds.count) %), \(rate) a second, "
-                    + "\(failed.count) violations ")
+                "\(finishedCount) of \(seeds.count) runs (\(finishedCount * 100 / seeds.count) %), \(runsPerSecond) a second, "
+                    + "\(failedSeeds.count) violations ")
         }
-        let failures = try workers.compactMap { try $0.finish() }
+        let failures = try workers.compactMap { try $0.waitForExit() }
         let isComplete = failures.isEmpty && total[.runs] == seeds.count
         progress.clear()
-        summarise(isComplete: isComplete)
-        guard isComplete else { throw Incomplete(reasons: failures) }
-        return failed.isEmpty
+        printSummary(isComplete: isComplete)
+        guard isComplete else { throw IncompleteRunsError(reasons: failures) }
+        return failedSeeds.isEmpty
     }
 
     /// Divides the seeds evenly into one range for each worker process.
-    private func share() -> [Range<UInt64>] {
+    private func divideSeeds() -> [Range<UInt64>] {
         let count = UInt64(seeds.count)
         let jobs = min(UInt64(options.jobs), count)
         return (0..<jobs).map { job in
@@ -65,33 +65,35 @@ struct ManyRuns {
         guard words.count == 2 else { return }
         switch words[0] {
         case "begun": worker.seed = words[1]
-        case "kept": done += 1
+        case "kept": finishedCount += 1
         case "failed":
-            done += 1
-            if let seed = UInt64(words[1]) { failed.append(seed) }
+            finishedCount += 1
+            if let seed = UInt64(words[1]) { failedSeeds.append(seed) }
         case "statistics": if let more = RunStatistics(line: words[1]) { total.add(more) }
         default: break
         }
     }
 
     /// The average number of runs that have finished per second.
-    private var rate: Int { Int(Double(done) / max(progress.seconds, 0.001)) }
+    private var runsPerSecond: Int {
+        Int(Double(finishedCount) / max(progress.elapsedSeconds, 0.001))
+    }
 
     /// Prints the statistics and the first few failed runs.
-    private func summarise(isComplete: Bool) {
-        for simulation in failed.sorted().prefix(3).map(options.simulation) {
-            options.report(on: simulation.run(), of: simulation)
+    private func printSummary(isComplete: Bool) {
+        for simulation in failedSeeds.sorted().prefix(3).map(options.simulation) {
+            options.printViolations(in: simulation.run(), of: simulation)
         }
         if total[.runs] > 0 { StandardStream.output.write(total.summary) }
         let fewest = options.sizes.lowerBound
         let most = options.sizes.upperBound
-        let list = failed.sorted().prefix(20).map { "\($0)" }.joined(separator: ", ")
-        say(
+        let list = failedSeeds.sorted().prefix(20).map { "\($0)" }.joined(separator: ", ")
+        printLine(
             """
             seeds \(seeds), \(fewest == most ? "" : "\(fewest) to ")\(most) peers: \
-            \(Int(progress.seconds)) s, \(rate) runs a second
-            violations: \(isComplete ? "" : "INCOMPLETE; at least ")\(failed.count)\
-            \(failed.isEmpty ? "" : " (seeds \(list))")
+            \(Int(progress.elapsedSeconds)) s, \(runsPerSecond) runs a second
+            violations: \(isComplete ? "" : "INCOMPLETE; at least ")\(failedSeeds.count)\
+            \(failedSeeds.isEmpty ? "" : " (seeds \(list))")
             """)
     }
 }

@@ -3,7 +3,7 @@ import RaftSimulation
 
 /// The `raftsim distance` command, which measures how long a cluster is without a leader at
 /// different round-trip times.
-enum Distance {
+enum DistanceCommand {
     static let peers = Flag(
         "--peers", .required("N,..."), "how many peers, 1 to 101 (default 3,5,7)")
     static let trial = Flag(
@@ -34,11 +34,11 @@ enum Distance {
     static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
         let sizes = try arguments.list(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
         let trials = try arguments.list(trial, Trial.init(rawValue:))
-        let roundTrips = try arguments.list(roundTrip, microseconds)
+        let roundTrips = try arguments.list(roundTrip, parseMicroseconds)
         let flush = try arguments.microseconds(flush, upTo: .seconds(1))
         let cost = try arguments.microseconds(datagramCost, upTo: .milliseconds(100))
         let runs = try arguments.number(runs, in: 1...1_000_000) ?? 300
-        say(
+        printLine(
             "trial                 peers  round trip      mean       p99     worst  "
                 + "one election  most  none in 30 s")
         var allSucceeded = true
@@ -48,7 +48,7 @@ enum Distance {
                     let study = TrialMeasurements(
                         trial, peers: peers, roundTrip: trip, flush: flush, datagramCost: cost,
                         runs: runs)
-                    say(line(of: study, trial, peers: peers, roundTrip: trip))
+                    printLine(tableRow(for: study, trial, peers: peers, roundTrip: trip))
                     allSucceeded = allSucceeded && study.failures == 0
                 }
             }
@@ -58,7 +58,7 @@ enum Distance {
 
     /// Parses a time in milliseconds and returns it in microseconds, or returns `nil` unless it is
     /// positive and at most 10 s.
-    private static func microseconds(_ word: String) -> Int64? {
+    private static func parseMicroseconds(_ word: String) -> Int64? {
         guard let duration = Duration(parsing: word, defaultUnit: .milliseconds), duration > .zero,
             duration <= .seconds(10)
         else { return nil }
@@ -66,8 +66,8 @@ enum Distance {
     }
 
     /// Formats one row of the table of results, with times in milliseconds.
-    private static func line(
-        of study: TrialMeasurements, _ trial: Trial, peers: Int, roundTrip: Int64
+    private static func tableRow(
+        for study: TrialMeasurements, _ trial: Trial, peers: Int, roundTrip: Int64
     ) -> String {
         let singleElectionPermille =
             study.elections.count { $0 <= 1 } * 1_000 / study.elections.count
