@@ -13,7 +13,7 @@ TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 TARGET = os.path.join(TOP, "Sources/Programs/raftd/LogEvents.swift")
 
 # The name of the field that each kind stands for.
-KINDS = {"term": "term", "leader": "leader", "other": "other", "reason": "reason",
+KINDS = {"term": "term", "leader": "leader", "otherPeer": "other", "reason": "reason",
          "detail": "detail"}
 
 # The types whose cases are the words in `reason`, and the events that have them.
@@ -43,8 +43,8 @@ class Event:
     def add(self, levels, body):
         self.levels += [level for level in levels if level not in self.levels]
         for kind, text in re.findall(
-                r'\.(number|text|span|term|leader|other|reason|detail)\((?:"([A-Za-z]+)")?', body):
-            field = text + ("Microseconds" if kind == "span" else "") or KINDS.get(kind)
+                r'\.(number|text|duration|term|leader|otherPeer|reason|detail)\((?:"([A-Za-z]+)")?', body):
+            field = text + ("Microseconds" if kind == "duration" else "") or KINDS.get(kind)
             if field and field not in self.fields:
                 self.fields.append(field)
 
