@@ -24,8 +24,8 @@ public struct LogField: Hashable, Sendable {
 
     /// Returns a field that holds a duration in microseconds, and appends that unit to the field's
     /// name.
-    package static func duration(_ name: String, _ span: Duration) -> LogField {
-        .number("\(name)Microseconds", UInt64(max(0, span.microseconds)))
+    package static func duration(_ name: String, _ duration: Duration) -> LogField {
+        .number("\(name)Microseconds", UInt64(max(0, duration.microseconds)))
     }
 
     package static func term(_ term: Term) -> LogField { .number("term", term.number) }

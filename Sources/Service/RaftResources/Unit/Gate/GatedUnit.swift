@@ -47,8 +47,9 @@ package struct GatedUnit: Hashable, Sendable {
     /// This is the case if the loaded gate runs as root unnecessarily, as the gates of earlier
     /// releases do, or if it needs root to open but does not run as root.
     package var hasOutdatedGate: Bool {
+        guard settings.hasGate(gate) else { return false }
         let needsRootPrefix = reasonForRoot != nil
-        return settings.hasGate(gate) && loadedGateHasRootPrefix != needsRootPrefix
+        return loadedGateHasRootPrefix != needsRootPrefix
     }
 
     /// A path that a non-root user can change to make the gate's commands run that user's code as
