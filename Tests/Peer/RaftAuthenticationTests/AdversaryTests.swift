@@ -2,9 +2,11 @@ import Testing
 
 @testable import RaftAuthentication
 
-/// "Whatever is accepted was sent by that sender to that receiver in that session of both, at most
-/// once", even if an adversary controls the network and lacks only the key.
-@Suite("An adversary")
+/// Checks that sessions stay safe when an attacker controls the network and lacks only the key.
+///
+/// The property is: "Whatever is accepted was sent by that sender to that receiver in that session
+/// of both, at most once".
+@Suite("An attacker who controls the network")
 struct AdversaryTests {
     #if DEBUG
         static let seeds = UInt64(0)..<60
@@ -12,7 +14,9 @@ struct AdversaryTests {
         static let seeds = UInt64(0)..<5_000
     #endif
 
-    @Test("only genuine datagrams from the current session are accepted, and only once")
+    @Test(
+        "under random attacks, a peer accepts only genuine datagrams of the current session, each at most once"
+    )
     func safety() {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: seed % 2 == 0 ? 2 : 3)
@@ -22,7 +26,9 @@ struct AdversaryTests {
         }
     }
 
-    @Test("after any attack, a request gets through with at most one extra round trip", .long)
+    @Test(
+        "after random attacks, a new datagram is accepted within at most one extra round trip",
+        .long)
     func recovery() {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: 2)
@@ -50,7 +56,7 @@ struct AdversaryTests {
     }
 
     @Test(
-        "attacks do not disturb an established session: timely datagrams are accepted at once",
+        "replayed and forged datagrams do not delay the genuine datagrams of an established session",
         .long)
     func noDisturbance() {
         for seed in Self.seeds {
@@ -61,8 +67,9 @@ struct AdversaryTests {
             }
             for round in 0..<20 {
                 for _ in 0..<4 { world.attack() }
-                let (one, other): (UInt64, UInt64) = round % 2 == 0 ? (1, 2) : (2, 1)
-                #expect(world.recoveryCarries(from: one, to: other) == 1, "seed \(seed)")
+                let sender: UInt64 = round % 2 == 0 ? 1 : 2
+                let receiver: UInt64 = round % 2 == 0 ? 2 : 1
+                #expect(world.recoveryCarries(from: sender, to: receiver) == 1, "seed \(seed)")
             }
             #expect(world.violations == [], "seed \(seed)")
         }

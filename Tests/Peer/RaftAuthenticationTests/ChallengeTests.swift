@@ -4,7 +4,9 @@ import Testing
 
 @Suite("Challenges")
 struct ChallengeTests {
-    @Test("a replayed opening gets one reply of no greater size and leaves the session intact")
+    @Test(
+        "replaying the first datagram of an old session draws one challenge and leaves the current session intact"
+    )
     func replayedOpening() {
         var one = Peer(1)
         var two = Peer(2)
@@ -12,19 +14,21 @@ struct ChallengeTests {
         one = Peer(1, incarnation: 1)
         meet(&one, &two)
         for round in 0..<20 {
-            let reception = two.receive(opening, from: one, at: round)
-            #expect(reception.result == (round == 0 ? .challenged : .dropped(.replayed)))
-            #expect(reception.replies.allSatisfy { $0.count <= opening.count })
+            let outcome = two.receive(opening, from: one, at: round)
+            #expect(outcome.result == (round == 0 ? .challenged : .dropped(.replayed)))
+            #expect(outcome.replies.allSatisfy { $0.count <= opening.count })
             let there = exchange(one.sign(2, to: two), from: &one, to: &two, at: round)
             let back = exchange(two.sign(3, to: one), from: &two, to: &one, at: round)
-            #expect(there.carried == 1)
-            #expect(there.believed == [2])
-            #expect(back.carried == 1)
-            #expect(back.believed == [3])
+            #expect(there.deliveries == 1)
+            #expect(there.accepted == [2])
+            #expect(back.deliveries == 1)
+            #expect(back.accepted == [3])
         }
     }
 
-    @Test("a challenge is accepted once, and only by the incarnation that it was sent to")
+    @Test(
+        "a peer accepts a challenge only once, and rejects a challenge that was sent before it restarted"
+    )
     func replayedChallenge() {
         var one = Peer(1)
         var two = Peer(2)
@@ -37,7 +41,9 @@ struct ChallengeTests {
         #expect(one.receive(challenge, from: two) == ReceiveOutcome(.dropped(.replayed)))
     }
 
-    @Test("a challenge from an earlier incarnation is dropped once a session is established")
+    @Test(
+        "a delayed challenge from before its sender's restart is dropped once a new session is established"
+    )
     func heldBackChallenge() {
         var one = Peer(1)
         var two = Peer(2)
@@ -47,8 +53,8 @@ struct ChallengeTests {
         meet(&one, &two)
         let late = ReceiveOutcome(.dropped(.replayed), isExpectedReplay: true)
         #expect(one.receive(held, from: two) == late)
-        #expect(exchange(one.sign(2, to: two), from: &one, to: &two).carried == 1)
-        #expect(exchange(two.sign(3, to: one), from: &two, to: &one).carried == 1)
+        #expect(exchange(one.sign(2, to: two), from: &one, to: &two).deliveries == 1)
+        #expect(exchange(two.sign(3, to: one), from: &two, to: &one).deliveries == 1)
     }
 
     @Test("a challenge is no longer than the shortest datagram that a peer sends")
@@ -59,10 +65,10 @@ struct ChallengeTests {
             let least = #"{"v":1,"cluster":"\#(cluster)","from":1,"to":2,"seq":1,"rpc":"Probe","#
             let bytes = one.authenticator.signed(
                 Array((least + #""args":{"term":0}}"#).utf8), to: 2)
-            let reception = two.receive(bytes, from: one)
-            #expect(reception.result == .challenged)
-            #expect(reception.replies.count == 1)
-            #expect(reception.reply.count <= bytes.count)
+            let outcome = two.receive(bytes, from: one)
+            #expect(outcome.result == .challenged)
+            #expect(outcome.replies.count == 1)
+            #expect(outcome.reply.count <= bytes.count)
         }
     }
 
@@ -86,7 +92,9 @@ struct ChallengeTests {
         #expect(openings.map { count($0, 50) } == [1, 1, 1, 1])
     }
 
-    @Test("constant replays of many old sessions do not lock out a restarted peer")
+    @Test(
+        "constant replays of many old sessions do not prevent a peer from establishing a new session"
+    )
     func flood() {
         var one = Peer(1)
         var two = Peer(2)
@@ -95,12 +103,12 @@ struct ChallengeTests {
             _ = two.receive(old[time % old.count], from: one, at: time)
             guard time % 50 == 49 else { continue }
             let there = exchange(one.sign(time, to: two), from: &one, to: &two, at: time)
-            #expect(there.believed == [time])
-            #expect(there.carried == (time == 49 ? 3 : 1))
+            #expect(there.accepted == [time])
+            #expect(there.deliveries == (time == 49 ? 3 : 1))
         }
     }
 
-    /// The first datagram from an incarnation of peer 1.
+    /// Returns the first datagram that peer 1 sends in the given run of its process.
     private func opening(ofIncarnation incarnation: UInt64, to two: Peer) -> [UInt8] {
         var one = Peer(1, incarnation: incarnation)
         return one.sign(1, to: two)

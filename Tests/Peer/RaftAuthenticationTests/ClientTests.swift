@@ -3,30 +3,33 @@ import Testing
 @testable import RaftAuthentication
 import Raft
 
-@Suite("Clients")
+@Suite("Authentication of client queries")
 struct ClientTests {
     private func client(_ seed: UInt64 = 77, keys: KeyRing = KeyRing(of: 0)) -> ClientSession {
         var generator = SplitMix64(seed: seed)
         return ClientSession(with: 2, cluster: "demo", ring: keys, using: &generator)
     }
 
-    private func asker(_ verdict: QueryAuthenticationResult) throws -> QuerySender {
-        switch verdict {
-        case .signed(let asker), .fresh(let asker): asker
+    /// Returns the sender of a query that has a valid signature, and throws for any other query.
+    private func asker(_ result: QueryAuthenticationResult) throws -> QuerySender {
+        switch result {
+        case .signed(let sender), .fresh(let sender): sender
         case .unsigned, .dropped: throw Missing()
         }
     }
     private struct Missing: Error {}
 
-    @Test("a query is fresh if it echoes a challenge, but only the first time it arrives")
+    @Test(
+        "a query that responds to a challenge counts as fresh the first time it arrives, but not when replayed"
+    )
     func challenged() throws {
         var client = client()
         var peer = Peer(2)
         let first = client.sign(question(1))
         #expect(first.count == 512)
-        let verdict = peer.receive(query: first)
-        let stale = try asker(verdict)
-        #expect(verdict == .signed(stale))
+        let result = peer.receive(query: first)
+        let stale = try asker(result)
+        #expect(result == .signed(stale))
         let reply = peer.challenge(stale)
         let challenge = try #require(reply)
         #expect(challenge.count <= first.count)
@@ -38,26 +41,30 @@ struct ClientTests {
         #expect(again == .signed(try asker(again)))
     }
 
-    @Test("after one challenge, each signed query is fresh exactly once, in any order")
+    @Test(
+        "after a single challenge, each of a client's queries counts as fresh exactly once, in any order of arrival"
+    )
     func session() throws {
         var client = client()
         var peer = Peer(2)
         let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
         #expect(client.receive(try #require(challenge)) == .challenged)
-        let questions = (0..<100).map { client.sign(question($0)) }
-        for question in questions.reversed() {
-            let verdict = peer.receive(query: question)
-            #expect(verdict == .fresh(try asker(verdict)))
-            let again = peer.receive(query: question)
+        let queries = (0..<100).map { client.sign(question($0)) }
+        for query in queries.reversed() {
+            let result = peer.receive(query: query)
+            #expect(result == .fresh(try asker(result)))
+            let again = peer.receive(query: query)
             #expect(again == .signed(try asker(again)))
         }
         for (time, isFresh) in [(9_999, true), (19_998, true), (29_998, false)] {
-            let verdict = peer.receive(query: client.sign(question(2)), at: time)
-            #expect(verdict == (isFresh ? .fresh(try asker(verdict)) : .signed(try asker(verdict))))
+            let result = peer.receive(query: client.sign(question(2)), at: time)
+            #expect(result == (isFresh ? .fresh(try asker(result)) : .signed(try asker(result))))
         }
     }
 
-    @Test("a reply is accepted only if the peer signed it for one of the last 256 queries")
+    @Test(
+        "a client accepts a reply only if the peer signed it for one of the client's last 256 queries"
+    )
     func answers() throws {
         var client = client()
         var peer = Peer(2)
@@ -80,23 +87,25 @@ struct ClientTests {
         #expect(other.receive(answer) == .dropped(.replayed))
     }
 
-    @Test("a query is valid only at its intended peer, and only with a current key")
+    @Test(
+        "a signed query is valid only at the peer that it is addressed to, and only if that peer has the key"
+    )
     func binding() {
         var client = client()
         var two = Peer(2, of: 3)
         var three = Peer(3, of: 3)
         var other = Peer(2, keys: KeyRing(of: 1))
-        let question = client.sign(question(1))
-        #expect(three.receive(query: question) == .dropped(.unauthenticated))
-        #expect(other.receive(query: question) == .dropped(.unauthenticated))
-        #expect(two.receive(question, from: 1) == ReceiveOutcome(.dropped(.unauthenticated)))
+        let query = client.sign(question(1))
+        #expect(three.receive(query: query) == .dropped(.unauthenticated))
+        #expect(other.receive(query: query) == .dropped(.unauthenticated))
+        #expect(two.receive(query, from: 1) == ReceiveOutcome(.dropped(.unauthenticated)))
         #expect(two.receive(query: datagram(1)) == .unsigned)
         var one = Peer(1, of: 3)
         #expect(two.receive(query: one.sign(1, to: two)) == .dropped(.unauthenticated))
     }
 
     @Test(
-        "a challenge is invalid after ten seconds, after a restart, or for another client")
+        "a challenge is invalid after ten seconds, after the peer restarts, or for another client")
     func expiry() throws {
         for (time, incarnation, isFresh) in [(9_999, 0, true), (10_000, 0, false), (0, 1, false)] {
             var client = client()
@@ -105,8 +114,8 @@ struct ClientTests {
                 try asker(peer.receive(query: client.sign(question(1)))))
             #expect(client.receive(try #require(challenge)) == .challenged)
             if incarnation == 1 { peer = Peer(2, incarnation: 1) }
-            let verdict = peer.receive(query: client.sign(question(2)), at: time)
-            #expect(verdict == (isFresh ? .fresh(try asker(verdict)) : .signed(try asker(verdict))))
+            let result = peer.receive(query: client.sign(question(2)), at: time)
+            #expect(result == (isFresh ? .fresh(try asker(result)) : .signed(try asker(result))))
         }
         var one = client(1)
         var two = client(2)
@@ -116,25 +125,27 @@ struct ClientTests {
         #expect(two.receive(try #require(challenge)) == .dropped(.replayed))
     }
 
-    @Test("a client is challenged at most once every 50 ms, with at most 256 challenges open")
+    @Test(
+        "a peer does not challenge a client twice in a row, and keeps at most 256 challenges open")
     func limits() throws {
         var peer = Peer(2)
         var clients = (0..<257).map { client(UInt64($0)) }
         for index in clients.indices {
-            let asker = try asker(peer.receive(query: clients[index].sign(question(1))))
-            let challenge = peer.challenge(asker)
-            let second = peer.challenge(asker)
+            let sender = try asker(peer.receive(query: clients[index].sign(question(1))))
+            let challenge = peer.challenge(sender)
+            let second = peer.challenge(sender)
             #expect(second == nil)
             #expect(clients[index].receive(try #require(challenge)) == .challenged)
         }
-        let verdicts = clients.indices.map {
+        let results = clients.indices.map {
             peer.receive(query: clients[$0].sign(question(2)))
         }
-        #expect(verdicts[0] == .signed(try asker(verdicts[0])))
-        for verdict in verdicts[1...] { #expect(verdict == .fresh(try asker(verdict))) }
+        #expect(results[0] == .signed(try asker(results[0])))
+        for result in results[1...] { #expect(result == .fresh(try asker(result))) }
     }
 
-    @Test("a recorded query is not fresh again after 256 other clients have evicted its session")
+    @Test(
+        "a replayed query does not count as fresh after 256 other clients have evicted its session")
     func evicted() throws {
         var peer = Peer(2)
         func answerToChallenge(of seed: UInt64) throws -> [UInt8] {
@@ -153,14 +164,14 @@ struct ClientTests {
         #expect(again == .signed(try asker(again)))
     }
 
-    @Test("changing the keys invalidates open challenges")
+    @Test("replacing a peer's keys invalidates its open challenges to clients")
     func rotation() throws {
         var client = client()
         var peer = Peer(2)
         let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
         #expect(client.receive(try #require(challenge)) == .challenged)
         peer.replaceKeys(KeyRing(of: 1, 0))
-        let verdict = peer.receive(query: client.sign(question(2)))
-        #expect(verdict == .signed(try asker(verdict)))
+        let result = peer.receive(query: client.sign(question(2)))
+        #expect(result == .signed(try asker(result)))
     }
 }

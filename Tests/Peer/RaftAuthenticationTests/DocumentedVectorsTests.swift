@@ -5,7 +5,7 @@ import Testing
 /// The test vectors of the article "How datagrams are signed".
 @Suite("The test vectors of the documentation")
 struct DocumentedVectorsTests {
-    @Test("each direction has the documented key")
+    @Test("the key derived for each pair of sender and receiver matches the documented test vector")
     func keys() {
         let parties: [(Direction.Party, Direction.Party, String)] = [
             (
@@ -21,8 +21,8 @@ struct DocumentedVectorsTests {
         ]
         for (sender, receiver, key) in parties {
             let direction = Direction(cluster: "demo", sender: sender, receiver: receiver)
-            let told = HMAC(key: [UInt8](hex: key))
-            #expect(Key(0).derived(for: direction).code(of: [1]) == told.code(of: [1]))
+            let documented = HMAC(key: [UInt8](hex: key))
+            #expect(Key(0).derived(for: direction).code(of: [1]) == documented.code(of: [1]))
         }
     }
 
@@ -34,7 +34,7 @@ struct DocumentedVectorsTests {
     }
 
     @Test(
-        "each datagram has the documented signature",
+        "each example datagram in the documentation has the signature that the code computes",
         arguments: [
             Vector(
                 sender: .peer(1), receiver: .peer(2),

@@ -49,14 +49,14 @@ struct HMACTests {
         #expect("\(code)" == example.code)
     }
 
-    @Test("test case 5 of RFC 4231: a code that is cut to its first 128 bits")
+    @Test("a code truncated to its first 128 bits matches test case 5 of RFC 4231")
     func truncation() {
         let message = Array("Test With Truncation".utf8)
         let code = HMAC(key: [UInt8](repeating: 0x0c, count: 20)).code(of: message)
         #expect(code.leading128Bits == 0xa3b6_1674_7310_0ee0_6e0c_796c_2955_552b)
     }
 
-    @Test("keys of 64 bytes are taken as they are, longer ones are hashed first (RFC 2104 §2)")
+    @Test("a key of 64 bytes is used as is, and a longer key is hashed first (RFC 2104 §2)")
     func keyLengths() {
         var generator = SplitMix64(seed: 1)
         let key = generator.bytes(65)

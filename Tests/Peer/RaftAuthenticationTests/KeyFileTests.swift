@@ -11,7 +11,8 @@ struct KeyFileTests {
         try KeyFile.keys(in: Array(text.utf8), mode: mode)
     }
 
-    @Test("the file has one key per line; blank lines and lines that begin with # are ignored")
+    @Test(
+        "a key file has one key per line, and blank lines and lines that begin with # are ignored")
     func keys() throws {
         let other = String(repeating: "f", count: 64)
         let text = "# the first signs\n\n\(line)\n   \n#\(line)\n\(other)"
@@ -20,13 +21,14 @@ struct KeyFileTests {
         #expect(try read(text).signingKey == key)
     }
 
-    @Test("digits of either case, spaces around them and carriage returns make no difference")
+    @Test(
+        "the parser ignores the case of hex digits, white space around a key, and carriage returns")
     func spellings() throws {
         #expect(try read(line) == read(" \(line.uppercased())\t\r\n"))
         #expect(try read(line) == read("# a comment\r\r\(line)\r"))
     }
 
-    @Test("a printed key is read back as the same key")
+    @Test("a key that is formatted as a line of the key file is parsed back as the same key")
     func generated() throws {
         let bytes = Array(UInt8(0)..<32)
         let text = KeyFile.line(of: bytes)
@@ -35,7 +37,7 @@ struct KeyFileTests {
     }
 
     @Test(
-        "an error says the line, what was expected and what was found",
+        "the error for an invalid key file gives the line, what was expected and what was found",
         arguments: [
             (
                 "#\n0123\n",
@@ -79,7 +81,7 @@ struct KeyFileTests {
     }
 
     @Test(
-        "a world-readable or world-writable file is refused",
+        "a world-readable or world-writable key file is refused",
         arguments: [
             (0o100600, true), (0o100640, true), (0o100660, true), (0o100400, true),
             (0o100644, false), (0o100604, false), (0o100602, false),
@@ -96,7 +98,9 @@ struct KeyFileTests {
         }
     }
 
-    @Test("any content yields keys or an error, and errors never quote the content")
+    @Test(
+        "a key file with random content yields either keys or a short error that does not quote the content"
+    )
     func anything() {
         var generator = SplitMix64(seed: 1)
         let alphabet = Array("0123456789abcdefABCDEF#\n\r \tgZ".utf8) + [0, 0x80, 0xff]

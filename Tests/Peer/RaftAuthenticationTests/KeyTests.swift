@@ -11,7 +11,7 @@ struct KeyTests {
         #expect(Key(0).id != Key(1).id)
     }
 
-    @Test("nothing that prints a key shows more than its id")
+    @Test("printing or dumping a key shows its id but never its bytes")
     func secrecy() {
         let key = Key(0xab)
         var dumped = ""
@@ -24,7 +24,7 @@ struct KeyTests {
         }
     }
 
-    @Test("two keys are equal only if all their bits are")
+    @Test("two keys that differ in any single bit are not equal")
     func equality() {
         let bytes = [UInt8](repeating: 0x5a, count: 32)
         for bit in 0..<256 {
@@ -35,7 +35,7 @@ struct KeyTests {
         #expect(Key(bytes: bytes) == Key(0x5a))
     }
 
-    @Test("each cluster, sender and receiver has a key of its own")
+    @Test("a different key is derived for each combination of cluster, sender and receiver")
     func derivation() {
         let parties: [Direction.Party] = [.peer(1), .peer(2), .peer(12), .client]
         let directions = ["a", "b", "a1"].flatMap { cluster in

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftAuthentication
 
-@Suite("Another implementation")
+@Suite("Comparison with Python's implementation")
 struct OtherImplementationTests {
     /// Random messages of every length up to four blocks, plus some longer ones, with keys of every
     /// length up to two blocks.
@@ -17,7 +17,9 @@ struct OtherImplementationTests {
                   hmac.new(k, m, 'sha256').hexdigest())
         """
 
-    @Test("Python's hashlib and hmac give the same results on random bytes", .needs("python3"))
+    @Test(
+        "SHA-256 and HMAC give the same results as Python's hashlib and hmac on random bytes",
+        .needs("python3"))
     func python() throws {
         let lines = try lines(ofPython: Self.script)
         #expect(lines.count == 331)

@@ -41,7 +41,9 @@ struct ReplayWindowTests {
         #expect(!window.isFresh(745))
     }
 
-    @Test("a large jump clears the window, and zero is not a fresh counter")
+    @Test(
+        "a large jump in the counter makes old counters unacceptable and leaves its neighbours acceptable"
+    )
     func leap() {
         var window = ReplayWindow()
         window.markUsed(1)

@@ -14,8 +14,8 @@ struct RotationTests {
             time += 100
             let there = exchange(one.sign(time, to: two), from: &one, to: &two, at: time)
             let back = exchange(two.sign(time, to: one), from: &two, to: &one, at: time)
-            return there.believed == [time] && back.believed == [time]
-                && there.carried + back.carried == 2 + extra
+            return there.accepted == [time] && back.accepted == [time]
+                && there.deliveries + back.deliveries == 2 + extra
         }
         for ring in [KeyRing(of: 1, 2), KeyRing(of: 2, 1)] {
             one.replaceKeys(ring)
@@ -32,7 +32,7 @@ struct RotationTests {
         #expect(isTalking())
     }
 
-    @Test("the first key signs, all verify")
+    @Test("a peer signs with its first key and accepts signatures made with any of its keys")
     func keys() {
         var one = Peer(1, keys: KeyRing(of: 1, 2, 3, 4))
         var two = Peer(2, keys: KeyRing(of: 4, 1))
@@ -41,17 +41,19 @@ struct RotationTests {
         #expect(two.authenticator.signingKeyID == Key(4).id)
     }
 
-    @Test("a peer that was down while a key was added is back as soon as it has the new file")
+    @Test(
+        "a peer that was down during a key rotation is accepted again as soon as it has the new key"
+    )
     func absent() {
         var one = Peer(1, keys: KeyRing(of: 1))
         var two = Peer(2, keys: KeyRing(of: 1))
         meet(&one, &two)
         one.replaceKeys(KeyRing(of: 2))
         two = Peer(2, incarnation: 1, keys: KeyRing(of: 1))
-        #expect(exchange(two.sign(1, to: one), from: &two, to: &one).believed == [])
+        #expect(exchange(two.sign(1, to: one), from: &two, to: &one).accepted == [])
         two.replaceKeys(KeyRing(of: 2, 1))
-        #expect(exchange(two.sign(2, to: one), from: &two, to: &one, at: 100).believed.last == 2)
-        #expect(exchange(one.sign(3, to: two), from: &one, to: &two, at: 100).believed == [3])
+        #expect(exchange(two.sign(2, to: one), from: &two, to: &one, at: 100).accepted.last == 2)
+        #expect(exchange(one.sign(3, to: two), from: &one, to: &two, at: 100).accepted == [3])
     }
 
     @Test("a datagram signed with a removed key is rejected, even in an established session")
@@ -81,6 +83,6 @@ struct RotationTests {
         #expect(two.receive(one.sign(2, to: two), from: one).result == .dropped(.replayed))
         two.replaceKeys(KeyRing(of: 2))
         one.replaceKeys(KeyRing(of: 2))
-        #expect(exchange(one.sign(3, to: two), from: &one, to: &two).believed == [3])
+        #expect(exchange(one.sign(3, to: two), from: &one, to: &two).accepted == [3])
     }
 }

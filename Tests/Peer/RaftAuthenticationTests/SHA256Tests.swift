@@ -5,7 +5,8 @@ import Raft
 
 @Suite("SHA-256")
 struct SHA256Tests {
-    @Test("the processor's instructions compress as the portable code does")
+    @Test(
+        "the hardware-accelerated compression function gives the same result as the portable code")
     func portable() {
         var generator = SplitMix64(seed: 1)
         for blocks in 1...20 {
@@ -38,7 +39,9 @@ struct SHA256Tests {
         #expect("\(SHA256.digest(of: Array(message.utf8)))" == digest)
     }
 
-    @Test("a million letters a, hashed in chunks of a thousand, produce the published digest")
+    @Test(
+        "hashing a million copies of the letter a in chunks of a thousand produces the published digest"
+    )
     func million() {
         let piece = [UInt8](repeating: UInt8(ascii: "a"), count: 1_000)
         var hash = SHA256()
@@ -76,13 +79,13 @@ struct SHA256Tests {
             3: "fb0099a964fad5a88cf12952f2991ce256a4ac3049f3d389c3b9e6c00e585db4",
             99: "6a912ba4188391a78e6f13d88ed2d14e13afce9db6f7dcbf4a48c24f3db02778",
         ]
-        for place in 0..<Self.checkpoints {
+        for index in 0..<Self.checkpoints {
             var last = [seed, seed, seed]
             for _ in 0..<1_000 {
                 last = [last[1], last[2], SHA256.digest(of: last[0] + last[1] + last[2]).bytes]
             }
             seed = last[2]
-            if let checkpoint = checkpoints[place] { #expect(seed == [UInt8](hex: checkpoint)) }
+            if let checkpoint = checkpoints[index] { #expect(seed == [UInt8](hex: checkpoint)) }
         }
     }
 
@@ -105,7 +108,7 @@ struct SHA256Tests {
         }
     }
 
-    @Test("two digests are equal only if all their bits are")
+    @Test("two digests that differ in any single bit are not equal")
     func comparison() {
         let digest = SHA256.digest(of: [])
         for bit in 0..<256 {

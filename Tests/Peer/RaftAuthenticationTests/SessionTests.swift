@@ -9,51 +9,55 @@ struct SessionTests {
         var one = Peer(1)
         var two = Peer(2)
         let first = exchange(one.sign(1, to: two), from: &one, to: &two)
-        #expect(first.believed == [1])
-        #expect(first.carried == 3)
-        // The answer needs no challenge of its own.
+        #expect(first.accepted == [1])
+        #expect(first.deliveries == 3)
+        // The reply needs no challenge of its own.
         let answer = exchange(two.sign(2, to: one), from: &two, to: &one)
-        #expect(answer.believed == [2])
-        #expect(answer.carried == 1)
+        #expect(answer.accepted == [2])
+        #expect(answer.deliveries == 1)
         for sequence in 3..<10 {
             let there = exchange(one.sign(sequence, to: two), from: &one, to: &two)
-            #expect(there.believed == [sequence])
-            #expect(there.carried == 1)
+            #expect(there.accepted == [sequence])
+            #expect(there.deliveries == 1)
             let back = exchange(two.sign(sequence, to: one), from: &two, to: &one)
-            #expect(back.believed == [sequence])
-            #expect(back.carried == 1)
+            #expect(back.accepted == [sequence])
+            #expect(back.deliveries == 1)
         }
     }
 
-    @Test("two peers that open a session simultaneously take no longer and lose nothing")
+    @Test(
+        "two peers that open a session simultaneously need no extra round trip and lose no datagram"
+    )
     func simultaneousMeeting() {
         var one = Peer(1)
         var two = Peer(2)
         var toOne = [two.sign(2, to: one)]
         var toTwo = [one.sign(1, to: two)]
-        var believed: [Int] = []
+        var accepted: [Int] = []
         for _ in 0..<3 {
             let nowToOne = toOne
             let nowToTwo = toTwo
             toOne = []
             toTwo = []
             for bytes in nowToOne {
-                let reception = one.receive(bytes, from: two)
-                if reception.result == .accepted { believed.append(sequence(of: bytes)) }
-                toTwo += reception.replies
+                let outcome = one.receive(bytes, from: two)
+                if outcome.result == .accepted { accepted.append(sequence(of: bytes)) }
+                toTwo += outcome.replies
             }
             for bytes in nowToTwo {
-                let reception = two.receive(bytes, from: one)
-                if reception.result == .accepted { believed.append(sequence(of: bytes)) }
-                toOne += reception.replies
+                let outcome = two.receive(bytes, from: one)
+                if outcome.result == .accepted { accepted.append(sequence(of: bytes)) }
+                toOne += outcome.replies
             }
         }
-        #expect(believed.sorted() == [1, 2])
-        #expect(exchange(one.sign(3, to: two), from: &one, to: &two).carried == 1)
-        #expect(exchange(two.sign(4, to: one), from: &two, to: &one).carried == 1)
+        #expect(accepted.sorted() == [1, 2])
+        #expect(exchange(one.sign(3, to: two), from: &one, to: &two).deliveries == 1)
+        #expect(exchange(two.sign(4, to: one), from: &two, to: &one).deliveries == 1)
     }
 
-    @Test("the challenged datagram and all later ones are resent in order")
+    @Test(
+        "a peer that receives a challenge resends the challenged datagram and all later datagrams in order"
+    )
     func severalOpenings() {
         var one = Peer(1)
         var two = Peer(2)
@@ -65,7 +69,9 @@ struct SessionTests {
         for bytes in again.replies { #expect(two.receive(bytes, from: one).result == .accepted) }
     }
 
-    @Test("a datagram first sent over a second ago is not resent, even if it was resent since")
+    @Test(
+        "a challenge does not make a peer resend a datagram that it first sent more than a second ago"
+    )
     func oldOpenings() {
         var one = Peer(1)
         var two = Peer(2)
@@ -90,11 +96,11 @@ struct SessionTests {
             if restarted & 1 != 0 { one = Peer(1, incarnation: 1) }
             if restarted & 2 != 0 { two = Peer(2, incarnation: 1) }
             let there = exchange(one.sign(1, to: two), from: &one, to: &two, at: 100)
-            #expect(there.believed == [1])
-            #expect(there.carried == 3)
+            #expect(there.accepted == [1])
+            #expect(there.deliveries == 3)
             let back = exchange(two.sign(2, to: one), from: &two, to: &one, at: 100)
-            #expect(back.believed == [2])
-            #expect(back.carried == 1)
+            #expect(back.accepted == [2])
+            #expect(back.deliveries == 1)
         }
     }
 
@@ -112,7 +118,9 @@ struct SessionTests {
         #expect(two.receive(bytes, from: one) == ReceiveOutcome(.dropped(.replayed)))
     }
 
-    @Test("datagrams may overtake each other within the window")
+    @Test(
+        "datagrams that arrive out of order are accepted as long as they are within the replay window"
+    )
     func reordering() {
         var one = Peer(1)
         var two = Peer(2)
@@ -125,7 +133,7 @@ struct SessionTests {
         #expect(two.receive(sent[0], from: one).result == .dropped(.replayed))
     }
 
-    @Test("datagrams sent to an earlier incarnation of the receiver are not accepted")
+    @Test("a peer does not accept datagrams that were sent to it before it restarted")
     func receiverRestarted() {
         var one = Peer(1)
         var two = Peer(2)
@@ -143,21 +151,22 @@ struct SessionTests {
     }
 
     @Test(
-        "a past incarnation's datagram is challenged, and the new one drops the challenge")
+        "a datagram from before its sender's restart is challenged, and the restarted sender drops the challenge"
+    )
     func senderRestarted() {
         var one = Peer(1)
         var two = Peer(2)
         meet(&one, &two)
-        let unsaid = one.sign(1, to: two)
+        let undelivered = one.sign(1, to: two)
         one = Peer(1, incarnation: 1)
         meet(&one, &two, at: 100)
-        let reception = two.receive(unsaid, from: one, at: 200)
-        #expect(reception.result == .challenged)
-        #expect(one.receive(reception.reply, from: two).result == .dropped(.replayed))
-        #expect(exchange(one.sign(2, to: two), from: &one, to: &two).carried == 1)
+        let outcome = two.receive(undelivered, from: one, at: 200)
+        #expect(outcome.result == .challenged)
+        #expect(one.receive(outcome.reply, from: two).result == .dropped(.replayed))
+        #expect(exchange(one.sign(2, to: two), from: &one, to: &two).deliveries == 1)
     }
 
-    @Test("a counter is consumed only after the tag is verified")
+    @Test("a forged datagram does not use up a counter, so the genuine datagram is still accepted")
     func forgedCounter() {
         var one = Peer(1)
         var two = Peer(2)
@@ -171,7 +180,9 @@ struct SessionTests {
         #expect(two.receive(bytes, from: one).result == .accepted)
     }
 
-    @Test("a forged datagram in an unknown session is not even challenged")
+    @Test(
+        "a forged datagram that opens a session is dropped without a challenge, and so is a forged challenge"
+    )
     func forgedOpening() throws {
         var one = Peer(1)
         var two = Peer(2)
@@ -186,7 +197,7 @@ struct SessionTests {
         #expect(one.receive(challenge, from: two).result == .answeredChallenge)
     }
 
-    @Test("a datagram counts only from its sender, to its receiver, and in its cluster")
+    @Test("a signature is valid only for the sender, receiver and cluster that it was made for")
     func binding() {
         var one = Peer(1, of: 3)
         var two = Peer(2, of: 3)
@@ -202,7 +213,7 @@ struct SessionTests {
         #expect(two.receive(bytes, from: one).result == .challenged)
     }
 
-    @Test("a reflected datagram of a running session is refused")
+    @Test("a datagram that is reflected back to its sender is refused")
     func reflection() {
         var one = Peer(1)
         var two = Peer(2)

@@ -31,7 +31,7 @@ struct SignatureTests {
         #expect(signature.isValid(for: code))
     }
 
-    @Test("an unknown session is encoded as sixteen zeros")
+    @Test("a signature encodes an unknown session id of the receiver as sixteen zeros")
     func noReceiver() throws {
         var claims = claims
         claims.receiver = nil
@@ -41,7 +41,7 @@ struct SignatureTests {
     }
 
     @Test(
-        "each kind has a letter of its own",
+        "each kind of signature is marked with a different letter",
         arguments: [
             (Signature.Kind.message, "s"), (.messageOfLenientSender, "a"), (.challenge, "c"),
         ])
@@ -53,7 +53,9 @@ struct SignatureTests {
         #expect(try #require(Signature(endOf: bytes)).claims == claims)
     }
 
-    @Test("the signature replaces padding, and padding is not signed")
+    @Test(
+        "a signature takes the place of a datagram's padding, and does not cover the remaining padding"
+    )
     func padding() throws {
         let bytes = signed(question(1))
         #expect(bytes.count == 512)
@@ -108,7 +110,7 @@ struct SignatureTests {
         }
     }
 
-    @Test("spliced and mutated datagrams never trap, and only genuine ones verify")
+    @Test("verifying spliced and mutated datagrams never crashes, and only genuine datagrams pass")
     func fuzz() {
         #if DEBUG
             let rounds = 5_000
@@ -133,16 +135,16 @@ struct SignatureTests {
         var bytes = sources.randomElement(using: &generator) ?? []
         for _ in 0..<Int.random(in: 1...3, using: &generator) {
             let other = sources.randomElement(using: &generator) ?? []
-            let place = Int.random(in: 0...bytes.count, using: &generator)
+            let position = Int.random(in: 0...bytes.count, using: &generator)
             switch Int.random(in: 0..<6, using: &generator) {
-            case 0: bytes = Array(bytes[..<place])
-            case 1: bytes = Array(bytes[place...])
-            case 2: bytes = Array(bytes[..<place]) + other
+            case 0: bytes = Array(bytes[..<position])
+            case 1: bytes = Array(bytes[position...])
+            case 2: bytes = Array(bytes[..<position]) + other
             case 3: bytes += other.suffix(Int.random(in: 0...120, using: &generator))
-            case 4: bytes.insert(UInt8.random(in: 0...255, using: &generator), at: place)
+            case 4: bytes.insert(UInt8.random(in: 0...255, using: &generator), at: position)
             case _:
-                if place < bytes.count {
-                    bytes[place] = UInt8.random(in: 0...255, using: &generator)
+                if position < bytes.count {
+                    bytes[position] = UInt8.random(in: 0...255, using: &generator)
                 }
             }
         }
@@ -150,7 +152,7 @@ struct SignatureTests {
     }
 }
 
-/// The example of the documentation.
+/// The signed datagram that the documentation shows as an example.
 let documentedDatagram =
     #"{"v":1,"cluster":"demo","from":1,"to":2,"seq":17,"rpc":"Probe","args":{"term":3},"#
     + #""auth":"s.ebae9045.0123456789abcdef.fedcba9876543210.000000000011.be836eb82254f934394c0e70bac8926e"}"#

@@ -12,7 +12,7 @@ struct UnsignedTests {
         #expect(lenient.receive(datagram(1), from: 1) == ReceiveOutcome(.acceptedUnsigned))
     }
 
-    @Test("a lenient peer still rejects forged and replayed signatures")
+    @Test("a peer that accepts unsigned datagrams still rejects forged and replayed signatures")
     func lenient() {
         var one = Peer(1, unsigned: .accepted)
         var two = Peer(2, unsigned: .accepted)
@@ -25,15 +25,16 @@ struct UnsignedTests {
         #expect(two.receive(bytes, from: one).result == .dropped(.replayed))
     }
 
-    @Test("a lenient peer and a strict peer accept each other's datagrams")
+    @Test(
+        "two peers can exchange signed datagrams when only one of them accepts unsigned datagrams")
     func mixed() {
         var one = Peer(1, unsigned: .accepted)
         var two = Peer(2)
         meet(&one, &two)
-        #expect(exchange(two.sign(1, to: one), from: &two, to: &one).believed == [1])
+        #expect(exchange(two.sign(1, to: one), from: &two, to: &one).accepted == [1])
     }
 
-    @Test("a peer without keys can tell a strict sender from a lenient one")
+    @Test("a signature reveals, without the key, whether its sender refuses unsigned datagrams")
     func unkeyed() {
         var strict = Peer(1)
         var lenient = Peer(1, unsigned: .accepted)

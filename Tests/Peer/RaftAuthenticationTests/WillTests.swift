@@ -2,9 +2,11 @@ import Testing
 
 @testable import RaftAuthentication
 
-@Suite("Wills, which are signed in advance")
+@Suite("Last wills: datagrams that are signed in advance and sent after the sender has died")
 struct WillTests {
-    @Test("a will stays valid after later traffic and does not invalidate that traffic")
+    @Test(
+        "a last will that was signed in advance stays valid after later traffic, and does not invalidate it"
+    )
     func late() throws {
         var one = Peer(1)
         var two = Peer(2)
@@ -19,7 +21,9 @@ struct WillTests {
         #expect(two.receive(last, from: one).result == .accepted)
     }
 
-    @Test("a will is accepted once and invalidates earlier wills")
+    @Test(
+        "a last will is accepted only once, and invalidates the last wills that were signed before it"
+    )
     func once() throws {
         var one = Peer(1)
         var two = Peer(2)
@@ -33,7 +37,8 @@ struct WillTests {
         #expect(two.receive(wills[2], from: one).result == .accepted)
     }
 
-    @Test("a will is invalid after its receiver restarts, but survives its sender's restart")
+    @Test(
+        "a last will becomes invalid when its receiver restarts, but not when its sender restarts")
     func restarted() throws {
         for isReceiver in [false, true] {
             var one = Peer(1)
@@ -49,7 +54,7 @@ struct WillTests {
         }
     }
 
-    @Test("a will is not accepted once its restarted sender has a new session")
+    @Test("a last will is not accepted once its sender has restarted and established a new session")
     func afterSuccessor() throws {
         var one = Peer(1)
         var two = Peer(2)
@@ -61,7 +66,9 @@ struct WillTests {
         #expect(two.receive(will, from: one, at: 100).result == .challenged)
     }
 
-    @Test("a will cannot be signed for an unknown peer, or for one without a session")
+    @Test(
+        "a last will cannot be signed for an unknown peer, or before a session with the peer exists"
+    )
     func none() {
         var one = Peer(1)
         var two = Peer(2)
@@ -72,7 +79,9 @@ struct WillTests {
         #expect(will != nil)
     }
 
-    @Test("the session count shows when a will must be signed again")
+    @Test(
+        "the session count rises only with a new session, which shows when a last will must be signed again"
+    )
     func count() {
         var one = Peer(1)
         var two = Peer(2)

@@ -6,6 +6,7 @@ import Testing
 
 @Suite("Agreement on a leader")
 struct AgreementTests {
+    /// What each peer reports, and the conclusion that the client should draw.
     struct Case: CustomTestStringConvertible {
         let says: [Saying]
         let agreement: LeaderAgreement
@@ -13,7 +14,7 @@ struct AgreementTests {
     }
 
     @Test(
-        "a leader is agreed on when a majority of the configured peers name it and it says so",
+        "the peers agree on a leader only if a majority name the same leader and that leader confirms it",
         arguments: [
             Case(
                 says: [.leads(4), .follows(1, 4), .follows(1, 4)],
@@ -55,7 +56,9 @@ struct AgreementTests {
         #expect(try view(example.says).agreement == example.agreement)
     }
 
-    @Test("if enough peers name each of two leaders, the one with the newer term wins")
+    @Test(
+        "if two leaders are each named by enough peers, the client chooses the leader with the newer term"
+    )
     func newest() throws {
         let reports = try view([.leads(4), .leads(5)]).reports
         #expect(reports.agreedLeader(namedBy: 1) == leadership(2, 5))

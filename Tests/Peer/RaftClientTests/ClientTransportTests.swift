@@ -6,9 +6,10 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Questions and answers on real sockets")
+@Suite("Queries and replies on real sockets")
 struct ClientTransportTests {
-    /// A cluster of one peer, which the test plays, and whose answers may come from elsewhere.
+    /// A client transport for a cluster of one peer, and the socket through which the test plays
+    /// that peer.
     private struct Stage: ~Copyable {
         let peer: UDPSocket
         let codec = DatagramCodec(cluster: "demo")
@@ -24,7 +25,7 @@ struct ClientTransportTests {
             self.transport = transport
         }
 
-        /// The next query that the peer receives, and its sender.
+        /// Returns the next query that the peer receives, with its length and its sender.
         func query() throws -> (content: RaftWire.Datagram, length: Int, from: SocketAddress) {
             _ = try Poll.wait(for: [peer.descriptor], until: .now + .seconds(5))
             let datagram = try #require(try peer.receive(maximumBytes: Limits.datagramBytes))
@@ -49,85 +50,87 @@ struct ClientTransportTests {
         .state(report(NodeID(id), .follower, 3, leader: nil))
     }
 
-    @Test("a query is padded, and its answer comes back with its number")
+    @Test("the transport pads a query, and delivers the reply with the query's sequence number")
     func exchange() throws {
-        var stage = try Stage()
-        try stage.transport.send(request)
-        let (content, length, client) = try stage.query()
+        var fixture = try Stage()
+        try fixture.transport.send(request)
+        let (content, length, client) = try fixture.query()
         #expect(content == .query(.state, sequence: 7))
         #expect(length == 512)
         let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)
-        _ = stage.peer.send(try stage.codec.encode(reply), to: client)
-        #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
+        _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
+        #expect(try fixture.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
     }
 
-    @Test("an order is repeated and answered at its address, even if a look-up replaces that")
+    @Test(
+        "a retried control request goes to its original address even after a lookup has changed the peer's address"
+    )
     func orderOutlivesAddress() throws {
-        var stage = try Stage()
-        let order = PeerQuery.Request(peerIndex: 0, query: .drain, sequence: 7, bytes: 512)
+        var fixture = try Stage()
+        let drain = PeerQuery.Request(peerIndex: 0, query: .drain, sequence: 7, bytes: 512)
         let other = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         for _ in 1...2 {
-            try stage.transport.send(order)
+            try fixture.transport.send(drain)
             let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)
-            let client = try stage.query().from
-            _ = stage.peer.send(try stage.codec.encode(reply), to: client)
-            #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
-            #expect(try stage.query().content == .query(.drain, sequence: 7))
-            stage.transport.peerAddresses.setResolvedAddresses([other.localAddress], of: 0)
+            let client = try fixture.query().from
+            _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
+            #expect(try fixture.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
+            #expect(try fixture.query().content == .query(.drain, sequence: 7))
+            fixture.transport.peerAddresses.setResolvedAddresses([other.localAddress], of: 0)
         }
     }
 
-    @Test("a peer is asked at all its addresses, and an unusable address is ignored")
+    @Test("a query reaches a peer even if sending to another of the peer's addresses fails")
     func addresses() throws {
-        var stage = try Stage()
+        var fixture = try Stage()
         // Sending to the broadcast address fails without `SO_BROADCAST`.
         let everybody = try #require(SocketAddress(host: "255.255.255.255", port: 1))
-        stage.transport.peerAddresses.setResolvedAddresses(
-            [stage.peer.localAddress, everybody], of: 0)
-        try stage.transport.send(request)
-        let client = try stage.query().from
+        fixture.transport.peerAddresses.setResolvedAddresses(
+            [fixture.peer.localAddress, everybody], of: 0)
+        try fixture.transport.send(request)
+        let client = try fixture.query().from
         let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)
-        _ = stage.peer.send(try stage.codec.encode(reply), to: client)
-        #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
+        _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
+        #expect(try fixture.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
     }
 
-    @Test("a query for a page is padded to the requested size", arguments: [512, 1_200])
+    @Test("a query for a page of metrics is padded to the requested size", arguments: [512, 1_200])
     func page(bytes: Int) throws {
-        var stage = try Stage()
-        try stage.transport.send(
+        var fixture = try Stage()
+        try fixture.transport.send(
             PeerQuery.Request(
                 peerIndex: 0, query: .metrics(after: 3), sequence: 7, bytes: bytes))
-        let (content, length, _) = try stage.query()
+        let (content, length, _) = try fixture.query()
         #expect(content == .query(.metrics(after: 3), sequence: 7))
         #expect(length == bytes)
     }
 
-    @Test("a datagram is dropped unless it is a reply from the peer's address")
+    @Test("the transport drops every datagram that is not a reply from the peer's address")
     func strangers() throws {
-        var stage = try Stage()
-        try stage.transport.send(request)
-        let (_, _, client) = try stage.query()
-        let reply = try stage.codec.encode(
+        var fixture = try Stage()
+        try fixture.transport.send(request)
+        let (_, _, client) = try fixture.query()
+        let reply = try fixture.codec.encode(
             .reply(answer(of: 1), from: NodeID(1), sequence: 7))
-        let stranger = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        _ = stranger.send(reply, to: client)
-        _ = stage.peer.send([], to: client)
-        _ = stage.peer.send(Array("{}".utf8), to: client)
-        _ = stage.peer.send(try stage.codec.encode(.query(.state, sequence: 7)), to: client)
-        #expect(try stage.events(within: 50) == [])
+        let unknownSender = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        _ = unknownSender.send(reply, to: client)
+        _ = fixture.peer.send([], to: client)
+        _ = fixture.peer.send(Array("{}".utf8), to: client)
+        _ = fixture.peer.send(try fixture.codec.encode(.query(.state, sequence: 7)), to: client)
+        #expect(try fixture.events(within: 50) == [])
     }
 
-    @Test("a reply from a different peer at the expected address is detected")
+    @Test("a peer is reported as unreachable if a different peer replies from its address")
     func otherPeer() throws {
-        var stage = try Stage()
-        try stage.transport.send(request)
-        let (_, _, client) = try stage.query()
+        var fixture = try Stage()
+        try fixture.transport.send(request)
+        let (_, _, client) = try fixture.query()
         let reply = RaftWire.Datagram.reply(answer(of: 2), from: NodeID(2), sequence: 7)
-        _ = stage.peer.send(try stage.codec.encode(reply), to: client)
-        #expect(try stage.events() == [.unreachable(.otherPeer(NodeID(2)), 0)])
+        _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
+        #expect(try fixture.events() == [.unreachable(.otherPeer(NodeID(2)), 0)])
     }
 
-    @Test("a closed port is detected at once")
+    @Test("a peer whose port is closed is reported as refusing queries")
     func refusal() throws {
         let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.1:1" }] }"#
         var transport = try ClientTransport(

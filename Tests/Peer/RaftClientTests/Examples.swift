@@ -4,7 +4,7 @@ import RaftWire
 
 @testable import RaftClient
 
-/// A cluster of this many peers, at ports 7001 and up.
+/// Returns the configuration of a cluster of `count` peers, which use the ports from 7001 upwards.
 func cluster(of count: Int, on host: (Int) -> String = { _ in "127.0.0.1" }) throws
     -> ClusterConfiguration
 {
@@ -13,7 +13,10 @@ func cluster(of count: Int, on host: (Int) -> String = { _ in "127.0.0.1" }) thr
     return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
 }
 
-/// Shorthand for a peer's answer in a test.
+/// A short way for a test to describe how a peer responds to a state query.
+///
+/// The last number of a case is the peer's term. For example, `.follows(1, 4)` is a follower of
+/// peer 1 in term 4.
 enum Saying: Sendable {
     case follows(UInt64?, UInt64)
     case stands(UInt64)
@@ -41,12 +44,14 @@ func report(
         commitIndex: .zero, lastLog: .zero)
 }
 
-/// A view of a cluster whose peers give these answers, in the order of their ids from 1.
-func view(_ sayings: [Saying]) throws -> ClusterView {
-    let cluster = try cluster(of: sayings.count)
+/// Returns a view of a cluster whose peers give these responses, starting with peer 1.
+func view(_ responses: [Saying]) throws -> ClusterView {
+    let cluster = try cluster(of: responses.count)
     return ClusterView(
         cluster: cluster.cluster,
-        peers: zip(cluster.peers, sayings).map { PeerView(peer: $0, status: $1.status(of: $0.id)) })
+        peers: zip(cluster.peers, responses).map {
+            PeerView(peer: $0, status: $1.status(of: $0.id))
+        })
 }
 
 func instant(_ milliseconds: UInt64) -> Instant { Instant(microseconds: milliseconds * 1_000) }
@@ -55,7 +60,8 @@ func leadership(_ leader: UInt64, _ term: UInt64) -> LeaderAndTerm {
     LeaderAndTerm(leader: NodeID(leader), term: Term(term))
 }
 
-/// Three peers, the first of which leads term 4, after this change of their reports.
+/// Returns a view of three peers in which peer 1 leads term 4, after `change` has modified their
+/// reports.
 func changedView(_ change: (inout [StateReport]) -> Void) throws -> ClusterView {
     var reports = try view([.leads(4), .follows(1, 4), .follows(1, 4)]).reports
     change(&reports)

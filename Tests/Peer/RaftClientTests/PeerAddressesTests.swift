@@ -5,9 +5,9 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Where the peers are")
+@Suite("The addresses at which a client queries the peers")
 struct PeerAddressesTests {
-    @Test("an unresolved name is looked up again after its peer was silent for five seconds")
+    @Test("a host name is looked up again after its peer has been silent for five seconds")
     func lateName() throws {
         SignalPipe.ignoreBrokenPipes()
         let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "late.invalid:7001" }] }"#
@@ -39,7 +39,7 @@ struct PeerAddressesTests {
         #expect(addresses.lookupFailure(of: 0) == nil)
     }
 
-    /// Peers with these names, on a machine that has 10.0.0.1 and is called db1.
+    /// Returns the addresses of peers with these hosts, as seen from the machine db1 at 10.0.0.1.
     private func peers(_ hosts: String..., hostName: String = "db1") throws -> PeerAddresses {
         SignalPipe.ignoreBrokenPipes()
         let peers = hosts.enumerated().map { #"{"id":\#($0),"address":"\#($1):7001"}"# }
@@ -53,7 +53,9 @@ struct PeerAddressesTests {
         SocketAddress.loopback(.ipv4, port: 0), SocketAddress(.ipv4(0x0A00_0001), port: 0),
     ]
 
-    @Test("a peer that has this machine's name is asked here before any name server answers")
+    @Test(
+        "a peer with this machine's host name is queried at local addresses until the name is resolved"
+    )
     func ownName() throws {
         let here = own.map { $0.withPort(7_001) }
         var addresses = try peers("db1.invalid", "db2.invalid")
@@ -69,7 +71,9 @@ struct PeerAddressesTests {
         #expect(namesakes.addresses(of: 0) == [], "two peers could be meant")
     }
 
-    @Test("a peer marked as local is also asked at local addresses, unless it already has one")
+    @Test(
+        "a peer marked as local is also queried at this machine's addresses, unless its own address is local"
+    )
     func behindRouter() throws {
         var addresses = try peers("203.0.113.1", "10.0.0.1")
         for index in 0...1 { addresses.markAsLocal(index) }
@@ -86,7 +90,9 @@ struct PeerAddressesTests {
         #expect(reasons == [nil, nil, .noRoute], "a wrong guess ends and explains nothing")
     }
 
-    @Test("a peer is asked where it is said to be, until the address of the file answers")
+    @Test(
+        "a peer is also queried at an alternate address until it replies from its configured address"
+    )
     func elsewhere() throws {
         var addresses = try peers("203.0.113.1")
         let home = addresses.addresses(of: 0)[0]
@@ -104,7 +110,9 @@ struct PeerAddressesTests {
         #expect(addresses.otherAddress(of: 0) == nil)
     }
 
-    @Test("under a new file, a peer of this machine is asked at its old address until it is gone")
+    @Test(
+        "after the cluster file changes, a local peer is queried at its old address until that address refuses"
+    )
     func inheritance() throws {
         var earlier = try peers("10.0.0.1")
         var later = try peers("203.0.113.1")
@@ -117,7 +125,7 @@ struct PeerAddressesTests {
         #expect(later.addresses(of: 0) == [new])
     }
 
-    @Test("an unanswered look-up is reported with the time that it has taken")
+    @Test("a pending name lookup is reported with the time that it has taken so far")
     func silence() throws {
         let addresses = try peers("db2.invalid")
         let reason = try #require(addresses.pendingLookupReason(of: 0, at: instant(512)))
@@ -135,7 +143,9 @@ struct PeerAddressesTests {
         #expect(found == [0])
     }
 
-    @Test("a peer with two addresses is gone when both refuse, and back when it answers")
+    @Test(
+        "a peer with two addresses is unreachable only once both refuse, and a reply resets the refusals"
+    )
     func refusals() throws {
         let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.1:7001" }] }"#
         let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")

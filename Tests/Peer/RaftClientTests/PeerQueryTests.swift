@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Asking the peers")
+@Suite("Querying the peers")
 struct PeerQueryTests {
     private func query(
         of peers: Int = 2, _ query: Query = .state, _ policy: RetryPolicy = .once
@@ -17,13 +17,16 @@ struct PeerQueryTests {
         .state(report(NodeID(1), .follower, term, leader: nil))
     }
 
+    /// Returns the time, in milliseconds, of each request that the query sends up to `end`.
     private func times(
         of query: inout PeerQuery, until end: UInt64
     ) -> [UInt64] {
         (0...end).flatMap { time in query.requests(at: instant(time)).map { _ in time } }
     }
 
-    @Test("all peers are asked at once, and silent ones again after 50, 100, then every 200 ms")
+    @Test(
+        "all peers are queried at once, and a silent peer is retried after 50 ms, 100 ms and then every 200 ms"
+    )
     func retries() {
         var query = query()
         #expect(query.requests(at: instant(0)).map(\.sequence) == [100, 101])
@@ -48,7 +51,9 @@ struct PeerQueryTests {
         #expect(query.requests(at: instant(110)).map(\.bytes) == [768])
     }
 
-    @Test("a shortened state is asked for again with more room, and counts if that is lost")
+    @Test(
+        "a shortened state report is requested again with more room, but is accepted if the longer reply is lost"
+    )
     func shortened() {
         var query = query(of: 1)
         var short = report(NodeID(1), .follower, 1, leader: nil)
@@ -63,7 +68,7 @@ struct PeerQueryTests {
         #expect(query.targets[0].replies.count == 1)
     }
 
-    @Test("a reply whose pages never end is dropped after 4,096 of them")
+    @Test("a paginated reply that never ends is abandoned after 4,096 pages")
     func endlessPages() {
         var query = query(of: 1, .metrics(after: 0))
         var pages = 0
@@ -78,7 +83,8 @@ struct PeerQueryTests {
         #expect(query.targets[0].unreachable == .tooManyPages)
     }
 
-    @Test("a silent peer counts as gone after 200 ms if another peer reports that it refuses")
+    @Test(
+        "a silent peer counts as down after 200 ms if another peer reports that its port is closed")
     func refusalOfOthers() throws {
         var query = query()
         _ = query.requests(at: instant(0))
@@ -90,7 +96,9 @@ struct PeerQueryTests {
         #expect(statuses == [.unreachable(.noAnswer), .unreachable(.refused)])
     }
 
-    @Test("a reply counts even if the name of its peer is still being looked up at the end")
+    @Test(
+        "a peer's reply is kept even if the lookup of its host name is still pending when the query ends"
+    )
     func answeredBeforeLookup() {
         var query = query(.paths, .fastPolling)
         _ = query.requests(at: instant(0))
@@ -101,7 +109,9 @@ struct PeerQueryTests {
         #expect(query.targets.map(\.unreachable) == [nil, silence])
     }
 
-    @Test("if time runs out, a silent path of the leader is cut, and one of followers is untried")
+    @Test(
+        "at the deadline, a briefly probed path counts as cut if it involves the leader, but not between followers"
+    )
     func pathsAtDeadline() throws {
         var query = query(of: 3, .paths, .fastPolling)
         _ = query.requests(at: instant(0))
@@ -120,7 +130,7 @@ struct PeerQueryTests {
         #expect(view.reports.map(\.membersBeingProbed) == [[], [NodeID(3)], [NodeID(2)]])
     }
 
-    @Test("only the answer that is awaited counts, and it counts once")
+    @Test("a query ignores unsolicited, mismatched and duplicate replies")
     func strangers() {
         var query = query(of: 1)
         query.handle(.reply(state(9), from: 0, sequence: 100), at: instant(0))
@@ -136,7 +146,7 @@ struct PeerQueryTests {
                 == [.init(reply: state(1), arrivalTime: instant(2), requestTime: instant(0))])
     }
 
-    @Test("a refusal ends a one-time query, but not a repeating one")
+    @Test("a closed port ends a one-time query, but a polling query keeps retrying")
     func refusals() throws {
         var once = query(of: 1)
         _ = once.requests(at: instant(0))
@@ -160,7 +170,7 @@ struct PeerQueryTests {
             ])
     }
 
-    @Test("a recent view ignores stale answers")
+    @Test("the recent view of the cluster ignores replies that are more than 250 ms old")
     func age() throws {
         var query = query(of: 1, .state, .slowPolling)
         _ = query.requests(at: instant(0))
@@ -173,7 +183,7 @@ struct PeerQueryTests {
         #expect(count(at: 261) == 0)
     }
 
-    @Test("the next page is requested if a page says that there is more")
+    @Test("the client requests the next page if a page says that there is more")
     func pages() {
         var query = query(of: 1, .metrics(after: 0))
         _ = query.requests(at: instant(0))
@@ -201,7 +211,7 @@ struct PeerQueryTests {
         #expect(query.deadline == instant(15))
     }
 
-    @Test("each loss of the leader starts two seconds of fast polling")
+    @Test("each loss of the leader makes the client poll quickly for two seconds")
     func search() {
         var query = query(of: 1, .state, .slowPolling)
         func pace(_ isLost: Bool, at time: UInt64) -> RetryPolicy {
@@ -215,7 +225,9 @@ struct PeerQueryTests {
         #expect(pace(true, at: 5_000) == .fastPolling)
     }
 
-    @Test("a lease counts from the first request, not from the arrival of the answer")
+    @Test(
+        "the client measures a leader's lease from its first request, not from the arrival of the reply"
+    )
     func lease() {
         var leader = report(NodeID(1), .leader, 1, leader: NodeID(1))
         leader.lease = .milliseconds(200)
@@ -227,7 +239,7 @@ struct PeerQueryTests {
         #expect(!query.targets[0].hasLease(at: instant(200)))
     }
 
-    @Test("a view has the digest of the client's file, computed as a peer computes it")
+    @Test("the client computes the digest of its cluster file in the same way as a peer")
     func digest() throws {
         let json = #"""
             { "cluster": "demo", "preempt": true, "peers": [

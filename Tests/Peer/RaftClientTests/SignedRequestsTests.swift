@@ -22,9 +22,10 @@ struct SignedRequestsTests {
         try codec.encode(.query(query, sequence: 7))
     }
 
-    private func asker(_ verdict: QueryAuthenticationResult) throws -> QuerySender {
-        switch verdict {
-        case .signed(let asker), .fresh(let asker): return asker
+    /// Returns the sender of a query that has a valid signature, and throws for any other query.
+    private func asker(_ result: QueryAuthenticationResult) throws -> QuerySender {
+        switch result {
+        case .signed(let sender), .fresh(let sender): return sender
         case .unsigned, .dropped: throw Unsigned()
         }
     }
@@ -38,16 +39,18 @@ struct SignedRequestsTests {
         #expect(requests.receive(bytes, from: 0) == .accepted)
     }
 
-    @Test("with keys, a request is padded for a signed reply, and only that reply is accepted")
+    @Test(
+        "with keys, a request leaves room for a signed reply, and only a reply signed by that peer is accepted"
+    )
     mutating func replies() throws {
         var requests = RequestSigner(try cluster(of: 3), ring)
         var peer = peer()
         let signed = requests.sign(try request(.state), to: 0)
         #expect(signed.count == 868)
         #expect(try codec.decode(signed) == .query(.state, sequence: 7))
-        let asker = try asker(peer.receive(query: signed, at: .zero))
+        let sender = try asker(peer.receive(query: signed, at: .zero))
         let reply = try request(.state)
-        let answer = peer.sign(reply: reply, to: asker)
+        let answer = peer.sign(reply: reply, to: sender)
         #expect(requests.receive(answer, from: 0) == .accepted)
         #expect(requests.receive(answer, from: 1) == .dropped)
         #expect(requests.receive(reply, from: 0) == .unsigned)
@@ -66,7 +69,9 @@ struct SignedRequestsTests {
         #expect(requests.receive(answer, from: 0) == .accepted)
     }
 
-    @Test("a request that is challenged is signed again, and then its repetitions are fresh")
+    @Test(
+        "after a challenge, the client signs its request again, and the peer treats it and its retries as fresh"
+    )
     mutating func challenge() throws {
         var requests = RequestSigner(try cluster(of: 3), ring)
         var peer = peer()
@@ -80,8 +85,8 @@ struct SignedRequestsTests {
             Issue.record("the challenge was not taken")
             return
         }
-        let verdict = peer.receive(query: again, at: .zero)
-        #expect(verdict == .fresh(try asker(verdict)))
+        let result = peer.receive(query: again, at: .zero)
+        #expect(result == .fresh(try asker(result)))
         let repeated = peer.receive(query: requests.sign(bytes, to: 0), at: .zero)
         #expect(repeated == .fresh(try asker(repeated)))
     }

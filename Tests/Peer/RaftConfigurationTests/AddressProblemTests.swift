@@ -5,7 +5,8 @@ import Testing
 
 @Suite("Addresses that cannot work together")
 struct AddressProblemTests {
-    /// The problems of peers at these addresses, with host names resolved by `names`.
+    /// Returns the problems that are reported for peers at these addresses, resolving host names
+    /// with `names`.
     private func problems(
         _ addresses: [String], _ names: [String: [String]] = [:]
     ) throws -> [String] {
@@ -23,7 +24,7 @@ struct AddressProblemTests {
     }
 
     @Test(
-        "peers that can reach each other have no problem",
+        "no problem is reported for addresses at which the peers can reach each other",
         arguments: [
             ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"], ["10.0.0.1:1", "10.0.0.2:1"],
             ["[fd00::1]:1", "[fd00::2]:1"], ["127.0.0.1:1"], ["unknown:1", "10.0.0.1:1"],
@@ -33,7 +34,9 @@ struct AddressProblemTests {
         #expect(try problems(addresses) == [])
     }
 
-    @Test("a loopback address among remote ones is reported, even behind a name")
+    @Test(
+        "a loopback address in a cluster with remote peers is reported, even if it comes from a host name"
+    )
     func loopback() throws {
         let others = ["10.0.0.2:1", "10.0.0.3:1"]
         let expected = [
@@ -48,7 +51,9 @@ struct AddressProblemTests {
         #expect(try problems(["db1:1"] + others, ["db1": ["127.0.1.1", "10.0.0.1"]]) == [])
     }
 
-    @Test("an address is reported if it is not unicast or lacks its interface")
+    @Test(
+        "a peer address is reported if it is not unicast, or if it is link-local and names no interface"
+    )
     func unusable() throws {
         let words = { (host: String) in
             "peer 1: \(host) is not an address that others can reach; write the machine's own "
@@ -69,7 +74,9 @@ struct AddressProblemTests {
             ])
     }
 
-    @Test("a mix of IPv4 and IPv6 is reported, unless a name resolves to both")
+    @Test(
+        "a mix of IPv4 and IPv6 peers is reported, but a host name that resolves to both families is fine"
+    )
     func families() throws {
         #expect(
             try problems(["127.0.0.1:1", "127.0.0.1:2", "[::1]:3"]) == [

@@ -41,7 +41,7 @@ struct ConfigurationTests {
         #expect(cluster.peer(NodeID(1)) == nil)
     }
 
-    @Test("omitted keys have their defaults")
+    @Test("omitted timing settings get their default values")
     func defaults() throws {
         let cluster = try configuration(
             #"{"cluster":"a","peers":[{"id":1,"address":"localhost:1"}]}"#)
@@ -53,7 +53,7 @@ struct ConfigurationTests {
                     electionTimeout: .milliseconds(300) ... .milliseconds(600), isProbing: true))
     }
 
-    @Test("null for an optional key is the same as omitting it")
+    @Test("setting an optional key to null is the same as omitting it")
     func nulls() throws {
         let keys = [
             "heartbeatMilliseconds", "electionTimeoutMilliseconds", "probing", "preempt", "keyFile",
@@ -66,7 +66,9 @@ struct ConfigurationTests {
                 == configuration(#"{"cluster":"a","peers":[\#(peer)}]}"#))
     }
 
-    @Test("keys that begin with _ or $ are notes, which may appear at any level and repeat")
+    @Test(
+        "JSON keys that begin with _ or $ are ignored as comments, at any level and even if repeated"
+    )
     func notes() throws {
         let peer = #"{"id":1,"address":"localhost:1""#
         #expect(
@@ -75,7 +77,7 @@ struct ConfigurationTests {
                 == configuration(#"{"cluster":"a","peers":[\#(peer)}]}"#))
     }
 
-    @Test("the summary describes the timing and the priorities in words")
+    @Test("the summary of a configuration describes its timing and priorities in words")
     func summary() throws {
         let plain = try configuration(
             #"{"cluster":"a","peers":[{"id":1,"address":"a:1"},{"id":2,"address":"b:1"}]}"#)
@@ -95,15 +97,17 @@ struct ConfigurationTests {
                 + "the highest that is healthy leads")
     }
 
-    @Test("it warns about `unsigned` without keys, and about a cluster name that looks like a key")
+    @Test(
+        "a configuration warns if `unsigned` is set without keys, or if the cluster name looks like a secret key"
+    )
     func doubts() throws {
         let peers = #""peers":[{"id":1,"address":"a:1"}]"#
-        let silent = try configuration(#"{"cluster":"a",\#(peers)}"#)
-        let outspoken = try configuration(#"{"cluster":"a","unsigned":"refused",\#(peers)}"#)
-        #expect(silent.unsignedSettingWarning(keyFile: nil) == nil)
-        #expect(outspoken.unsignedSettingWarning(keyFile: "a.key") == nil)
+        let implicit = try configuration(#"{"cluster":"a",\#(peers)}"#)
+        let explicit = try configuration(#"{"cluster":"a","unsigned":"refused",\#(peers)}"#)
+        #expect(implicit.unsignedSettingWarning(keyFile: nil) == nil)
+        #expect(explicit.unsignedSettingWarning(keyFile: "a.key") == nil)
         #expect(
-            outspoken.unsignedSettingWarning(keyFile: nil)
+            explicit.unsignedSettingWarning(keyFile: nil)
                 == "unsigned: has no effect without keys; nothing is signed")
         let key = String(repeating: "0123456789abcdef", count: 4)
         #expect(
@@ -112,7 +116,7 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "the bounds themselves are allowed",
+        "heartbeat intervals and election timeouts at the limits of their ranges are accepted",
         arguments: [
             (100, 200, 300), (100, 3_333, 5_000), (150, 300, 450), (151, 303, 455),
             (1_666, 3_332, 4_998), (1_666, 3_333, 5_000),
@@ -131,7 +135,7 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "a cluster's name is 1 to 64 letters, digits, dots, underscores and hyphens",
+        "a cluster name of 1 to 64 letters, digits, dots, underscores and hyphens is accepted",
         arguments: ["a", "0", "A.b_c-9", String(repeating: "x", count: 64)])
     func names(_ name: String) throws {
         let cluster = try configuration(
@@ -139,7 +143,7 @@ struct ConfigurationTests {
         #expect(cluster.cluster == name)
     }
 
-    @Test("101 peers are allowed")
+    @Test("a configuration with 101 peers is accepted")
     func manyPeers() throws {
         let peers = (0..<101).map { #"{"id":\#($0),"address":"127.0.0.1:\#(7_000 + $0)"}"# }
         let cluster = try configuration(
@@ -148,7 +152,7 @@ struct ConfigurationTests {
         #expect(cluster.membership.quorum == 51)
     }
 
-    @Test("text may be escaped as JSON allows")
+    @Test("JSON escapes in keys and values are decoded")
     func escapes() throws {
         let cluster = try configuration(
             #"{"\u0063luster":"d\u0065mo","peers":[{"id":1,"address":"a\u002Db:7\u0030"}]}"#)

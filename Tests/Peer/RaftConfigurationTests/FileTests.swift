@@ -4,12 +4,14 @@ import Testing
 
 @testable import RaftConfiguration
 
-@Suite("The file")
+@Suite("Loading the cluster file")
 struct FileTests {
     private let directory = FileManager.default.temporaryDirectory
         .appending(path: "raft-configuration-\(UUID().uuidString)")
 
-    @Test("a check takes a machine's only cluster, a start never does, and the error names all")
+    @Test(
+        "the only cluster file in a directory is chosen if the caller allows it, or else the error lists the files"
+    )
     func fallback() throws {
         func path(isCheck: Bool) -> String {
             do {
@@ -30,7 +32,7 @@ struct FileTests {
         }
     }
 
-    @Test("a file is read, and its errors carry its name")
+    @Test("a cluster file is loaded from disk, and an error in it names the file")
     func read() throws {
         try withDirectory {
             let path = directory.appending(path: "cluster.json").path
@@ -48,7 +50,7 @@ struct FileTests {
         }
     }
 
-    @Test("a missing file and a directory are rejected with the reason")
+    @Test("loading a missing file or a directory fails with an error that gives the reason")
     func obstacles() throws {
         try withDirectory {
             check(
@@ -62,7 +64,7 @@ struct FileTests {
         #"{"_note":"zwölf","cluster":"demo","peers":[{"id":1,"address":"localhost:1"}]}"#
 
     @Test(
-        "a byte-order mark is skipped, and UTF-16 is read",
+        "a cluster file may have a byte-order mark or be encoded in UTF-16",
         arguments: [
             [0xEF, 0xBB, 0xBF] + Array(json.utf8), [0xFF, 0xFE] + json.utf16(isLittle: true),
             [0xFE, 0xFF] + json.utf16(isLittle: false), json.utf16(isLittle: true),
@@ -76,7 +78,7 @@ struct FileTests {
     }
 
     @Test(
-        "a file in an invalid encoding is rejected with advice",
+        "a file in an invalid encoding is rejected with the advice to save it as UTF-8",
         arguments: [
             [0xFF, 0xFE, 0, 0, 0x7B, 0, 0, 0], [0xFF, 0xFE, 0x7B], [0xFF, 0xFE, 0, 0xD8, 0x7B, 0],
         ] as [[UInt8]])
@@ -86,7 +88,9 @@ struct FileTests {
         }
     }
 
-    @Test("a file over 1 MiB is rejected, or loaded with a warning if its first MiB is complete")
+    @Test(
+        "a file over 1 MiB is rejected, unless its first MiB is a whole configuration, which loads with a warning"
+    )
     func large() throws {
         try withDirectory {
             let words = "the file is larger than 1 MiB, and the rest of it is not read"
@@ -100,7 +104,7 @@ struct FileTests {
     }
 
     @Test(
-        "the error for a missing file points out a likely mistake in its name",
+        "the error for a missing file points out a likely typing error in its path",
         arguments: [
             ("~/raft.json", "~/raft.json: no such file; no shell replaced ~; write the whole path"),
             (

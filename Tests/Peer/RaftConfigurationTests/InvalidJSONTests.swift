@@ -6,7 +6,7 @@ private let noComments = #"JSON has no comments; write "_comment": "..." instead
 @Suite("Invalid JSON is rejected with its position")
 struct InvalidJSONTests {
     @Test(
-        "the error has the line and the column",
+        "a JSON syntax error gives the line and the column",
         arguments: [
             Wrong(
                 file: "{\n  \"cluster\": \"demo\"\n  \"peers\": []\n}",
@@ -37,13 +37,13 @@ struct InvalidJSONTests {
                 file: String(repeating: #"{"a":"#, count: 33) + "1",
                 #"line 1, column 166: expected no deeper nesting, found "1""#),
         ])
-    func place(_ wrong: Wrong) {
-        let error = #expect(throws: ConfigurationError.self) { try configuration(wrong.json) }
-        #expect(error?.description == "cluster.json: " + wrong.message)
+    func place(_ invalid: Wrong) {
+        let error = #expect(throws: ConfigurationError.self) { try configuration(invalid.json) }
+        #expect(error?.description == "cluster.json: " + invalid.message)
     }
 
     @Test(
-        "common mistakes have their own messages",
+        "common JSON errors, such as comments and trailing commas, get specific messages",
         arguments: [
             Wrong(file: "", "the file is empty"), Wrong(file: " \r\n ", "the file is empty"),
             Wrong(
@@ -77,10 +77,10 @@ struct InvalidJSONTests {
                 file: #"{"id": 01}"#,
                 #"line 1, column 8: expected a number without a zero in front, found "01""#),
         ])
-    func habits(_ wrong: Wrong) { place(wrong) }
+    func habits(_ invalid: Wrong) { place(invalid) }
 
     @Test(
-        "an error never shows a secret key, wherever it is in the file",
+        "an error never shows a secret key, wherever that key appears in the file",
         arguments: [
             Wrong(file: "KEY", "expected the configuration of a cluster, found a file with keys"),
             Wrong(
@@ -93,25 +93,28 @@ struct InvalidJSONTests {
             Wrong("cluster", #"["KEY"]"#, #"cluster: expected \#(clusterName), found ["(a key)"]"#),
             Wrong("cluster", #""KEY 1""#, #"cluster: expected \#(clusterName), found (a key)"#),
         ])
-    func keys(_ wrong: Wrong) {
+    func keys(_ invalid: Wrong) {
         let key = String(repeating: "0123456789ABCDEF", count: 4)
-        let json = wrong.json.split(separator: "KEY", omittingEmptySubsequences: false)
+        let json = invalid.json.split(separator: "KEY", omittingEmptySubsequences: false)
             .joined(separator: key)
-        let message = wrong.message.split(separator: "KEY", omittingEmptySubsequences: false)
+        let message = invalid.message.split(separator: "KEY", omittingEmptySubsequences: false)
             .joined(separator: "(a key)")
         place(Wrong(file: json, message))
     }
 
-    @Test("invalid UTF-8 is reported with its position and advice")
+    @Test("invalid UTF-8 is reported with its position and the advice to save the file as UTF-8")
     func notUTF8() {
         let latin1 = Array("{\n\"_note\": \"f".utf8) + [0xFC] + Array("r uns\"}".utf8)
-        for (json, place) in [(latin1, "line 2, column 12"), ([0x7B, 0xFC], "line 1, column 2")] {
+        for (json, location) in [
+            (latin1, "line 2, column 12"), ([0x7B, 0xFC], "line 1, column 2"),
+        ] {
             let error = #expect(throws: ConfigurationError.self) {
                 try ClusterConfiguration(json: json, fileName: "x.json")
             }
             #expect(
                 error?.description
-                    == "x.json: \(place): this character is not in UTF-8: save the file as UTF-8")
+                    == "x.json: \(location): this character is not in UTF-8: save the file as UTF-8"
+            )
         }
     }
 

@@ -3,7 +3,7 @@ import FoundationEssentials
 import RaftConfiguration
 import Testing
 
-@Suite("Keys in the configuration")
+@Suite("Signing keys in the configuration")
 struct KeysTests {
     private func configuration(
         _ fields: String, at path: String = "cluster.json"
@@ -12,7 +12,7 @@ struct KeysTests {
         return try ClusterConfiguration(json: Array(json.utf8), fileName: path)
     }
 
-    @Test("by default there is no key file, and `unsigned` is set to refused")
+    @Test("by default, there is no key file and unsigned datagrams are refused")
     func defaults() throws {
         let configuration = try configuration("")
         #expect(configuration.keyFile == nil)
@@ -20,7 +20,7 @@ struct KeysTests {
     }
 
     @Test(
-        "the path of a key file is relative to the directory of the configuration",
+        "a relative key file path is resolved against the directory of the cluster file",
         arguments: [
             ("cluster.json", "cluster.key", "cluster.key"),
             ("/etc/raft/cluster.json", "cluster.key", "/etc/raft/cluster.key"),
@@ -31,14 +31,14 @@ struct KeysTests {
         #expect(try configuration(#""keyFile":"\#(keyFile)","#, at: path).keyFile == found)
     }
 
-    @Test("unsigned datagrams are accepted or refused")
+    @Test("the `unsigned` setting can be \"accepted\" or \"refused\"")
     func unsigned() throws {
         #expect(try configuration(#""unsigned":"accepted","#).unsigned == .accepted)
         #expect(try configuration(#""unsigned":"refused","#).unsigned == .refused)
     }
 
     @Test(
-        "an invalid value is rejected with the name of its key",
+        "an invalid `keyFile` or `unsigned` setting is rejected with an error that names the setting",
         arguments: [
             (#""keyFile":"","#, #"keyFile: expected the path of a file with keys, found """#),
             (
@@ -53,7 +53,7 @@ struct KeysTests {
         #expect(error?.description == "cluster.json: " + message)
     }
 
-    @Test("a key file is read, and its errors have the file name and the line")
+    @Test("a key file is loaded from disk, and each error gives the file name and the reason")
     func file() throws {
         let directory = FileManager.default.temporaryDirectory
             .appending(path: "raft-keys-\(UUID().uuidString)")

@@ -2,10 +2,10 @@ import Testing
 
 @testable import RaftConfiguration
 
-@Suite("Where the configuration is looked for")
+@Suite("Finding the cluster file")
 struct PathTests {
     @Test(
-        "the order is the given file, RAFT_CONFIG, ./cluster.json, /etc/raft/cluster.json",
+        "the cluster file is the first of the given path, RAFT_CONFIG, ./cluster.json and /etc/raft/cluster.json",
         arguments: [
             ("a.json", "b.json", ["cluster.json"], "a.json"),
             (nil, "b.json", ["cluster.json"], "b.json"),

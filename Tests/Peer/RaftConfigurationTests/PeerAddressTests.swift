@@ -4,7 +4,7 @@ import Testing
 @Suite("Addresses")
 struct PeerAddressTests {
     @Test(
-        "a host is an IPv4 address, an IPv6 address or a name",
+        "the host of a peer address can be an IPv4 address, an IPv6 address or a DNS name",
         arguments: [
             ("127.0.0.1:7001", "127.0.0.1", false, 7_001),
             ("0.0.0.0:1", "0.0.0.0", false, 1),
@@ -53,7 +53,7 @@ struct PeerAddressTests {
     }
 
     @Test(
-        "a part of a name has up to 63 characters, a name up to 253",
+        "a host name may have up to 63 characters per label and 253 characters in total",
         arguments: [(63, 0, true), (64, 0, false), (61, 3, true), (62, 3, false)])
     func longNames(_ first: Int, _ others: Int, _ isRight: Bool) {
         let part = String(repeating: "b", count: 63)
@@ -87,7 +87,7 @@ struct PeerAddressTests {
         #expect(try PeerAddress(one) != PeerAddress(other))
     }
 
-    @Test("port 0 (any free port) is allowed for listening")
+    @Test("a listen address may have port 0, which means any free port")
     func anyPort() throws {
         #expect(try PeerAddress(listeningOn: "0.0.0.0:0").port == 0)
         #expect(try PeerAddress(listeningOn: "[::]:7001").port == 7_001)

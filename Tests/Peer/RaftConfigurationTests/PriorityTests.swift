@@ -22,7 +22,7 @@ struct PriorityTests {
         #expect(configuration.membership == Membership([NodeID(1), NodeID(2)]))
     }
 
-    @Test("a priority is from 0 to 100", arguments: [0, 1, 100])
+    @Test("priorities from 0 to 100 are accepted", arguments: [0, 1, 100])
     func priority(_ priority: Int) throws {
         let configuration = try configuration(#","priority":\#(priority)"#, #""preempt":true,"#)
         #expect(configuration.peers.map(\.priority) == [1, priority])
@@ -31,7 +31,7 @@ struct PriorityTests {
     }
 
     @Test(
-        "an invalid value is rejected with the name of its key",
+        "an invalid `priority` or `preempt` setting is rejected with an error that names the setting",
         arguments: [
             (
                 #","priority":101"#, "",

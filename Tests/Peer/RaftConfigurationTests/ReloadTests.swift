@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftConfiguration
 
-@Suite("A configuration that is read again")
+@Suite("Reloading the configuration")
 struct ReloadTests {
     private static let peers = #"[{"id":1,"address":"a:1"},{"id":2,"address":"b:1"}]"#
 
@@ -14,7 +14,7 @@ struct ReloadTests {
     }
 
     @Test(
-        "changing the name, the timing, the keys or its own address needs a restart of a peer",
+        "a peer must restart if the cluster name, the timing, the signing settings or its own address change",
         arguments: [
             ("cluster", #""other""#), ("heartbeatMilliseconds", "110"),
             ("electionTimeoutMilliseconds", "[300,700]"), ("keyFile", #""cluster.key""#),
@@ -29,7 +29,7 @@ struct ReloadTests {
     }
 
     @Test(
-        "changing the log level, probing, preempt or anything else about the peers needs no restart",
+        "a peer need not restart if the log level, probing, preemption, priorities or other peers change",
         arguments: [
             ("logLevel", #""debug""#), ("probing", "false"), ("preempt", "true"),
             ("peers", #"[{"id":2,"address":"b:1","priority":2},{"id":1,"address":"a:2"}]"#),

@@ -6,13 +6,15 @@ struct Wrong: Sendable, CustomTestStringConvertible {
     let json: String
     let message: String
 
-    /// A whole file.
+    /// Creates a case from the text of a whole file.
     init(file json: String, _ message: String) {
         self.json = json
         self.message = message
     }
 
-    /// A file that is valid except for this key; `nil` omits the key.
+    /// Creates a file that is valid except for the value of this key.
+    ///
+    /// A `nil` value omits the key.
     init(_ key: String, _ value: String?, _ message: String) {
         var fields = [
             ("cluster", #""demo""#), ("peers", #"[{"id":1,"address":"127.0.0.1:7001"}]"#),
@@ -49,7 +51,7 @@ let allKeys =
     "one of the keys cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, probing, preempt, bootstrap, keyFile,"
     + " unsigned, logLevel, peers"
 
-@Suite("Invalid configurations are rejected in one line that names the key")
+@Suite("Invalid configurations are rejected with a one-line error that names the JSON key")
 struct WrongConfigurationTests {
     @Test(
         "an invalid cluster name is rejected",
@@ -77,10 +79,10 @@ struct WrongConfigurationTests {
                 "cluster", "\"\(String(repeating: "x", count: 65))\"",
                 "cluster: expected \(clusterName), found \"\(String(repeating: "x", count: 59))…"),
         ])
-    func cluster(_ wrong: Wrong) { check(wrong) }
+    func cluster(_ invalid: Wrong) { check(invalid) }
 
     @Test(
-        "the error for a separate port key shows where the port belongs",
+        "a peer with a separate \"port\" field is rejected, and the error shows the port inside the address",
         arguments: [
             Wrong(
                 peer: #""id":2,"address":"127.0.0.1","port":7002"#,
@@ -94,10 +96,10 @@ struct WrongConfigurationTests {
                 peer: #""id":2,"port":7002"#,
                 "peers[1].port: expected the port in the address, found a key of its own"),
         ])
-    func separatePort(_ wrong: Wrong) { check(wrong) }
+    func separatePort(_ invalid: Wrong) { check(invalid) }
 
     @Test(
-        "invalid timing is rejected",
+        "an invalid heartbeat interval, election timeout or probing setting is rejected",
         arguments: [
             Wrong(
                 "heartbeatMilliseconds", "99",
@@ -149,7 +151,7 @@ struct WrongConfigurationTests {
                 "probing", "\"true\"",
                 "probing: expected true or false, found \"true\"; leave out the quotation marks"),
         ])
-    func timing(_ wrong: Wrong) { check(wrong) }
+    func timing(_ invalid: Wrong) { check(invalid) }
 
     @Test(
         "an invalid list of peers is rejected",
@@ -181,7 +183,7 @@ struct WrongConfigurationTests {
                 peer: #""id":1,"address":"a:1""#,
                 "peers[1].id: expected an id that no other peer has, found 1, which peers[0] has"),
         ])
-    func peers(_ wrong: Wrong) { check(wrong) }
+    func peers(_ invalid: Wrong) { check(invalid) }
 
     @Test(
         "invalid addresses are rejected",
@@ -222,10 +224,10 @@ struct WrongConfigurationTests {
             Wrong(
                 address: "[127.0.0.1]:7001", #""host:port" with an IPv6 address in the brackets"#),
         ])
-    func addresses(_ wrong: Wrong) { check(wrong) }
+    func addresses(_ invalid: Wrong) { check(invalid) }
 
     @Test(
-        "unknown and duplicate keys are rejected",
+        "unknown and duplicate JSON keys are rejected",
         arguments: [
             Wrong("colour", "7", "colour: expected \(allKeys), found an unknown key; \(note)"),
             Wrong(
@@ -254,10 +256,10 @@ struct WrongConfigurationTests {
                 peer: #""id":2,"address":"127.0.0.1:7009","id":3"#,
                 "peers[1].id: expected each key once, found it twice"),
         ])
-    func keys(_ wrong: Wrong) { check(wrong) }
+    func keys(_ invalid: Wrong) { check(invalid) }
 
-    private func check(_ wrong: Wrong) {
-        let error = #expect(throws: ConfigurationError.self) { try configuration(wrong.json) }
-        #expect(error?.description == "cluster.json: " + wrong.message)
+    private func check(_ invalid: Wrong) {
+        let error = #expect(throws: ConfigurationError.self) { try configuration(invalid.json) }
+        #expect(error?.description == "cluster.json: " + invalid.message)
     }
 }

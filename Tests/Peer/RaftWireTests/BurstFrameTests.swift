@@ -2,7 +2,7 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("The datagrams of a burst share a frame")
+@Suite("Burst frames: templates for encoding a series of AppendEntries requests")
 struct BurstFrameTests {
     private func entry(_ term: UInt64, _ index: UInt64, bytes: Int = 40) -> LogEntry {
         let command = (0..<bytes).map { UInt8(truncatingIfNeeded: $0 * 7 + Int(index % 256)) }
@@ -16,19 +16,20 @@ struct BurstFrameTests {
         return .peer(from: NodeID(1), to: NodeID(2), sequence: 77, .appendEntries(request))
     }
 
-    /// The frame of a request with this entry.
+    /// Returns the burst frame that is made from a request with this entry.
     private func frame(of first: LogEntry) throws -> BurstFrame {
         let previous = entry(first.term.number, first.index.number - 1)
         return try #require(BurstFrame(of: codec.encode(datagram([first], after: previous))))
     }
 
     @Test(
-        "a frame writes the bytes of the codec, and reads them back",
+        "a burst frame encodes entries to the same bytes as the general codec, and decodes them again",
         arguments: [8, 99, Limits.maximumNumber - 3], [[0], [1, 2, 3], [430]])
     func sameBytes(index: UInt64, sizes: [Int]) throws {
         let first = entry(4, index)
         let next = sizes.indices.map { entry(5, index + 1 + UInt64($0), bytes: sizes[$0]) }
-        let (frame, bytes) = try (frame(of: first), codec.encode(datagram(next, after: first)))
+        let frame = try frame(of: first)
+        let bytes = try codec.encode(datagram(next, after: first))
         #expect(frame.datagram(with: next, after: first.position, limit: bytes.count) == bytes)
         #expect(frame.datagram(with: next, after: first.position, limit: bytes.count - 1) == nil)
         var entries = [first]
@@ -37,7 +38,9 @@ struct BurstFrameTests {
         #expect(entries == [first] + next)
     }
 
-    @Test("entries with a gap, an earlier term or a later one than the leader's are left alone")
+    @Test(
+        "a burst frame does not decode a request whose entries do not validly continue the earlier entries"
+    )
     func unsound() throws {
         let first = entry(4, 8)
         let others = [
@@ -54,15 +57,17 @@ struct BurstFrameTests {
         }
     }
 
-    @Test("whatever a frame reads from a mutated datagram, the codec reads too")
+    @Test(
+        "whenever a burst frame decodes a mutated datagram, the general codec decodes the same entries"
+    )
     func mutated() throws {
         let first = entry(4, 8)
         let frame = try frame(of: first)
         let whole = try codec.encode(datagram([entry(4, 9), entry(5, 10, bytes: 2)], after: first))
         var mutations = whole.indices.map { Array(whole[..<$0]) }
-        for place in whole.indices {
+        for position in whole.indices {
             for other in ["", "0", "5", "00", " ", "\"", "\\", ",", "}", "="] {
-                mutations.append(whole[..<place] + Array(other.utf8) + whole[(place + 1)...])
+                mutations.append(whole[..<position] + Array(other.utf8) + whole[(position + 1)...])
             }
         }
         var understood = 0

@@ -23,7 +23,7 @@ struct ConfigurationDigestTests {
         #expect(digest([1, 2, 3]).difference(of: digest([3, 2, 1])) == nil)
     }
 
-    @Test("different ids and different timing are detected and named")
+    @Test("comparing two digests reveals whether the peer ids or the timing differ")
     func differences() {
         let own = digest([1, 2, 3])
         let all: [(ConfigurationDigest, String)] = [
@@ -41,7 +41,7 @@ struct ConfigurationDigestTests {
         for (other, difference) in all { #expect(own.difference(of: other) == difference) }
     }
 
-    @Test("different addresses change only the layout digest")
+    @Test("different addresses change the layout part of a digest, but do not count as a mismatch")
     func layout() {
         let own = digest([1, 2, 3])
         let other = digest([1, 2, 3], layout: ["a", "c"])
@@ -50,7 +50,7 @@ struct ConfigurationDigestTests {
     }
 
     @Test(
-        "an invalid digest makes its datagram malformed",
+        "a datagram with an invalid configuration digest is rejected as malformed",
         arguments: [
             #""03a8815774c6d5c""#, #""03A8815774C6D5C3""#, "3", #""03a8815774c6d5c3","layout":"1""#,
             #""03a8815774c6d5cg""#,

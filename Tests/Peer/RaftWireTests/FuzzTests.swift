@@ -6,7 +6,7 @@ import Testing
 struct FuzzTests {
     private static let seeds = (Example.published + Example.others).map { [UInt8]($0.json.utf8) }
 
-    @Test("random bytes are refused", arguments: UInt64(0)..<4)
+    @Test("the decoder refuses random bytes", arguments: UInt64(0)..<4)
     func random(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
         for _ in 0..<1_250 {
@@ -39,15 +39,15 @@ struct FuzzTests {
     }
 
     private func mutate(_ bytes: inout [UInt8], using generator: inout SplitMix64) {
-        guard let place = bytes.indices.randomElement(using: &generator) else { return }
-        let end = min(bytes.count, place + Int.random(in: 0...20, using: &generator))
+        guard let position = bytes.indices.randomElement(using: &generator) else { return }
+        let end = min(bytes.count, position + Int.random(in: 0...20, using: &generator))
         switch Int.random(in: 0..<7, using: &generator) {
-        case 0: bytes[place] = UInt8.random(in: .min ... .max, using: &generator)
-        case 1, 6: exchangeDigit(in: &bytes, from: place, using: &generator)
-        case 2: bytes[place] ^= 1 << UInt8.random(in: 0..<8, using: &generator)
-        case 3: bytes.removeSubrange(place..<end)
-        case 4: bytes.insert(contentsOf: bytes[place..<end], at: place)
-        case _: bytes.append(contentsOf: bytes[place..<end])
+        case 0: bytes[position] = UInt8.random(in: .min ... .max, using: &generator)
+        case 1, 6: exchangeDigit(in: &bytes, from: position, using: &generator)
+        case 2: bytes[position] ^= 1 << UInt8.random(in: 0..<8, using: &generator)
+        case 3: bytes.removeSubrange(position..<end)
+        case 4: bytes.insert(contentsOf: bytes[position..<end], at: position)
+        case _: bytes.append(contentsOf: bytes[position..<end])
         }
     }
 
@@ -55,8 +55,8 @@ struct FuzzTests {
         in bytes: inout [UInt8], from start: Int, using generator: inout SplitMix64
     ) {
         let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
-        guard let place = bytes[start...].firstIndex(where: digits.contains) else { return }
-        bytes[place] = digits.randomElement(using: &generator) ?? bytes[place]
+        guard let position = bytes[start...].firstIndex(where: digits.contains) else { return }
+        bytes[position] = digits.randomElement(using: &generator) ?? bytes[position]
     }
 
     @Test("every truncated datagram is refused", arguments: Example.published)

@@ -6,9 +6,13 @@ import Testing
 struct LimitTests {
     private let greatest = Limits.maximumNumber
     private let digest = ConfigurationDigest(Membership([NodeID(1)]), Timing(), layout: [])
+    /// A codec for a cluster with the longest possible name, which leaves the least room in a
+    /// datagram.
     private let crowded = DatagramCodec(cluster: String(repeating: "x", count: 64))
 
-    @Test("the length is checked before anything else", arguments: [1_201, 65_536])
+    @Test(
+        "a datagram of more than 1,200 bytes is refused as too long, even if its JSON is valid",
+        arguments: [1_201, 65_536])
     func tooLong(_ count: Int) {
         let query = Example.published[4].json
         let bytes = [UInt8](query.utf8)
@@ -71,7 +75,9 @@ struct LimitTests {
         #expect(try crowded.decode(bytes) == .reply(.state(report), from: id, sequence: greatest))
     }
 
-    @Test("the answer to GetState has room for a command, a key and a full store")
+    @Test(
+        "a GetState reply with a service report, a key id and a full store fits in the size of its query"
+    )
     func ordinaryState() throws {
         let id = NodeID(3)
         let index = LogIndex(100_000_000)
@@ -93,12 +99,16 @@ struct LimitTests {
         #expect(try codec.decode(bytes) == .reply(.state(report), from: id, sequence: greatest))
     }
 
-    @Test("a client can pad GetState to a whole datagram, to make room for a long reply")
+    @Test(
+        "a client can pad a GetState query to the maximum datagram size to make room for a long reply"
+    )
     func wideQuery() throws {
         #expect(try codec.encode(.query(.state, sequence: 1), maximumBytes: 1_200).count == 1_200)
     }
 
-    @Test("a piece of a store question or answer leaves room for a signature")
+    @Test(
+        "the largest piece of a store request or response leaves room in its datagram for a signature"
+    )
     func longestPiece() throws {
         let piece = Piece(
             offset: Int(greatest) / Limits.pieceBytes * Limits.pieceBytes - Limits.pieceBytes,
@@ -114,7 +124,7 @@ struct LimitTests {
         }
     }
 
-    @Test("an answer that is longer than its query is not sent")
+    @Test("encoding a reply fails if the reply is longer than the given maximum size")
     func longerThanQuestion() throws {
         let answer = Example.published[5].datagram
         let count = try codec.encode(answer).count
@@ -124,7 +134,7 @@ struct LimitTests {
         }
     }
 
-    @Test("a message that is too long fails at the sender")
+    @Test("encoding a message that does not fit in a datagram fails")
     func messageTooLong() {
         let entry = LogEntry(
             term: Term(1), index: LogIndex(1), command: Array(repeating: 7, count: 900))
@@ -133,7 +143,7 @@ struct LimitTests {
         }
     }
 
-    @Test("an out-of-range number fails at the sender")
+    @Test("encoding a message with an out-of-range number fails with an error that names the field")
     func numberTooGreat() {
         #expect(throws: WireError.malformed(field: "args.term")) {
             try codec.encode(append([], after: .zero, term: Limits.maximumNumber + 1))
@@ -144,7 +154,7 @@ struct LimitTests {
     }
 
     @Test(
-        "entries within the limit fit, even with the largest numbers and longest cluster name",
+        "entries within the replication limit fit in a datagram, even with the largest numbers and cluster name",
         arguments: [1, 2, 3, 5, 8, 9])
     func fitting(_ count: Int) throws {
         let previous = LogPosition(term: Term(greatest), index: LogIndex(greatest - 20))
@@ -164,7 +174,7 @@ struct LimitTests {
         #expect(try crowded.decode(bytes) == datagram)
     }
 
-    @Test("a command of 430 bytes fits alone, one of 431 does not")
+    @Test("the largest log command that fits in a datagram has 430 bytes")
     func longestCommand() {
         func fitting(_ bytes: Int) -> Int {
             let command = [UInt8](repeating: 0, count: bytes)
@@ -177,21 +187,22 @@ struct LimitTests {
         #expect(fitting(431) == 0)
     }
 
-    @Test("a round trip above the maximum timeout is clamped, not rejected")
+    @Test("a round-trip time above five seconds in AppendEntries is clamped instead of rejected")
     func roundTrip() throws {
-        for told: Int64 in [0, 4_999_999, 5_000_000, 5_000_001, 1 << 53 - 1] {
+        for reported: Int64 in [0, 4_999_999, 5_000_000, 5_000_001, 1 << 53 - 1] {
             let request = AppendEntries(
                 term: Term(3), leader: NodeID(1), previous: .zero, commit: .zero,
-                roundTrip: .microseconds(told))
+                roundTrip: .microseconds(reported))
             let bytes = try codec.encode(
                 .peer(
                     from: NodeID(1), to: NodeID(2), sequence: 1, .appendEntries(request),
                     configuration: nil))
-            guard case .peer(_, _, _, .appendEntries(let heard), _) = try codec.decode(bytes) else {
+            guard case .peer(_, _, _, .appendEntries(let decoded), _) = try codec.decode(bytes)
+            else {
                 Issue.record("another message")
                 continue
             }
-            #expect(heard.roundTrip == .microseconds(min(told, 5_000_000)))
+            #expect(decoded.roundTrip == .microseconds(min(reported, 5_000_000)))
         }
     }
 

@@ -11,29 +11,29 @@ struct PageTests {
     }
 
     @Test(
-        "all changes arrive, page after page, none of them longer than its query",
+        "paging through the history returns every leader change, and no page exceeds the size limit",
         arguments: [300, 512, 1_200])
     func history(_ maximumBytes: Int) throws {
-        var told: [LeaderChange] = []
+        var received: [LeaderChange] = []
         var pages = 0
-        while told.count < changes.count {
+        while received.count < changes.count {
             let bytes = try codec.encode(
-                Array(changes.dropFirst(told.count)), from: NodeID(1), sequence: 2,
+                Array(changes.dropFirst(received.count)), from: NodeID(1), sequence: 2,
                 maximumBytes: maximumBytes)
             #expect(bytes.count <= maximumBytes)
             guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
                 Issue.record("no history")
                 return
             }
-            told += page.changes
+            received += page.changes
             pages += 1
-            #expect(page.hasMore == (told.count < changes.count))
+            #expect(page.hasMore == (received.count < changes.count))
         }
-        #expect(told == changes)
+        #expect(received == changes)
         #expect(pages == [300: 50, 512: 25, 1_200: 9][maximumBytes])
     }
 
-    @Test("a page holds as many changes as fit")
+    @Test("a page of the history holds as many leader changes as fit")
     func fullPage() throws {
         let bytes = try codec.encode(changes, from: NodeID(1), sequence: 2, maximumBytes: 1_200)
         guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
@@ -47,7 +47,9 @@ struct PageTests {
         }
     }
 
-    @Test("a page does not end between the loss of a leader and the next leader")
+    @Test(
+        "a page of the history never ends between the loss of a leader and the election of the next leader"
+    )
     func lossStaysWithNextLeader() throws {
         var changes = changes
         for index in changes.indices where index % 2 == 1 { changes[index].leader = nil }
@@ -63,7 +65,9 @@ struct PageTests {
         }
     }
 
-    @Test("a change that is too long for a page loses its oldest gaps")
+    @Test(
+        "a leader change that is too long for a page is shortened by dropping its oldest service outages"
+    )
     func longChange() throws {
         var change = changes[0]
         change.gaps = (1...8).map { ServiceGap(.failed, from: .seconds($0 * 10_000_000)) }
@@ -84,14 +88,16 @@ struct PageTests {
             try codec.decode(bytes) == .reply(.leaderChanges(page), from: NodeID(1), sequence: 2))
     }
 
-    @Test("a page too small for one change is refused, so that clients do not loop forever")
+    @Test(
+        "encoding fails if a page has no room for even one leader change, so that clients do not loop forever"
+    )
     func noRoom() {
         #expect(throws: WireError.self) {
             try codec.encode(changes, from: NodeID(1), sequence: 2, maximumBytes: 100)
         }
     }
 
-    @Test("all lines of the metrics arrive, in whole lines")
+    @Test("paging through the metrics returns every line")
     func metrics() throws {
         let lines = (0..<200).map { "raft_datagrams_total{reason=\"\($0)\"} \($0)" }
         var text = ""
@@ -110,7 +116,7 @@ struct PageTests {
     }
 
     @Test(
-        "an offset past the last line gives an empty final page",
+        "an offset past the last line of the metrics gives an empty final page",
         arguments: [2, Limits.maximumNumber])
     func behindTheEnd(_ after: UInt64) throws {
         let bytes = try codec.encode(

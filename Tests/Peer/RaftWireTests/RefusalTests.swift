@@ -30,7 +30,7 @@ extension Refused {
         return Refused(json.exchanging(#""entries":[]"#, #""entries":\#(entries)"#), field)
     }
 
-    /// A question or an answer of this RPC.
+    /// A client query or a reply to a client for this RPC.
     static func client(_ rpc: String, _ body: String, _ field: String) -> Refused {
         Refused(#"{"v":1,"cluster":"demo","from":2,"seq":5,"rpc":"\#(rpc)",\#(body)}"#, field)
     }
@@ -67,7 +67,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "an unknown version, cluster or RPC is reported first, in that order",
+        "an unknown protocol version, cluster or RPC is reported before any error in the later fields",
         arguments: [
             Refused(#"{"v":2}"#, .otherVersion(2)),
             Refused(#"{"v":0,"cluster":7}"#, .otherVersion(0)),
@@ -104,7 +104,7 @@ struct RefusalTests {
     func frame(_ refused: Refused) { check(refused) }
 
     @Test(
-        "a number must be an integer from 0 to 2⁵³ − 1",
+        "a numeric field is refused unless it is an integer from 0 to 2⁵³ − 1",
         arguments: [
             "-1", "1.5", "9007199254740992", "18446744073709551615", "18446744073709551616",
             "1e300",
@@ -115,7 +115,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "a missing or invalid argument or result is refused",
+        "a Raft request or reply with a missing or invalid field is refused",
         arguments: [
             .vote(#""term":3,"#, "", "args.term"),
             .vote(#""candidateId":1"#, #""candidate":1"#, "args.candidateId"),

@@ -10,7 +10,7 @@ struct RoundTripTests {
     }
 
     @Test(
-        "every other message, query and reply round-trips with its optional fields",
+        "each kind of message, query and reply round-trips with its optional fields",
         arguments: Example.others)
     func others(_ example: Example) throws {
         try check(example)
@@ -40,7 +40,7 @@ struct RoundTripTests {
     }
 
     @Test(
-        "a heartbeat with an unknown cause is still accepted",
+        "a heartbeat with an unknown election cause is still accepted",
         arguments: [#""boredom""#, "7", "null", "{}"])
     func unknownCause(_ cause: String) throws {
         let json = """
@@ -71,7 +71,7 @@ struct RoundTripTests {
                 == .peer(from: NodeID(1), to: NodeID(2), sequence: 3, .probe(Probe(term: Term(4)))))
     }
 
-    @Test("GetState requests the lease by default")
+    @Test("a GetState query asks for the leader's lease unless its \"lease\" argument is false")
     func lease() throws {
         for (args, query) in [
             ("{}", Query.lease), (#"{"lease":null}"#, .lease), (#"{"lease":true}"#, .lease),
@@ -82,7 +82,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("if a field appears twice, the first value counts")
+    @Test("if a field appears twice, the decoder uses the first value")
     func duplicates() throws {
         let json = #"{"v":1,"v":2,"cluster":"demo","seq":5,"seq":6,"rpc":"GetState","args":{}}"#
         #expect(try codec.decode([UInt8](json.utf8)) == .query(.lease, sequence: 5))

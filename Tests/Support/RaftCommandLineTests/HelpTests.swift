@@ -39,7 +39,7 @@ struct HelpTests {
         #expect(try text(["-h"]) == text(["help"]))
     }
 
-    @Test("the help of a command has its own flags, however it is asked for")
+    @Test("the help for a command lists its flags, and is the same for each way of requesting it")
     func command() throws {
         let expected = """
             usage: tool paint [--colour red|blue] [--here [ID]] [--count N] [--file FILE]
@@ -61,7 +61,7 @@ struct HelpTests {
         #expect(try text(["help", "paint", "--help"]) == expected)
     }
 
-    @Test("a usage line that is too long is broken between two flags")
+    @Test("a usage line that is too long is wrapped between flags")
     func brokenLine() {
         let flags = (1...9).map { Flag("--flag-number-\($0)", .required("VALUE"), "") }
         let syntax = ProgramSyntax(
@@ -86,13 +86,15 @@ struct HelpTests {
         #expect(try text(["--version"], Example.daemon) == "daemon \(ProgramSyntax.version)\n")
     }
 
-    @Test("paragraphs are reflowed, and tables keep their lines")
+    @Test("help text reflows paragraphs but keeps the line breaks of tables")
     func table() throws {
         let help = try text(["open", "--help"])
         #expect(help.contains("\n\nOpens it.\n\n  front  first\n  back   last\n\n"))
     }
 
-    @Test("the manual page has every command and flag, with hyphens that can be copied")
+    @Test(
+        "the manual page documents commands and flags, and escapes hyphens so that flags can be copied"
+    )
     func manual() throws {
         let page = try text(["--man-page"])
         #expect(page.hasPrefix(".TH TOOL 1 \"\" \"raft \(ProgramSyntax.version)\"\n.SH NAME\n"))
@@ -103,7 +105,7 @@ struct HelpTests {
         #expect(try text(["--man-page"], Example.daemon).contains("\\fB\\-\\-\\fR COMMAND ARG..."))
     }
 
-    @Test("only the manual page has the reference, with a tagged paragraph for each term")
+    @Test("reference sections appear in the manual page as tagged paragraphs, but not in the help")
     func reference() throws {
         let syntax = ProgramSyntax(
             "tool", "does", explanation: "Does.", flags: [], sections: [], examples: [],
@@ -117,7 +119,9 @@ struct HelpTests {
         #expect(try !text(["--help"], syntax).contains("Each has a name"))
     }
 
-    @Test("completions know every command, flag and word", arguments: Shell.allCases)
+    @Test(
+        "the completion script for each shell contains the commands, flags and allowed values",
+        arguments: Shell.allCases)
     func completions(_ shell: Shell) throws {
         let script = try text(["--completions", shell.rawValue])
         for word in ["paint", "open", "file", "quiet", "colour", "here", "count", "front", "blue"] {

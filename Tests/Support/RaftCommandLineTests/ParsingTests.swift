@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCommandLine
 
-/// A program with commands and one without.
+/// The syntax of two example programs: `tool`, which has subcommands, and `daemon`, which has none.
 enum Example {
     static let file = Flag("--file", .file, "the file")
     static let count = Flag("--count", .required("N"), "how many")
@@ -72,7 +72,7 @@ struct ParsingTests {
         #expect(arguments.operands == [])
     }
 
-    @Test("a repeated flag gives its last value, or all its values on request")
+    @Test("a repeated flag yields its last value, and all its values are also available")
     func repeated() throws {
         let arguments = try parse("paint --file b --count 2 --file=a --count 3")
         #expect(arguments.values(Example.file) == ["b", "a"])
@@ -85,7 +85,7 @@ struct ParsingTests {
     }
 
     @Test(
-        "an optional value is a following number or name, or comes after an equals sign",
+        "a flag's optional value can be omitted, given as the next argument, or given after an equals sign",
         arguments: [
             ("paint --here", ""), ("paint --here 0", "0"), ("paint --here=3", "3"),
             ("--here paint", ""), ("paint --here db2", "db2"), ("paint --here --quiet", ""),
@@ -94,7 +94,7 @@ struct ParsingTests {
         #expect(try parse(line).value(Example.here) == value)
     }
 
-    @Test("two commands may mean different things by one flag")
+    @Test("two commands can define a flag of the same name differently")
     func sameName() throws {
         #expect(try parse("count --count").value(Example.count) == "")
         #expect(try parse("paint --count 3").value(Example.count) == "3")
@@ -117,7 +117,7 @@ struct ParsingTests {
                 trailingArguments: .init("COMMAND", "run this"), examples: [])
         ], sections: [], examples: [])
 
-    @Test("a command can take any number of operands, and a command of its own after --")
+    @Test("a command can take several operands, followed by trailing arguments after --")
     func repeatedOperand() throws {
         let arguments = try parse("run a b --quiet c -- ls --file", Self.launcher)
         #expect(arguments.operands == ["a", "b", "c"])
@@ -131,7 +131,9 @@ struct ParsingTests {
                 == "usage: tool run HOST... [--file FILE] [--quiet] [-- COMMAND]")
     }
 
-    @Test("flags are written again so that no value is taken for a flag")
+    @Test(
+        "when parsed flags are turned back into a command line, no value can be mistaken for a flag"
+    )
     func words() throws {
         let arguments = try parse("run a --quiet --file=b --file=--quiet --file==c", Self.launcher)
         #expect(
@@ -206,7 +208,9 @@ struct ParsingTests {
         #expect(refusal(of: [], Example.daemon) == nil)
     }
 
-    @Test("numbers and words are checked where they are read")
+    @Test(
+        "reading a flag's value fails if the number is out of range or the word is not an allowed choice"
+    )
     func values() throws {
         let arguments = try parse("paint --count 10 --colour green")
         let number = #expect(throws: UsageError.self) {

@@ -15,7 +15,7 @@ struct TypedValueTests {
     }
 
     @Test(
-        "a time may have a unit, and a bare number uses its flag's unit",
+        "a duration may have a unit, and a bare number uses the flag's default unit",
         arguments: [
             ("5s", 5_000), ("500ms", 500), ("2m", 120_000), ("24h", 86_400_000), ("1.5s", 1_500),
             ("1m30s", 90_000), ("2min", 120_000), ("5sec", 5_000), ("1h0m1ms", 3_600_001),
@@ -29,7 +29,7 @@ struct TypedValueTests {
     }
 
     @Test(
-        "an invalid time is rejected, and the message names the default unit",
+        "an invalid duration is rejected with a message that names the default unit",
         arguments: [
             "0", "0s", "-5", "25h", "5 s", "5S", "5M", "5x", "s", "5s3", "1,5s", "..s", "inf",
             "nan",
@@ -44,7 +44,7 @@ struct TypedValueTests {
     }
 
     @Test(
-        "mistakes in a path, such as an unexpanded ~ or variable, are detected",
+        "a path with a likely typing error, such as an unexpanded ~ or variable, gets a warning",
         arguments: [
             ("~", "no shell replaced ~; write the whole path"),
             ("~/raft", "no shell replaced ~; write the whole path"),
@@ -62,7 +62,7 @@ struct TypedValueTests {
             ("a.json", nil), ("/a b/c~", nil), ("~lock.json", nil), ("/c/$", nil), ("$5/a", nil),
             ("", nil), ("\"", nil),
         ])
-    func paths(_ path: String, _ mistake: String?) { #expect(path.pathWarning == mistake) }
+    func paths(_ path: String, _ warning: String?) { #expect(path.pathWarning == warning) }
 }
 
 @Suite("Printable text")
@@ -83,7 +83,7 @@ struct PrintableTextTests {
     }
 
     @Test(
-        "no digit of a key is printed, however the key was copied",
+        "a secret key in printed text is redacted, even if it is quoted, in upper case or incomplete",
         arguments: [
             ("KEY", "(a key)"), ("KEY\r\n", "(a key)"), ("\"KEY\"", "(a key)"),
             ("01234567 KEY", "(a key)"), ("found KEY!", "found (a key)!"),

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftHTTP
 
-@Suite("Who counts as one client")
+@Suite("Identifying clients by their addresses")
 struct ClientTests {
     private func client(_ address: String) throws -> ClientIdentity {
         let address = try #require(SocketAddress(host: address, port: 0))
@@ -12,7 +12,7 @@ struct ClientTests {
     }
 
     @Test(
-        "each address is a client; IPv6 addresses are grouped by /64 unless they are link-local",
+        "each IP address is a separate client, and IPv6 addresses are grouped by /64 unless they are link-local",
         arguments: [
             ("10.0.0.1", "10.0.0.1", true), ("10.0.0.1", "10.0.0.2", false),
             ("::ffff:10.0.0.1", "10.0.0.1", true),
@@ -22,7 +22,8 @@ struct ClientTests {
             ("fec0::1", "fec0::2", true),
         ])
     func clients(one: String, other: String, areOne: Bool) throws {
-        let (first, second) = try (client(one), client(other))
+        let first = try client(one)
+        let second = try client(other)
         #expect((first.network == second.network) == areOne)
         #expect((first == second) == (areOne && !one.hasPrefix("2001:") && !one.hasPrefix("fec0:")))
     }

@@ -4,13 +4,14 @@ import RaftPOSIX
 import Raft
 import Testing
 
-/// A server whose clients connect through channels; a pipe stands in for the listener.
+/// An HTTP server whose clients connect through socket pairs, with a pipe in place of the listener.
 private final class Stage {
     var server: HTTPServer
     var sockets: HTTPSockets
     var now = Instant.zero
 
-    /// Whether accepting fails, as it does without a free descriptor.
+    /// Whether accepting a connection fails, as it does when the process has run out of
+    /// descriptors.
     var isFull = false
 
     private let listener: FileDescriptor
@@ -61,16 +62,17 @@ private final class Stage {
         return client
     }
 
-    /// Receives and sends once, and returns the connections that were concerned.
+    /// Runs one iteration of the event loop, and returns the numbers of the connections that had
+    /// activity.
     @discardableResult
     func turn() throws -> [Int] {
-        let concerned = try sockets.receive(into: &server, at: now) { () throws(SystemError) in
+        let active = try sockets.receive(into: &server, at: now) { () throws(SystemError) in
             if isFull { throw SystemError(call: "accept", number: .tooManyOpenFiles) }
             guard case .bytes = try listener.read(maximumBytes: 1) else { return nil }
             return backlog.removeFirst().stream.take()
         }
-        for number in concerned { try send(to: number) }
-        return concerned
+        for number in active { try send(to: number) }
+        return active
     }
 
     func send(to number: Int) throws { try sockets.send(to: number, from: &server, at: now) }
@@ -85,98 +87,114 @@ private final class Stage {
 struct HTTPSocketsTests {
     private let get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 
-    @Test("a turn accepts and reads no more than its share, and the next one goes on")
+    @Test(
+        "each iteration of the event loop accepts and reads only up to its limits, and the next one continues"
+    )
     func shares() throws {
-        let stage = try Stage(readBytes: get.utf8.count - 1, acceptances: 2)
-        let clients = try [get, "", ""].map(stage.connect)
-        #expect(try stage.turn() == [1, 2])
-        try stage.turn()
-        #expect(stage.server.connectionNumbers == [1, 2, 3])
-        #expect(stage.server.waitingConnections == [])
-        #expect(try stage.turn() == [1])
-        #expect(stage.server.waitingConnections == [1])
-        #expect(try !stage.wakes())
+        let fixture = try Stage(readBytes: get.utf8.count - 1, acceptances: 2)
+        let clients = try [get, "", ""].map(fixture.connect)
+        #expect(try fixture.turn() == [1, 2])
+        try fixture.turn()
+        #expect(fixture.server.connectionNumbers == [1, 2, 3])
+        #expect(fixture.server.waitingConnections == [])
+        #expect(try fixture.turn() == [1])
+        #expect(fixture.server.waitingConnections == [1])
+        #expect(try !fixture.wakes())
         withExtendedLifetime(clients) {}
     }
 
-    @Test("a response that fills the socket wakes the loop only when the client has made room")
+    @Test(
+        "a response that fills the socket buffer wakes the event loop only after the client has read some of it"
+    )
     func longResponse() throws {
-        let stage = try Stage()
-        let client = try stage.connect(get)
-        for _ in 1...2 { try stage.turn() }
+        let fixture = try Stage()
+        let client = try fixture.connect(get)
+        for _ in 1...2 { try fixture.turn() }
         let body = String(repeating: "x", count: 1 << 20) + "!"
-        stage.server.respond(Response(.ok, .text, body), to: 1, at: stage.now)
-        for _ in 1...2 { try stage.send(to: 1) }
-        while stage.server.unsentBytes > 0 {
-            #expect(try !stage.wakes())
+        fixture.server.respond(Response(.ok, .text, body), to: 1, at: fixture.now)
+        for _ in 1...2 { try fixture.send(to: 1) }
+        while fixture.server.unsentBytes > 0 {
+            #expect(try !fixture.wakes())
             try client.read()
-            try #require(try stage.turn() == [1])
+            try #require(try fixture.turn() == [1])
         }
-        #expect(try !client.read() && client.received.hasSuffix("\r\n\r\n" + body))
-        #expect(try !stage.wakes())
+        #expect(try !client.read())
+        #expect(client.received.hasSuffix("\r\n\r\n" + body))
+        #expect(try !fixture.wakes())
     }
 
-    @Test("after the last response the client sees the end, and its own end closes the connection")
+    @Test(
+        "after its last response, the server half-closes the connection and waits for the client to close it"
+    )
     func lastResponse() throws {
-        let stage = try Stage()
-        let client = try stage.connect("nonsense\r\n\r\n")
-        for _ in 1...2 { try stage.turn() }
-        #expect(try client.read() && client.received.hasPrefix("HTTP/1.1 400 "))
-        #expect(stage.server.connectionNumbers == [1])
+        let fixture = try Stage()
+        let client = try fixture.connect("nonsense\r\n\r\n")
+        for _ in 1...2 { try fixture.turn() }
+        #expect(try client.read())
+        #expect(client.received.hasPrefix("HTTP/1.1 400 "))
+        #expect(fixture.server.connectionNumbers == [1])
         client.stream?.endWriting()
-        try stage.turn()
-        #expect(stage.server.connectionNumbers == [])
+        try fixture.turn()
+        #expect(fixture.server.connectionNumbers == [])
     }
 
-    @Test("a client that has stopped sending wakes no loop, and is forgotten when it leaves")
+    @Test(
+        "a half-closed connection does not wake the event loop, and is removed when the client disconnects"
+    )
     func leavingClient() throws {
-        let stage = try Stage()
-        let client = try stage.connect(get)
+        let fixture = try Stage()
+        let client = try fixture.connect(get)
         client.stream?.endWriting()
-        for _ in 1...3 { try stage.turn() }
-        #expect(try stage.server.waitingConnections == [1] && !stage.wakes())
+        for _ in 1...3 { try fixture.turn() }
+        #expect(fixture.server.waitingConnections == [1])
+        #expect(try !fixture.wakes())
         client.stream = nil
         // A child that another test is starting may hold the connection for a moment.
-        #expect(try stage.wakes(within: .seconds(20)))
-        try stage.turn()
-        #expect(stage.server.connectionNumbers == [])
+        #expect(try fixture.wakes(within: .seconds(20)))
+        try fixture.turn()
+        #expect(fixture.server.connectionNumbers == [])
     }
 
-    @Test("a newcomer takes the place of another client, whose connection is closed")
+    @Test(
+        "at the connection limit, a new client evicts an existing client, whose connection is closed"
+    )
     func eviction() throws {
-        let stage = try Stage(connections: 1)
-        let first = try stage.connect()
-        try stage.turn()
-        let second = try stage.connect()
-        try stage.turn()
-        #expect(stage.server.connectionNumbers == [2])
+        let fixture = try Stage(connections: 1)
+        let first = try fixture.connect()
+        try fixture.turn()
+        let second = try fixture.connect()
+        try fixture.turn()
+        #expect(fixture.server.connectionNumbers == [2])
         // A child that another test is starting may hold the connection for a moment.
         let end = Instant.now + .seconds(20)
         while try !first.read(), .now < end { Poll.sleep(for: .milliseconds(1)) }
-        #expect(try first.read() && !second.read())
+        #expect(try first.read())
+        #expect(try !second.read())
     }
 
-    @Test("without a free descriptor a client is evicted; if there is none, accepting pauses")
+    @Test(
+        "when descriptors run out, the server evicts a client, or stops accepting for 100 ms if it has no client"
+    )
     func noRoom() throws {
-        let stage = try Stage()
-        let first = try stage.connect()
-        try stage.turn()
-        let second = try stage.connect()
-        stage.isFull = true
-        try stage.turn()
-        #expect(stage.server.connectionNumbers == [])
-        #expect(stage.sockets.deadline == nil)
-        try stage.turn()
+        let fixture = try Stage()
+        let first = try fixture.connect()
+        try fixture.turn()
+        let second = try fixture.connect()
+        fixture.isFull = true
+        try fixture.turn()
+        #expect(fixture.server.connectionNumbers == [])
+        #expect(fixture.sockets.deadline == nil)
+        try fixture.turn()
         let deadline = Instant.zero + .milliseconds(100)
-        #expect(stage.sockets.deadline == deadline)
-        stage.isFull = false
-        stage.now = deadline - .microseconds(1)
-        try stage.turn()
-        #expect(stage.server.connectionNumbers == [])
-        stage.now = deadline
-        try stage.turn()
-        #expect(stage.server.connectionNumbers == [2])
-        #expect(stage.sockets.deadline == nil)
+        #expect(fixture.sockets.deadline == deadline)
+        fixture.isFull = false
+        fixture.now = deadline - .microseconds(1)
+        try fixture.turn()
+        #expect(fixture.server.connectionNumbers == [])
+        fixture.now = deadline
+        try fixture.turn()
+        #expect(fixture.server.connectionNumbers == [2])
+        #expect(fixture.sockets.deadline == nil)
         withExtendedLifetime((first, second)) {}
     }
 }

@@ -3,7 +3,9 @@ import Testing
 
 @Suite("The client's side of HTTP")
 struct ClientTests {
-    @Test("a request reaches the server with its target, its fields and its content")
+    @Test(
+        "an encoded request is parsed by the server with the same target, header fields and content"
+    )
     func request() throws {
         var limits = Limits()
         limits.contentBytes = 2
@@ -18,7 +20,7 @@ struct ClientTests {
         #expect(!parser.hasPartialRequest)
     }
 
-    @Test("a response is complete with the last byte of its body, and not before")
+    @Test("a response is not complete until the last byte of its body has arrived")
     func response() throws {
         let text = "HTTP/1.1 200 OK\r\netag: \"7\"\r\nCONTENT-LENGTH:  6 \r\n\r\na\r\n\r\nb"
         let bytes = Array(text.utf8)
@@ -30,7 +32,7 @@ struct ClientTests {
     }
 
     @Test(
-        "a response that claims an enormous length, or whose head has no end, is refused at once",
+        "a response that claims an enormous length, or whose headers never end, is refused at once",
         arguments: [
             "Content-Length: 33554433\r\n\r\n", "Content-Length: 99999999999999999999\r\n\r\n", "x",
         ])
@@ -42,7 +44,7 @@ struct ClientTests {
     }
 
     @Test(
-        "without a valid length, a response has no body",
+        "a response without a valid Content-Length has an empty body",
         arguments: ["", "Content-Length: -1\r\n", "Content-Length: x\r\n"])
     func noLength(field: String) throws {
         let response = try #require(ReceivedResponse(Array("nonsense\r\n\(field)\r\nx".utf8)))

@@ -24,7 +24,9 @@ struct ContentTests {
         ("DELETE /a HTTP/1.1\r\nHost: a\r\n\r\n", asked("/a", .delete)),
     ]
 
-    @Test("the content is read however it is split, and the next request follows it")
+    @Test(
+        "a request's content is parsed however its bytes are split, and so is the request that follows"
+    )
     func pieces() {
         for (text, request) in Self.samples {
             let bytes = Array((text + "GET / HTTP/1.1\r\nHost: a\r\n\r\n").utf8)

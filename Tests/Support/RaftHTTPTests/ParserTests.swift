@@ -2,7 +2,7 @@ import RaftHTTP
 import Raft
 import Testing
 
-/// A request for a path of the host `a`.
+/// Returns the request that the parser is expected to produce, by default for the host `a`.
 func asked(
     _ path: String, _ method: Request.Method = .get, host: String = "a", query: String? = nil,
     keepsAlive: Bool = true, content: String = ""
@@ -22,7 +22,7 @@ func parse(_ text: String, _ limits: Limits = Limits()) -> RequestParser.Outcome
 
 @Suite("Requests (RFC 9112)")
 struct ParserTests {
-    @Test("a GET and a HEAD are understood, with or without a query")
+    @Test("GET and HEAD requests are parsed, with or without a query string")
     func understands() {
         #expect(
             parse("GET /leader HTTP/1.1\r\nHost: a\r\n\r\n") == .request(asked("/leader")))
@@ -34,7 +34,9 @@ struct ParserTests {
             "an empty line before the request is ignored")
     }
 
-    @Test("OPTIONS is understood as HAProxy sends it, about a path or about the server")
+    @Test(
+        "an OPTIONS request for a path or for * is parsed, including the HTTP/1.0 form that HAProxy sends"
+    )
     func options() {
         for (target, path) in [("/leader", "/leader"), ("/", "/"), ("*", "*")] {
             let expected = Request(.options, path: path, keepsAlive: false)
@@ -47,7 +49,7 @@ struct ParserTests {
     }
 
     @Test(
-        "the version and the Connection header decide whether the connection is kept",
+        "the HTTP version and the Connection header decide whether the connection is kept alive",
         arguments: [
             ("1.1", "", true), ("1.2", "", true), ("1.0", "", false),
             ("1.1", "Connection: close\r\n", false),
@@ -62,7 +64,7 @@ struct ParserTests {
     }
 
     @Test(
-        "the host comes from an absolute-form target or else from Host, without the port",
+        "a request's host comes from an absolute-form target or else from the Host header, without the port",
         arguments: [
             ("GET / HTTP/1.1\r\nHost: DB1.Example:7080", "db1.example"),
             ("GET / HTTP/1.1\r\nHost: 10.0.0.1", "10.0.0.1"),
@@ -125,7 +127,7 @@ struct ParserTests {
         #expect(parse("\(line)\r\nHost: a\r\n\(fields)\r\n") == .refused(status))
     }
 
-    @Test("a method that changes something is rejected with 405, whatever its body is")
+    @Test("by default, a POST request is rejected with 405, with or without a body")
     func refusesMethod() {
         for body in ["", "Content-Length: 3\r\n", "Transfer-Encoding: chunked\r\n"] {
             #expect(
@@ -145,7 +147,9 @@ struct ParserTests {
             parse("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n") == .request(asked(path)))
     }
 
-    @Test("an oversized head gets 414 if the request line exceeds the limit, and 431 otherwise")
+    @Test(
+        "an oversized request gets 414 if its request line exceeds the limit, and 431 if its headers do"
+    )
     func refusesTooMuch() {
         var limits = Limits()
         limits.headBytes = 100
@@ -166,7 +170,7 @@ struct ParserTests {
         #expect(parse("\(start)\(field)\(field)\(field)\(field)\r\n", limits) == tooLarge)
     }
 
-    @Test("a request that comes byte by byte is the same request")
+    @Test("a request that arrives one byte at a time is parsed once its last byte has arrived")
     func incremental() {
         var parser = RequestParser()
         for byte in "GET /health HTTP/1.1\r\nHost: a\r\n\r".utf8 {
@@ -179,7 +183,7 @@ struct ParserTests {
         #expect(parser.next() == .incomplete)
     }
 
-    @Test("pipelined requests are parsed in order, and parsing stops at a rejected one")
+    @Test("pipelined requests are parsed in order, and parsing stops at the first invalid request")
     func pipelined() {
         var parser = RequestParser()
         let get = "GET /a HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -191,7 +195,7 @@ struct ParserTests {
         #expect(parser.next() == .refused(.badRequest))
     }
 
-    @Test("10,000 mutated requests each have the same outcome, however they are split")
+    @Test("parsing a mutated request gives the same outcome whether it arrives whole or in pieces")
     func tampered() {
         var generator = SplitMix64(seed: 14)
         let good = Array(
@@ -216,13 +220,13 @@ struct ParserTests {
     }
 
     private func tamper(_ bytes: inout [UInt8], _ generator: inout SplitMix64) {
-        let place = generator.below(bytes.count)
+        let position = generator.below(bytes.count)
         switch generator.below(5) {
-        case 0: bytes[place] = UInt8(generator.below(256))
-        case 1 where bytes.count > 1: bytes.remove(at: place)
-        case 2: bytes.insert(Array("\r\n :/\0".utf8)[generator.below(6)], at: place)
-        case 3: bytes.insert(contentsOf: bytes[..<place], at: generator.below(bytes.count))
-        default: bytes.removeSubrange(max(1, place)...)
+        case 0: bytes[position] = UInt8(generator.below(256))
+        case 1 where bytes.count > 1: bytes.remove(at: position)
+        case 2: bytes.insert(Array("\r\n :/\0".utf8)[generator.below(6)], at: position)
+        case 3: bytes.insert(contentsOf: bytes[..<position], at: generator.below(bytes.count))
+        default: bytes.removeSubrange(max(1, position)...)
         }
     }
 

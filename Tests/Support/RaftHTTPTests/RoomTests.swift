@@ -20,10 +20,10 @@ struct RoomTests {
     @Test(
         "a client that fills the server does not lock out others, whatever its connections do",
         arguments: Wish.allCases)
-    func full(wish: Wish) {
+    func full(behaviour: Wish) {
         var server = HTTPServer.limited(to: 8)
         server.open(1...1, from: 7, .patience)
-        server.open(2...20, from: 6, wish)
+        server.open(2...20, from: 6, behaviour)
         server.open(21...21, from: 5, .patience)
         #expect(!server.isClosed(1), "who has one connection keeps it")
         #expect(!server.isClosed(21))
@@ -31,7 +31,9 @@ struct RoomTests {
         #expect(open == [1] + Array(15...21), "of his own the oldest have gone")
     }
 
-    @Test("among one client's connections, the newest is kept and streams are evicted last")
+    @Test(
+        "among the connections of a single client, new connections and event streams are evicted last"
+    )
     func fullOfOne() {
         var server = HTTPServer.limited(to: 6)
         server.open(1...4, from: 6, .events)
@@ -40,7 +42,7 @@ struct RoomTests {
         #expect(server.connectionNumbers.filter { server.isClosed($0) } == [5, 6])
     }
 
-    @Test("eviction picks the busiest address of the busiest network")
+    @Test("the server evicts a connection of the busiest address in the busiest network")
     func networks() {
         var server = HTTPServer.limited(to: 6)
         func open(_ numbers: ClosedRange<Int>, _ client: ClientIdentity) {
@@ -56,7 +58,7 @@ struct RoomTests {
         #expect(server.openNumbers == [1, 5, 6, 7, 8, 9])
     }
 
-    @Test("finished connections are evicted first")
+    @Test("connections that have received their last response are evicted first")
     func ending() {
         var server = HTTPServer.limited(to: 3)
         server.open(1...2, from: 7, .silence)
@@ -67,7 +69,9 @@ struct RoomTests {
         #expect(server.openNumbers == [1, 10, 11])
     }
 
-    @Test("the client with the most streams is evicted, and a viewer with one stream keeps it")
+    @Test(
+        "at the stream limit, the client with the most event streams loses one, and a single stream is kept"
+    )
     func manyStreams() {
         var server = HTTPServer.limited(to: 100, streams: 4)
         server.open(1...1, from: 7, .events)
@@ -77,7 +81,7 @@ struct RoomTests {
         #expect(server.openNumbers == [1, 20, 21, 22])
     }
 
-    @Test("newcomers from many addresses compete only for the newer half of the streams")
+    @Test("new clients from many addresses can evict only the newer half of the event streams")
     func manyAddresses() {
         var server = HTTPServer.limited(to: 100, streams: 4)
         for number in 1...20 {
@@ -92,7 +96,7 @@ struct RoomTests {
             "whoever has watched for longest comes next")
     }
 
-    @Test("ordinary connections evict no stream, however many addresses they come from")
+    @Test("ordinary connections never evict an event stream, however many addresses they come from")
     func manyElse() {
         var server = HTTPServer.limited(to: 8, streams: 4)
         server.open(1...4, from: 7, .events)
@@ -100,7 +104,7 @@ struct RoomTests {
         #expect(server.openNumbers == Array(1...4) + Array(17...20))
     }
 
-    @Test("a HEAD request for the events evicts no stream")
+    @Test("a HEAD request for an event stream does not evict an existing stream")
     func headOfStream() {
         var server = HTTPServer.limited(to: 100, streams: 2)
         server.open(1...2, from: 6, .events)
@@ -113,7 +117,9 @@ struct RoomTests {
         #expect(server.streamCount == 2)
     }
 
-    @Test("in the newer half of the streams, a stalled one is evicted first, or else the oldest")
+    @Test(
+        "among the newer half of the event streams, a stalled stream is evicted first, and otherwise the oldest"
+    )
     func manyViewers() {
         var server = HTTPServer.limited(to: 100, streams: 4)
         for number in 1...4 { server.open(number...number, from: UInt64(number), .events) }
@@ -128,7 +134,8 @@ struct RoomTests {
     }
 
     @Test(
-        "a request that would exceed the shared buffer limit is rejected, and the others continue")
+        "a request that would exceed the shared buffer limit gets 503, while another request still completes"
+    )
     func receivedBytes() {
         var limits = Limits()
         limits.contentBytes = 1 << 20

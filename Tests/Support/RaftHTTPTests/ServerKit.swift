@@ -1,14 +1,24 @@
 import RaftHTTP
 import Raft
 
-/// A request, and one after which the connection is closed.
+/// A request that keeps its connection alive.
 let get = Array("GET /state HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
+/// A request that asks the server to close the connection after the response.
 let close = Array("GET /a HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n".utf8)
 
 /// How a client uses its connection.
 enum Wish: CaseIterable {
-    /// The client sends nothing, does not read its response, awaits it, or streams events.
-    case silence, answer, patience, events
+    /// The client sends no request.
+    case silence
+
+    /// The client gets a response, but does not read it.
+    case answer
+
+    /// The client has sent a request, and the server has not responded yet.
+    case patience
+
+    /// The client has opened an event stream.
+    case events
 }
 
 extension HTTPServer {
@@ -20,7 +30,7 @@ extension HTTPServer {
         return HTTPServer(limits)
     }
 
-    /// The connections that are not to be closed.
+    /// The numbers of the connections that the server has not marked as closed.
     var openNumbers: [Int] { connectionNumbers.filter { !isClosed($0) } }
 
     /// The output that is queued for a client.
@@ -33,14 +43,14 @@ extension HTTPServer {
         didSend(output(of: number).count, to: number, at: now)
     }
 
-    /// Opens connections of one client, a millisecond apart, and uses each as `wish` says.
-    mutating func open(_ numbers: ClosedRange<Int>, from client: UInt64, _ wish: Wish) {
+    /// Opens connections of one client, a millisecond apart, and uses each as `behaviour` says.
+    mutating func open(_ numbers: ClosedRange<Int>, from client: UInt64, _ behaviour: Wish) {
         for number in numbers {
             let now = Instant.milliseconds(number)
             open(number, from: ClientIdentity(0, client), at: now)
-            if wish != .silence { receive(get, from: number, at: now) }
-            if wish == .answer { respond(Response(.ok), to: number, at: now) }
-            if wish == .events { beginStream(to: number, at: now) }
+            if behaviour != .silence { receive(get, from: number, at: now) }
+            if behaviour == .answer { respond(Response(.ok), to: number, at: now) }
+            if behaviour == .events { beginStream(to: number, at: now) }
         }
     }
 }

@@ -2,7 +2,7 @@ import RaftHTTP
 import Raft
 import Testing
 
-@Suite("The server as a value")
+@Suite("The HTTP server without sockets")
 struct ServerTests {
     @Test("a response has a content type, a length and strict security headers")
     func answers() {
@@ -33,7 +33,9 @@ struct ServerTests {
         #expect(!server.isClosed(1))
     }
 
-    @Test("a long body follows its head, and all its recipients share one copy in memory")
+    @Test(
+        "a large body is sent separately from its headers, and all its recipients share one copy in memory"
+    )
     func longBody() {
         var server = HTTPServer()
         let page = Response(.ok, .html, String(repeating: "page\n", count: 50_000))
@@ -46,8 +48,8 @@ struct ServerTests {
             return server.output(of: number)
         }
         #expect(bodies == [page.body[...], page.body[...]])
-        let places = unsafe bodies.map { body in unsafe body.withUnsafeBytes { $0.baseAddress } }
-        #expect(unsafe places[0] == places[1])
+        let addresses = unsafe bodies.map { body in unsafe body.withUnsafeBytes { $0.baseAddress } }
+        #expect(unsafe addresses[0] == addresses[1])
         server.didSend(249_999, to: 1, at: .zero)
         #expect(server.text(1) == "\n")
         server.drain(1, at: .zero)
@@ -55,7 +57,7 @@ struct ServerTests {
         #expect(server.waitingRequests.map(\.number) == [1])
     }
 
-    @Test("HEAD gets the same head without the body")
+    @Test("a HEAD request gets the same headers as a GET request, without the body")
     func head() {
         var server = HTTPServer()
         for number in [1, 2] { server.open(number, at: .zero) }
@@ -65,7 +67,9 @@ struct ServerTests {
         #expect(server.text(1) == server.text(2) + "body")
     }
 
-    @Test("OPTIONS gets the status of GET, the allowed methods, and no body")
+    @Test(
+        "the response to OPTIONS has the status that GET would get, lists the allowed methods, and has no body"
+    )
     func options() {
         var server = HTTPServer()
         for number in [1, 2] {
@@ -130,7 +134,9 @@ struct ServerTests {
         #expect(server.isClosed(1))
     }
 
-    @Test("after an error the server keeps reading, so that the response arrives (RFC 9112, §9.6)")
+    @Test(
+        "after an error the server keeps reading for a while, so that its response arrives (RFC 9112, §9.6)"
+    )
     func lingers() {
         var server = HTTPServer()
         for number in 1...3 {
@@ -156,7 +162,9 @@ struct ServerTests {
         #expect(server.output(of: 3).isEmpty)
     }
 
-    @Test("a client that pipelines more bytes than a head may have is not read until its turn")
+    @Test(
+        "the server stops reading from a client that pipelines too many bytes, until it has answered a request"
+    )
     func impatience() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -178,7 +186,7 @@ struct ServerTests {
         #expect(server.waitingConnections == [])
     }
 
-    @Test("a 405 lists the allowed methods, and ends the connection")
+    @Test("a 405 response lists the allowed methods and ends the connection")
     func refuses() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -193,7 +201,7 @@ struct ServerTests {
         #expect(server.isLingering(1))
     }
 
-    @Test("events go to all streams, and so does a comment every 10 s")
+    @Test("every event stream receives the published events, and a keep-alive comment every 10 s")
     func events() {
         var server = HTTPServer()
         for number in 1...3 {

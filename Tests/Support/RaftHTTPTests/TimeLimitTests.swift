@@ -4,7 +4,9 @@ import Testing
 
 @Suite("Timeouts")
 struct TimeLimitTests {
-    @Test("a request that is not complete in time is answered with 408, whatever trickles in")
+    @Test(
+        "a request that is not complete within five seconds gets 408, even if bytes keep trickling in"
+    )
     func slowRequest() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -66,7 +68,7 @@ struct TimeLimitTests {
         #expect(server.isClosed(1))
     }
 
-    @Test("each response gets its own minute, and event streams have no overall limit")
+    @Test("the one-minute limit applies to each response separately, and not to event streams")
     func noTrickle() {
         var server = HTTPServer()
         for number in 1...2 {
@@ -85,7 +87,9 @@ struct TimeLimitTests {
         #expect(server.streamCount == 1)
     }
 
-    @Test("a client that does not read its events is disconnected at a time or size limit")
+    @Test(
+        "a client that does not read its event stream is disconnected after ten seconds or a large backlog"
+    )
     func slowStream() {
         var server = HTTPServer()
         for number in 1...2 {

@@ -1,9 +1,9 @@
 import RaftJSON
 import Testing
 
-@Suite("JSON that is written")
+@Suite("Writing JSON")
 struct JSONTests {
-    @Test("a text brings neither quotation marks nor line breaks nor codes for a terminal")
+    @Test("quoting a string escapes quotation marks, line breaks and terminal control codes")
     func quotes() {
         #expect("a b ~ ä €".quoted == #""a b ~ ä €""#)
         #expect("\"\\\n\t\r".quoted == #""\"\\\n\t\r""#)
@@ -11,20 +11,20 @@ struct JSONTests {
         #expect("\u{85}\u{2028}\u{200F}".quoted == #""\u0085\u2028\u200f""#)
     }
 
-    @Test("what cannot be seen is an escape, in two halves beyond the first 65,536 characters")
+    @Test("invisible characters are escaped, as surrogate pairs if they are above U+FFFF")
     func invisible() {
         #expect("a\u{A0}\u{200B}\u{FEFF}\u{AD}".quoted == #""a\u00a0\u200b\ufeff\u00ad""#)
         #expect("\u{E0001}😀\u{3000}\u{2800}".quoted == #""\udb40\udc01😀\u3000\u2800""#)
     }
 
     @Test(
-        "what is quoted is read as what it was",
+        "parsing a quoted string gives back the original string",
         arguments: ["", "\u{1F}\"\\/", "𝄞\u{9F}\u{2029}", "\u{10FFFF}\u{E0001}\u{A0}"])
     func roundTrip(_ text: String) throws {
         #expect(try JSONParser.parseValue(Array(text.quoted.utf8)) == .string(text))
     }
 
-    @Test("there is a comma between two fields, whatever they are, and nowhere else")
+    @Test("the writer puts commas between fields and list elements of every kind, and nowhere else")
     func commas() {
         let line = JSONWriter.line { json in
             json.writeList(of: [] as [Int], "a") { _, _ in }
@@ -41,7 +41,7 @@ struct JSONTests {
         #expect(JSONWriter.line { _ in } == "{}\n")
     }
 
-    @Test("a list has an object on each line")
+    @Test("a multi-line list is written with one object per line")
     func lines() {
         #expect(JSONWriter.lines([] as [Int]) { _, _ in } == "[]\n")
         #expect(

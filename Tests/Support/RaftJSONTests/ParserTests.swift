@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftJSON
 
-/// A text that is no JSON, and what the parser says about it.
+/// Invalid JSON, with the offset and the expectation that the parser's error should report.
 struct Refused: Sendable, CustomTestStringConvertible {
     let text: String
     let offset: Int
@@ -17,12 +17,12 @@ struct Refused: Sendable, CustomTestStringConvertible {
     var testDescription: String { "\(text.prefix(20)): \(expected)" }
 }
 
-@Suite("JSON that is read: files, and every datagram")
+@Suite("Parsing JSON")
 struct ParserTests {
     private static let deep = String(repeating: #"[{"a":"#, count: 5_000)
 
     @Test(
-        "a value is what it says, with the spelling of numbers and the order of keys",
+        "valid JSON is parsed, preserving the spelling of numbers and the order of keys",
         arguments: [
             ("null", .null), (" true\r\n", .bool(true)), ("-0.5E+3", .number("-0.5E+3")),
             (#""\ud83d\ude00\/\u00e4""#, .string("😀/ä")), ("[]", .list([])),
@@ -40,7 +40,7 @@ struct ParserTests {
     }
 
     @Test(
-        "everything else is refused at the first byte that is wrong",
+        "invalid JSON is rejected with the offset of the first wrong byte and what was expected there",
         arguments: [
             Refused("", 0, "a JSON value"), Refused(" \n ", 3, "a JSON value"),
             Refused("\u{FEFF}{}", 0, "a JSON value"), Refused("{} {}", 3, "the end of the file"),
@@ -66,7 +66,7 @@ struct ParserTests {
         #expect(problem?.expected == refused.expected)
     }
 
-    @Test("a text that is not UTF-8 is refused where it begins")
+    @Test("a string that is not valid UTF-8 is rejected with the offset at which the string begins")
     func notUTF8() {
         let problem = #expect(throws: JSONSyntaxError.self) {
             try JSONParser.parseValue([0x5B, 0x22, 0xFF, 0x22, 0x5D])
@@ -75,7 +75,9 @@ struct ParserTests {
         #expect(problem?.expected == "text in UTF-8")
     }
 
-    @Test("a field gives its first value, as a text or a whole number only if it is one")
+    @Test(
+        "looking up a field returns its first value, without converting between strings and numbers"
+    )
     func fields() throws {
         let value = try JSONParser.parseValue(Array(#"{"a":"1","b":2,"b":3,"c":-1}"#.utf8))
         #expect(["a", "b", "c", "d"].map { value[$0]?.text } == ["1", nil, nil, nil])

@@ -1,10 +1,10 @@
 import RaftJSON
 import Testing
 
-@Suite("The search for a text")
+@Suite("Searching in strings")
 struct TextSearchTests {
     @Test(
-        "agrees with the standard library",
+        "splitting and searching a string give the same results as the standard library",
         arguments: ["", "a", "ab", "aaa", "abab", "xaaby", "e\u{301}ab", "ab\u{301}"],
         ["a", "aa", "ab", "e", "\u{e9}"])
     func agrees(_ text: String, _ wanted: String) {
@@ -14,7 +14,7 @@ struct TextSearchTests {
     }
 
     @Test(
-        "replaces bytes, even those that are only a part of a character",
+        "replacing a substring matches bytes, even if they are only part of a grapheme cluster",
         arguments: [
             ("", "a", ""), ("xaaay", "aa", "x-ay"), ("abab", "ab", "--"),
             ("'\u{301}", "'", "-\u{301}"), ("\u{600}<", "<", "\u{600}-"), ("\r\n", "\n", "\r-"),

@@ -2,9 +2,11 @@ import Testing
 
 @testable import RaftPOSIX
 
-@Suite("A channel between two processes")
+@Suite("A socket pair between two processes")
 struct ChannelTests {
-    @Test("after one end is closed, the other reads the remaining bytes and then EOF, not an error")
+    @Test(
+        "after one end of a socket pair closes, the other end reads the remaining bytes and then EOF, not an error"
+    )
     func closedWithSomethingUnread() throws {
         var channel = try SocketPair()
         let one = channel.takeFirst()

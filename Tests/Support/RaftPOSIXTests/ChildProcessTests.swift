@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftPOSIX
 
-@Suite("Children")
+@Suite("Child processes")
 struct ChildProcessTests {
     /// Runs a shell script, and returns its output and how it ended.
     static func shell(
@@ -25,7 +25,7 @@ struct ChildProcessTests {
             ))
     }
 
-    @Test("a program's exit status is returned", arguments: [0, 7, 255] as [CInt])
+    @Test("waiting for a child process returns its exit status", arguments: [0, 7, 255] as [CInt])
     func status(expected: CInt) throws {
         var child = try ChildProcess(LaunchConfiguration("sh", ["-c", "exit $0", "\(expected)"]))
         #expect(try child.wait() == .status(expected))
@@ -44,10 +44,11 @@ struct ChildProcessTests {
 
     @Test("a program that dumps core is reported as killed by its signal")
     func dumped() throws {
-        let (place, exit) = try Self.shell(
+        let (directory, exit) = try Self.shell(
             "cd $(mktemp -d) && pwd && ulimit -c unlimited; kill -QUIT $$")
         #expect(exit == .signal(number: SIGQUIT))
-        var remover = try ChildProcess(LaunchConfiguration("rm", ["-rf", "\(place.dropLast())"]))
+        var remover = try ChildProcess(
+            LaunchConfiguration("rm", ["-rf", "\(directory.dropLast())"]))
         #expect(try remover.wait() == .status(0))
     }
 
@@ -65,7 +66,9 @@ struct ChildProcessTests {
         }
     }
 
-    @Test("an exit is visible before the child is reaped, and its pid stays reserved until then")
+    @Test(
+        "a child's exit can be observed before the child is reaped, and its pid stays reserved until then"
+    )
     func peek() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -79,7 +82,7 @@ struct ChildProcessTests {
     }
 
     @Test(
-        "a program that cannot be started is named, with the reason",
+        "the error for a program that cannot be started names the program and the reason",
         arguments: [
             ("/nosuchprogram", ErrorNumber.notFound), ("nosuchprogram", .notFound),
             ("/etc/passwd", .accessDenied), ("/etc", .accessDenied),
@@ -93,7 +96,7 @@ struct ChildProcessTests {
         #expect(error?.description == "start \(program): \(number)")
     }
 
-    @Test("a program finds the environment that it was given and no other")
+    @Test("a child process gets exactly the environment that it was given")
     func environment() throws {
         let given = Environment(["RAFT_TERM": "7", "EMPTY": "", "EQUALS": "a=b"])
         var pipe = try Pipe()
@@ -127,7 +130,9 @@ struct ChildProcessTests {
         #expect(socket.descriptor > 2)
     }
 
-    @Test("a program finds the descriptor that it was given as number 3")
+    @Test(
+        "a descriptor that is passed to a child process is open in the child and does not replace its standard input"
+    )
     func inherited() throws {
         SignalPipe.ignoreBrokenPipes()
         var toChild = try Pipe()
@@ -148,7 +153,7 @@ struct ChildProcessTests {
         #expect(try writer.write([1]) == .ended)
     }
 
-    @Test("a program reads what is written to the descriptor that it was given")
+    @Test("a child process can read from a passed descriptor as descriptor 3")
     func reading() throws {
         var toChild = try Pipe()
         let writer = toChild.takeWriter()
@@ -175,7 +180,7 @@ struct ChildProcessTests {
         #expect(try readToEnd(reader) == "one\ntwo\n")
     }
 
-    @Test("a program starts with every signal at its default and none blocked")
+    @Test("a child process starts with no signal blocked, ignored or pending")
     func signals() throws {
         SignalPipe.ignoreBrokenPipes()
         let (output, _) = try Self.shell("exec cat /proc/self/status")
@@ -188,7 +193,7 @@ struct ChildProcessTests {
         }
     }
 
-    @Test("a program leads a group of its own, and the group can be ended with it")
+    @Test("a child process leads its own process group, and the whole group can be killed")
     func group() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -204,7 +209,7 @@ struct ChildProcessTests {
         #expect(try child.reap() == .status(0))
     }
 
-    @Test("a child whose owner is gone is killed with its group, and leaves no zombie")
+    @Test("releasing a ChildProcess kills the child's process group and leaves no zombie")
     func abandoned() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()

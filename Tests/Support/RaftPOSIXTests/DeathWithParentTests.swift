@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftPOSIX
 
-@Suite("Death with the parent")
+@Suite("Killing a child when its parent dies")
 struct DeathWithParentTests {
     /// Creates a named pipe, and returns its path.
     private static func makeNamedPipe() throws -> String {
@@ -32,7 +32,8 @@ struct DeathWithParentTests {
             try ProcessID.current.send(.kill)
             child.send(.terminate)
         }
-        // EOF comes only when no process has the pipe open, so both are dead.
+        // EOF comes only when no process has the pipe open, so the parent and the child are both
+        // dead.
         #expect(["alive\n", ""].contains(try readToEnd(reader)))
     }
 }

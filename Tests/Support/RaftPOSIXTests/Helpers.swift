@@ -4,7 +4,7 @@ import Raft
 /// A deadline that is generous enough even for a busy host.
 func patience() -> Instant { Instant.now + .seconds(20) }
 
-/// Waits until a descriptor is readable; false if it never is.
+/// Waits until a descriptor is readable, and returns false if the wait times out.
 func waitUntilReadable(_ descriptor: CInt) throws -> Bool {
     try Poll.wait(for: [descriptor], until: patience())[0].contains(.readable)
 }
@@ -16,7 +16,9 @@ func waitUntilAlone(_ end: borrowing FileDescriptor) throws {
     _ = try Poll.wait(for: [end.rawValue], until: patience())
 }
 
-/// Whether this succeeds as soon as no child of another test holds a copy of a closed socket.
+/// Retries `attempt` until it succeeds, and returns false if the deadline passes first.
+///
+/// A child that another test is starting can hold a copy of a closed socket for a moment.
 func onceClosed(_ attempt: () throws -> Bool) rethrows -> Bool {
     let end = patience()
     while Instant.now < end {

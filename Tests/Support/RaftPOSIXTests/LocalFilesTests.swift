@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Files")
 struct LocalFilesTests {
-    @Test("a write that does not fit in the file is an error")
+    @Test("writing a file fails if it would exceed the process's file size limit")
     func noRoom() async {
         await #expect(processExitsWith: .success) {
             let path = FileManager.default.temporaryDirectory
@@ -21,7 +21,7 @@ struct LocalFilesTests {
         }
     }
 
-    @Test("an installed file has the given permissions, and no draft of an earlier attempt stays")
+    @Test("installing a file sets the given permissions and leaves no temporary file behind")
     func installed() throws {
         let directory = FileManager.default.temporaryDirectory
             .appending(path: "raft-files-\(UInt64.random(in: 0...UInt64.max))").path
@@ -41,7 +41,7 @@ struct LocalFilesTests {
         #expect(!FileUtilities.exists(directory))
     }
 
-    @Test("creating a file that exists leaves it empty")
+    @Test("creating a file that already exists truncates it")
     func madeAnew() throws {
         let path = FileManager.default.temporaryDirectory
             .appending(path: "raft-files-\(UInt64.random(in: 0...UInt64.max))").path

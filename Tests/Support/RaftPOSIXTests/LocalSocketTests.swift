@@ -3,9 +3,9 @@ import Testing
 
 @testable import RaftPOSIX
 
-@Suite("Sockets at a path")
+@Suite("Unix domain sockets")
 struct LocalSocketTests {
-    /// A directory that is gone after the test.
+    /// A temporary directory that is removed after the test.
     private final class Place {
         let path: String
 
@@ -19,10 +19,10 @@ struct LocalSocketTests {
         deinit { SocketDirectory(existing: path).remove() }
     }
 
-    @Test("a client connects by path, and is identified by its process and its user")
+    @Test("a Unix socket listener identifies a connected client by its process id and user id")
     func client() throws {
-        let place = Place()
-        let path = "\(place.path)/socket"
+        let temporary = Place()
+        let path = "\(temporary.path)/socket"
         do {
             let listener = try UnixSocketListener(at: path)
             let client = try FileDescriptor(connectedTo: path)
@@ -47,24 +47,25 @@ struct LocalSocketTests {
         }
     }
 
-    @Test("the longest path has 107 bytes")
+    @Test("a Unix socket can be bound to a path of the maximum length, but not to a longer path")
     func longestPath() throws {
-        let place = Place()
-        let rest = UnixSocketListener.maximumPathLength - place.path.utf8.count - 1
-        let path = "\(place.path)/\(String(repeating: "s", count: rest))"
+        let temporary = Place()
+        let rest = UnixSocketListener.maximumPathLength - temporary.path.utf8.count - 1
+        let path = "\(temporary.path)/\(String(repeating: "s", count: rest))"
         _ = try UnixSocketListener(at: path)
         #expect(throws: SystemError.self) { _ = try UnixSocketListener(at: path + "s") }
     }
 
-    @Test("the directory is created in the first usable parent, and every user can traverse it")
+    @Test(
+        "a socket directory is created in the first usable parent, and every user can traverse it")
     func directory() throws {
-        let place = Place()
-        let long = place.path + "/" + String(repeating: "d", count: 80)
-        let parents = ["/nowhere", long, place.path]
+        let temporary = Place()
+        let long = temporary.path + "/" + String(repeating: "d", count: 80)
+        let parents = ["/nowhere", long, temporary.path]
         unsafe mkdir(long, 0o700)
         defer { unsafe rmdir(long) }
         let directory = try #require(SocketDirectory(named: "a", in: parents))
-        #expect(directory.path == "\(place.path)/a")
+        #expect(directory.path == "\(temporary.path)/a")
         var status = stat()
         unsafe #expect(stat(directory.path, &status) == 0)
         #expect(status.st_mode & 0o777 == 0o711)
@@ -75,12 +76,12 @@ struct LocalSocketTests {
         #expect(!FileUtilities.exists(directory.path))
     }
 
-    @Test("a symbolic link or a file in the directory's place is rejected")
+    @Test("a socket directory is not created if a symbolic link or a file already has its name")
     func inTheWay() throws {
-        let place = Place()
-        unsafe symlink("/tmp", "\(place.path)/link")
-        try FileUtilities.write("", to: "\(place.path)/file")
-        #expect(SocketDirectory(named: "link", in: [place.path]) == nil)
-        #expect(SocketDirectory(named: "file", in: [place.path]) == nil)
+        let temporary = Place()
+        unsafe symlink("/tmp", "\(temporary.path)/link")
+        try FileUtilities.write("", to: "\(temporary.path)/file")
+        #expect(SocketDirectory(named: "link", in: [temporary.path]) == nil)
+        #expect(SocketDirectory(named: "file", in: [temporary.path]) == nil)
     }
 }

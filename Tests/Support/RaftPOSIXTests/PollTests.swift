@@ -27,7 +27,7 @@ struct PollTests {
         #expect(clock >= leastRaw / 1_000 + (mostSlept < 1_000_000_000 ? 0 : mostSlept / 1_001))
     }
 
-    @Test("a timer fires an eighth of the wait early, so that clock slewing never makes it late")
+    @Test("a timer is set an eighth of its delay early, so that clock slewing never makes it late")
     func timer() {
         let seconds: Int64 = 8_000_000_000
         let start = SystemClock.sinceBoot.nanoseconds
@@ -39,7 +39,7 @@ struct PollTests {
         #expect(waited <= seconds - seconds / 8 + passed + 1_000)
     }
 
-    @Test("an unset timer never fires, and one set in the past fires at once")
+    @Test("a timer set in the past fires at once, and a cleared or far-off timer does not fire")
     func timerOfThePast() throws {
         let timer = try SuspendAwareTimer()
         timer.set(to: Instant(microseconds: 1))
@@ -69,7 +69,7 @@ struct PollTests {
         #expect(states == [[], .readable])
     }
 
-    @Test("a wait accepts the largest deadline, and no deadline")
+    @Test("a wait with the largest possible deadline or with no deadline reports ready descriptors")
     func farAway() throws {
         let one = try UDPSocket.local()
         let other = try UDPSocket.local()
@@ -81,7 +81,7 @@ struct PollTests {
         #expect(try Poll.wait(for: [other.descriptor], until: nil) == [.readable])
     }
 
-    @Test("a pipe whose writer is gone has hung up")
+    @Test("poll reports a hang-up on a pipe whose write end is closed")
     func hungUp() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -90,7 +90,7 @@ struct PollTests {
         #expect(try Poll.wait(for: [reader.rawValue], until: nil) == [.hungUp])
     }
 
-    @Test("an interrupted call is retried, and any other failure is thrown")
+    @Test("a system call is retried on EINTR, and any other failure is thrown")
     func interrupted() throws {
         var attempts = 0
         let result = try systemCall("call") {
@@ -127,7 +127,9 @@ struct PipeTests {
         #expect(try readToEnd(reader) == "")
     }
 
-    @Test("a write reports a full pipe, and a pipe without a reader")
+    @Test(
+        "writing to a full pipe reports that it would block, and writing without a reader reports the end"
+    )
     func full() throws {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()
@@ -141,7 +143,7 @@ struct PipeTests {
         #expect(try writer.write([1]) == .ended)
     }
 
-    @Test("no program inherits an end of a pipe")
+    @Test("both ends of a pipe are close-on-exec and non-blocking")
     func flags() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()

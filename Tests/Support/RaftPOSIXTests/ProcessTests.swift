@@ -11,7 +11,7 @@ struct ProcessTests {
         #expect(ProcessID(rawValue: number) == nil)
     }
 
-    @Test("this process exists, and one that is gone does not")
+    @Test("the current process is reported to exist, and a reaped child is not")
     func exists() throws {
         #expect(ProcessID.current.exists)
         var child = try ChildProcess(LaunchConfiguration("true"))
@@ -23,7 +23,7 @@ struct ProcessTests {
         #expect(throws: SystemError.self) { try ProcessStatistics(of: id) }
     }
 
-    @Test("a process's time, memory and wake-ups are counted")
+    @Test("process statistics report CPU time, resident memory and voluntary context switches")
     func statistics() throws {
         let before = try ProcessStatistics(of: .current)
         let end = Instant.now + .milliseconds(3)
@@ -55,7 +55,8 @@ struct ProcessTests {
         #expect(ProcessID.current.children.contains(child.id))
     }
 
-    /// A shell that waits for a program.
+    /// A shell and the `sleep` process that it waits for, which are a child and a grandchild of the
+    /// test.
     private struct Family: ~Copyable {
         private let owner: ChildProcess
         let program: ProcessID
@@ -74,7 +75,9 @@ struct ProcessTests {
         }
     }
 
-    @Test("without the kernel's lists of children, descendants are found by their parent IDs")
+    @Test(
+        "the descendants of a process can be found from parent ids alone, without the kernel's lists of children"
+    )
     func searched() throws {
         let family = try Family()
         let shell = family.shell
@@ -83,15 +86,15 @@ struct ProcessTests {
         #expect(table[shell] == [program])
         #expect(table[.current, default: []].contains(shell))
         let found = ProcessID.current.descendants(except: []) { table[$0] ?? [] }
-        let places = [shell, program].map { found.firstIndex(of: $0) }
-        #expect(try #require(places[0]) < #require(places[1]), "parents come first")
+        let positions = [shell, program].map { found.firstIndex(of: $0) }
+        #expect(try #require(positions[0]) < #require(positions[1]), "parents come first")
         #expect(ProcessID.current.descendants().contains(program))
         let others = ProcessID.current.descendants(except: [shell])
         #expect(!others.contains(shell))
         #expect(!others.contains(program))
     }
 
-    @Test("a process that is reparented during the search is still found")
+    @Test("the search for descendants still finds a process that is reparented during the search")
     func adopted() throws {
         let root = try #require(ProcessID(rawValue: 10))
         let parent = try #require(ProcessID(rawValue: 11))
@@ -116,7 +119,9 @@ struct ProcessTests {
         #expect(!program.descends(from: program))
     }
 
-    @Test("a stopped process is distinguished from a sleeping one, even behind a shell")
+    @Test(
+        "a stopped process is found in a process tree, and a sleeping process does not count as stopped"
+    )
     func stopped() throws {
         let family = try Family()
         let shell = family.shell
@@ -131,7 +136,7 @@ struct ProcessTests {
         while gone.id.state != .ended { try #require(Instant.now < limit) }
     }
 
-    @Test("the arguments are this process's command line without the program name")
+    @Test("ThisProcess.arguments is the command line without the program name")
     func arguments() throws {
         let line = try FileUtilities.read("/proc/self/cmdline", atMost: 1 << 20)
         let words = line.split(separator: 0, omittingEmptySubsequences: false).dropLast()
@@ -186,13 +191,13 @@ struct ProcessTests {
 
 @Suite("Standard streams")
 struct StandardStreamTests {
-    @Test("an offer does not block if the reader hangs")
+    @Test("tryWrite does not block when the reader of standard output stops reading")
     func offer() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var pipe = try Pipe()
             let reader = pipe.takeReader()
             let writer = pipe.takeWriter()
-            // As a shell would hand it over: blocking.
+            // Make the descriptor blocking, as it would be if a shell had passed it.
             _ = fcntl(writer.rawValue, F_SETFL, 0)
             dup2(writer.rawValue, STDOUT_FILENO)
             let line = String(repeating: "x", count: 999) + "\n"
@@ -204,13 +209,14 @@ struct StandardStreamTests {
             }
             guard taken > 0, read == taken * 1_000 else { exit(1) }
             let hasRoom = StandardStream.output.tryWrite(line)
-            // The reader must live until here, or the offer ends this process.
+            // The reader must stay open until here, or the write would kill this process with
+            // SIGPIPE.
             _ = consume reader
             exit(hasRoom ? 9 : 2)
         }
     }
 
-    @Test("an offer with a timeout succeeds if the reader makes room in time")
+    @Test("tryWrite with a timeout succeeds if the reader makes room in time")
     func patience() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var pipe = try Pipe()
@@ -229,7 +235,7 @@ struct StandardStreamTests {
         }
     }
 
-    @Test("everything is written, however little a pipe takes at a time")
+    @Test("writing a megabyte to a non-blocking standard output succeeds")
     func write() async {
         await #expect(
             processExitsWith: .exitCode(9), observing: [\.standardOutputContent],
@@ -252,7 +258,9 @@ struct StandardStreamTests {
         }
     }
 
-    @Test("a file shows whether its last line has ended, and a pipe does not")
+    @Test(
+        "a standard stream reports whether it ends with a newline if it is a file, but not if it is a pipe"
+    )
     func endsLine() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var name = Array("/tmp/posix-tests-XXXXXX".utf8CString)
@@ -272,7 +280,9 @@ struct StandardStreamTests {
         }
     }
 
-    @Test("a closed standard descriptor is reserved, and reading or writing it fails")
+    @Test(
+        "the number of a closed standard descriptor is not reused, and reading or writing it still fails"
+    )
     func missing() async {
         await #expect(processExitsWith: .exitCode(9)) {
             close(STDIN_FILENO)

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Why a program cannot be started")
 struct ProgramProblemTests {
-    /// The problem that is reported for an executable file with this content.
+    /// Returns the problem that is reported for an executable file with this content.
     private func problem(of text: String, after number: ErrorNumber? = nil) throws -> String? {
         var name = Array("/tmp/posix-tests-XXXXXX".utf8CString)
         let number0 = unsafe mkstemp(&name)
@@ -20,7 +20,7 @@ struct ProgramProblemTests {
     }
 
     @Test(
-        "a script needs its interpreter",
+        "a script is reported if its interpreter is missing or its #! line ends with a carriage return",
         arguments: [
             ("#!/bin/sh\n", nil), ("#! /bin/sh -e\n", nil), ("#!/usr/bin/env sh\n", nil),
             ("#!/usr/bin/env -S sh -e\n", nil), ("no script", nil), ("", nil), ("#!", nil),
@@ -38,7 +38,9 @@ struct ProgramProblemTests {
         #expect(try problem(of: text) == expected)
     }
 
-    @Test("a command line passed as one word is detected if it begins with a program")
+    @Test(
+        "a program name such as \"sleep 5\" is recognized as a command line that should be split into arguments"
+    )
     func oneWord() {
         #expect(
             LaunchConfiguration.problem(ofProgram: "sleep 5")
@@ -50,7 +52,9 @@ struct ProgramProblemTests {
         #expect(LaunchConfiguration.problem(ofProgram: "sleep") == nil)
     }
 
-    @Test("the system's error is kept, unless it is a misleading 'not found'")
+    @Test(
+        "a misleading ENOENT from exec is replaced by its real cause, and other errors are left alone"
+    )
     func afterFailure() throws {
         let loader = "it was built for another system: the loader that it names is missing here"
         #expect(try problem(of: "\u{7F}ELF", after: .notFound) == loader)

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The service manager")
 struct ServiceManagerTests {
-    /// A socket where a manager would listen.
+    /// Opens a socket that plays the service manager's notification socket.
     private static func listen(at name: String) throws -> FileDescriptor {
         let owner = FileDescriptor(owning: socket(AF_UNIX, ServiceManager.socketType, 0))
         let result: CInt? = unsafe ServiceManager.withAddress(named: name) { address, length in
@@ -18,7 +18,7 @@ struct ServiceManagerTests {
     private static let unique = "posix-tests-\(getpid())-\(UInt64.random(in: 0 ... .max))"
 
     @Test(
-        "the manager is notified at a path or at an abstract socket name",
+        "the service manager can be notified through a socket path or an abstract socket name",
         arguments: ["/tmp/\(unique)", "@\(unique)"])
     func heard(name: String) throws {
         let manager = try Self.listen(at: name)
@@ -30,7 +30,7 @@ struct ServiceManagerTests {
     }
 
     @Test(
-        "a passed socket is used only by the process that LISTEN_PID names",
+        "a socket passed by the service manager is used only by the process that LISTEN_PID names",
         arguments: [
             (["LISTEN_PID": "7", "LISTEN_FDS": "1"], true),
             (["LISTEN_PID": "7", "LISTEN_FDS": "2"], true),
@@ -45,18 +45,18 @@ struct ServiceManagerTests {
     }
 
     @Test(
-        "notifying fails if no manager listens",
+        "sending a notification fails if no service manager is listening",
         arguments: ["", "relative", "@\(unique)-nobody", "/tmp/\(unique)-nobody"])
     func nobody(name: String) {
         #expect(!ServiceManager.notify("READY=1", at: name))
     }
 
-    @Test("notifying fails if the socket name is too long")
+    @Test("sending a notification fails if the socket name is too long")
     func tooLong() {
         #expect(!ServiceManager.notify("READY=1", at: "@" + String(repeating: "x", count: 107)))
     }
 
-    @Test("the manager is found by NOTIFY_SOCKET, and is not notified without it")
+    @Test("notifications go to the socket in NOTIFY_SOCKET, and fail if that variable is not set")
     func variable() async {
         await #expect(processExitsWith: .exitCode(9)) {
             _ = unsafe unsetenv("NOTIFY_SOCKET")

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Signals", .serialized)
 struct SignalPipeTests {
-    @Test("a signal wakes a wait and is delivered once")
+    @Test("a signal wakes up poll and is delivered only once")
     func wakes() throws {
         let signals = try SignalPipe([.user1, .resume])
         #expect(try Poll.wait(for: [signals.descriptor], until: .zero) == [[]])
@@ -18,7 +18,9 @@ struct SignalPipeTests {
         #expect(try Poll.wait(for: [signals.descriptor], until: .zero) == [[]])
     }
 
-    @Test("each kind of pending signal is delivered once")
+    @Test(
+        "a signal that is raised twice while pending is delivered once, and other signals are not lost"
+    )
     func several() throws {
         let signals = try SignalPipe([.user1, .resume])
         for signal in [Signal.resume, .user1, .resume] { raise(signal.rawValue) }
@@ -27,21 +29,21 @@ struct SignalPipeTests {
         #expect(signals.next() == nil)
     }
 
-    @Test("peeking at a signal leaves it pending, and it still wakes a wait")
+    @Test("checking whether a signal is pending does not consume it")
     func looked() throws {
         let signals = try SignalPipe([.user1, .resume])
         raise(Signal.resume.rawValue)
-        let looks = [
+        let arePending = [
             signals.isPending(.resume), signals.isPending(.resume), signals.isPending(.user1),
         ]
-        #expect(looks == [true, true, false])
+        #expect(arePending == [true, true, false])
         #expect(try waitUntilReadable(signals.descriptor))
         #expect(signals.next() == .resume)
         let isLeft = signals.isPending(.resume)
         #expect(!isLeft)
     }
 
-    @Test("a child that ends wakes a wait")
+    @Test("the exit of a child process wakes up poll")
     func child() throws {
         let signals = try SignalPipe([.childChanged])
         var child = try ChildProcess(LaunchConfiguration("true"))
@@ -50,7 +52,7 @@ struct SignalPipeTests {
         #expect(try child.wait() == .status(0))
     }
 
-    @Test("signals that interrupt a wait neither end it nor make it longer")
+    @Test("signals that interrupt a wait neither end it early nor extend it")
     func interrupted() throws {
         let signals = try SignalPipe([.resume])
         let socket = try UDPSocket.local()

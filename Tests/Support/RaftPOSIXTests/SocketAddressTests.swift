@@ -4,14 +4,14 @@ import Testing
 
 @Suite("Addresses")
 struct SocketAddressTests {
-    @Test("the host name matches the kernel's")
+    @Test("the reported host name matches the kernel's host name")
     func ownName() throws {
-        let told = try FileUtilities.read("/proc/sys/kernel/hostname", atMost: 256)
-        #expect(ThisProcess.hostName.map { Array("\($0)\n".utf8) } == told)
+        let kernelName = try FileUtilities.read("/proc/sys/kernel/hostname", atMost: 256)
+        #expect(ThisProcess.hostName.map { Array("\($0)\n".utf8) } == kernelName)
     }
 
     @Test(
-        "a literal is parsed, and printed in its canonical form",
+        "an IP address literal is parsed and then printed in its canonical form",
         arguments: [
             ("127.0.0.1", "127.0.0.1:7001"),
             ("0.0.0.0", "0.0.0.0:7001"),
@@ -28,7 +28,7 @@ struct SocketAddressTests {
     }
 
     @Test(
-        "an address survives a round trip through the system's format",
+        "an address survives a round trip through a sockaddr",
         arguments: ["10.1.2.3", "2001:db8::1", "fe80::1%7"])
     func handedOver(host: String) throws {
         let address = try #require(SocketAddress(host: host, port: 7_001))
@@ -70,7 +70,7 @@ struct SocketAddressTests {
         #expect(SocketAddress(host: host, port: 1)?.isLoopback == isLoopback)
     }
 
-    @Test("the wildcards of both families stand for all interfaces")
+    @Test("the wildcard addresses are 0.0.0.0 for IPv4 and :: for IPv6")
     func wildcards() {
         #expect(SocketAddress.wildcard(.ipv4, port: 5).description == "0.0.0.0:5")
         #expect(SocketAddress.wildcard(.ipv6, port: 5).description == "[::]:5")
@@ -82,7 +82,7 @@ struct SocketAddressTests {
 
 @Suite("Looking up names")
 struct ResolveTests {
-    @Test("a literal needs no look-up")
+    @Test("an IP address literal resolves to itself")
     func literal() throws {
         let expected = SocketAddress.loopback(.ipv6, port: 7)
         #expect(try resolve(host: "::1", port: 7) == [expected])
@@ -96,7 +96,7 @@ struct ResolveTests {
         #expect(Set(addresses).count == addresses.count)
     }
 
-    @Test("a malformed name is rejected with an error that names it")
+    @Test("resolving a malformed host name fails with an error that includes the name")
     func badName() {
         let error = #expect(throws: ResolveError.self) { try resolve(host: "a..b", port: 7) }
         #expect(error?.host == "a..b")
@@ -104,7 +104,7 @@ struct ResolveTests {
     }
 
     @Test(
-        "a background look-up gives the same result as a blocking one",
+        "a background name lookup gives the same result as a blocking lookup",
         arguments: ["localhost", "127.0.0.9"])
     func beside(host: String) throws {
         SignalPipe.ignoreBrokenPipes()
@@ -113,7 +113,7 @@ struct ResolveTests {
         #expect(try lookup.takeResult()?.get() == resolve(host: host, port: 7))
     }
 
-    @Test("a background look-up reports why it failed")
+    @Test("a background name lookup reports the same error as a blocking lookup")
     func besideBadName() throws {
         SignalPipe.ignoreBrokenPipes()
         let lookup = try NameLookup(host: "a..b", port: 7)

@@ -7,7 +7,7 @@ import Testing
 @Suite("System strings that are not necessarily UTF-8")
 struct SystemStringTests {
     @Test(
-        "every sequence of bytes comes out as it went in",
+        "any sequence of bytes survives a round trip through String, even if it is not valid UTF-8",
         arguments: [
             [], Array("plain é 🙂".utf8), [0xFF, 0x2F, 0x80], [0xC3], [0xE2, 0x82],
             [0xF4, 0x8F, 0xBE, 0x80], [0xED, 0xA0, 0x80], [0x61, 0xCC, 0x81],
@@ -23,7 +23,7 @@ struct SystemStringTests {
         #expect(String(systemBytes: [0x61, 0xFF]).unicodeScalars.map(\.value) == [0x61, 0x10FFFF])
     }
 
-    @Test("a program gets arguments and variables that are not UTF-8 unchanged")
+    @Test("arguments and environment variables that are not UTF-8 reach a child process unchanged")
     func launch() throws {
         let value = String(systemBytes: [0x66, 0xFF, 0xFE])
         var pipe = try Pipe()
@@ -52,7 +52,9 @@ struct SystemStringTests {
         #expect(!FileUtilities.exists(directory.path))
     }
 
-    @Test("an environment drops entries without a name, and keeps the first of duplicates")
+    @Test(
+        "parsing an environment drops malformed entries and keeps the first value of a duplicate variable"
+    )
     func environment() {
         let environment = Environment(entries: ["=x", "A=1", "A=2", "B==", "C=\u{301}", "D", "E="])
         #expect(
@@ -62,7 +64,7 @@ struct SystemStringTests {
 
 @Suite("Waiting for the reader of an output")
 struct HangUpTests {
-    @Test("the wait reports a hang-up only after the reader has closed")
+    @Test("waiting for a hang-up on a pipe reports an event only after the reader has closed it")
     func reader() throws {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
@@ -77,7 +79,7 @@ struct HangUpTests {
 
     private func consume(_ reader: consuming FileDescriptor) {}
 
-    @Test("a file never hangs up, and is never reported as readable")
+    @Test("waiting for a hang-up on a file reports no event, even though the file is readable")
     func file() throws {
         let file = FileDescriptor(owning: unsafe open("/dev/zero", O_RDONLY | O_CLOEXEC))
         #expect(try Poll.wait(for: [], hangUpOf: file.rawValue, until: .zero) == [[]])

@@ -46,7 +46,7 @@ struct TCPTests {
     }
 
     @Test(
-        "bytes flow both ways, and a close is detected",
+        "a TCP connection carries bytes in both directions and reports when the other end closes",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
     func bothWays(family: SocketAddress.Family) throws {
         let listener = try TCPListener(boundTo: .loopback(family, port: 0))
@@ -108,7 +108,7 @@ struct TCPTests {
         #expect(try set.readyEvents() == [EpollSet.Event(number: 7, canRead: false)])
     }
 
-    @Test("a ready set reports its ready members by their numbers")
+    @Test("an epoll set reports each ready descriptor by the number that it was registered with")
     func readySet() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let set = try EpollSet()

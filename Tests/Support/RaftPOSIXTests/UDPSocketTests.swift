@@ -6,7 +6,9 @@ import Testing
 
 @Suite("Datagrams")
 struct UDPSocketTests {
-    @Test("a datagram arrives with its source", arguments: [SocketAddress.Family.ipv4, .ipv6])
+    @Test(
+        "a received datagram carries the address of its sender",
+        arguments: [SocketAddress.Family.ipv4, .ipv6])
     func arrives(family: SocketAddress.Family) throws {
         let one = try UDPSocket.local(family)
         let other = try UDPSocket.local(family)
@@ -16,7 +18,7 @@ struct UDPSocketTests {
     }
 
     @Test(
-        "a batch arrives as its datagrams, in order, with segments and without",
+        "a batch of datagrams arrives complete and in order, with or without UDP segmentation offload",
         arguments: [false, true])
     func batch(usesSegments: Bool) throws {
         let one = try UDPSocket.local()
@@ -52,7 +54,7 @@ struct UDPSocketTests {
     }
 
     @Test(
-        "at a wildcard address, a reply can leave from the address that was asked",
+        "a socket bound to a wildcard address can reply from the address that the request was sent to",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
     func askedAddress(family: SocketAddress.Family) throws {
         let everywhere = try UDPSocket(boundTo: .wildcard(family, port: 0))
@@ -60,18 +62,19 @@ struct UDPSocketTests {
         let second = try #require(
             SocketAddress(host: "127.0.0.2", port: everywhere.localAddress.port))
         #expect(client.send([1], to: second) == .sent)
-        let question = try #require(try everywhere.receive(maximumBytes: 9))
-        #expect(question.source == client.localAddress)
-        #expect(question.destination == second.host)
+        let request = try #require(try everywhere.receive(maximumBytes: 9))
+        #expect(request.source == client.localAddress)
+        #expect(request.destination == second.host)
         // By default, the system chooses a different source address.
-        #expect(everywhere.send([2], to: question.source) == .sent)
+        #expect(everywhere.send([2], to: request.source) == .sent)
         #expect(try client.receive(maximumBytes: 9)?.source != second)
-        #expect(everywhere.send([3], to: question.source, from: question.destination) == .sent)
+        #expect(everywhere.send([3], to: request.source, from: request.destination) == .sent)
         #expect(try client.receive(maximumBytes: 9) == Datagram(bytes: [3], source: second))
     }
 
     @Test(
-        "a socket at a specific address gets its datagrams, and the wildcard socket gets the rest")
+        "when two sockets share a port, the specific address gets its datagrams and the wildcard gets the rest"
+    )
     func besideWildcard() throws {
         for family in [SocketAddress.Family.ipv4, .ipv6] {
             let everywhere = try UDPSocket(boundTo: .wildcard(family, port: 0))
@@ -86,7 +89,7 @@ struct UDPSocketTests {
         }
     }
 
-    @Test("the source address for a peer is found without sending anything")
+    @Test("the local source address for reaching a peer is determined without sending anything")
     func origin() throws {
         let peer = try UDPSocket.local()
         #expect(peer.localAddress.localSourceAddress == .loopback(.ipv4, port: 0))
@@ -139,7 +142,7 @@ struct UDPSocketTests {
         #expect(error?.number == .addressNotAvailable)
     }
 
-    @Test("a failed send returns an outcome, and the socket stays usable")
+    @Test("a failed send is reported in the return value, and the socket stays usable")
     func outcomes() throws {
         let socket = try UDPSocket.local()
         let there = socket.localAddress
@@ -149,7 +152,8 @@ struct UDPSocketTests {
         #expect(try socket.receive(maximumBytes: 9)?.bytes == [0])
     }
 
-    @Test("a receiver that does not read loses datagrams, and the sender does not wait")
+    @Test(
+        "sending to a socket that is not being read drops datagrams instead of blocking the sender")
     func fullBuffer() throws {
         let one = try UDPSocket.local()
         let other = try UDPSocket.local()
@@ -171,14 +175,14 @@ struct UDPSocketTests {
     }
 
     @Test(
-        "of the sockets that share an address, a connected one gets exactly its peer's datagrams",
+        "when sockets share an address, each connected socket receives only the datagrams of its own peer",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
     func beside(family: SocketAddress.Family) throws {
         let first = try UDPSocket.local(family)
         let address = first.localAddress
         let one = try UDPSocket.local(family)
         let other = try UDPSocket.local(family)
-        let stranger = try UDPSocket.local(family)
+        let unknownSender = try UDPSocket.local(family)
         let ofOne = try UDPSocket(sharingPortWith: first, [], connectedTo: one.localAddress)
         let ofOther = try UDPSocket(
             sharingPortWith: first, [ofOne.descriptor], connectedTo: other.localAddress)
@@ -186,7 +190,7 @@ struct UDPSocketTests {
         #expect(ofOther.localAddress == address)
         #expect(one.send([1], to: address) == .sent)
         #expect(other.send([2], to: address) == .sent)
-        #expect(stranger.send([3], to: address) == .sent)
+        #expect(unknownSender.send([3], to: address) == .sent)
         #expect(try ofOne.receive(maximumBytes: 9)?.bytes == [1])
         #expect(try ofOther.receive(maximumBytes: 9)?.bytes == [2])
         #expect(try first.receive(maximumBytes: 9)?.bytes == [3])
@@ -198,7 +202,9 @@ struct UDPSocketTests {
         #expect(try one.receive(maximumBytes: 9) == Datagram(bytes: [4], source: address))
     }
 
-    @Test("sockets that share an address keep others out, and closing one leaves the rest working")
+    @Test(
+        "an address that sockets share cannot be bound by another socket, and still works after one of them closes"
+    )
     func closedCircle() throws {
         let first = try UDPSocket.local()
         let address = first.localAddress
@@ -218,19 +224,22 @@ struct UDPSocketTests {
         #expect(error?.number == .addressInUse)
     }
 
-    @Test("a stranger's flood drops no datagram of a connected peer")
+    @Test(
+        "a flood from an unknown sender does not make a connected socket lose its peer's datagram")
     func ownBuffer() throws {
         let first = try UDPSocket.local()
         let one = try UDPSocket.local()
-        let stranger = try UDPSocket.local()
+        let unknownSender = try UDPSocket.local()
         let ofOne = try UDPSocket(sharingPortWith: first, [], connectedTo: one.localAddress)
         let datagram = [UInt8](repeating: 0, count: 60_000)
-        for _ in 0..<100 { _ = stranger.send(datagram, to: first.localAddress) }
+        for _ in 0..<100 { _ = unknownSender.send(datagram, to: first.localAddress) }
         #expect(one.send([6], to: first.localAddress) == .sent)
         #expect(try ofOne.receive(maximumBytes: 9)?.bytes == [6])
     }
 
-    @Test("a refusal is reported only by the socket that is connected to the refusing peer")
+    @Test(
+        "a port-unreachable error is reported only by the socket that is connected to the dead peer"
+    )
     func attributedRefusal() throws {
         let first = try UDPSocket.local()
         let one = try UDPSocket.local()

@@ -2,9 +2,9 @@ import RaftPOSIX
 import Raft
 import Testing
 
-@Suite("A worker")
+@Suite("A worker thread")
 struct WorkerTests {
-    @Test("runs its jobs in order, in the background")
+    @Test("a worker thread runs its jobs and returns their results in order")
     func order() throws {
         SignalPipe.ignoreBrokenPipes()
         var done: [Int] = []
@@ -22,7 +22,7 @@ struct WorkerTests {
         #expect(answers == (1...20).map { Array(1...$0) })
     }
 
-    @Test("ends when it is released, and frees its resources")
+    @Test("releasing a worker thread ends it and frees what its closure captured")
     func end() throws {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()
@@ -41,7 +41,7 @@ struct WorkerTests {
     }
 }
 
-/// Keeps a descriptor open.
+/// Keeps a descriptor open, so that a test can see from EOF when the worker's closure is released.
 private final class Holder {
     private let descriptor: FileDescriptor
 

@@ -1,7 +1,7 @@
 @testable import RaftAuthentication
 import Raft
 
-/// A few peers, and an adversary that sees all their traffic and controls delivery.
+/// Simulates a few peers and an attacker who sees all their traffic and controls its delivery.
 struct AdversaryWorld {
     /// The true sender and receiver of a signed datagram.
     private struct Origin {
@@ -11,12 +11,14 @@ struct AdversaryWorld {
         let receiverIncarnation: UInt64
     }
 
+    /// A datagram that the attacker has recorded and can replay.
     private struct Recorded {
         let bytes: [UInt8]
         let sender: UInt64
         let receiver: UInt64
     }
 
+    /// A description of each breach of the security guarantees that has been observed.
     private(set) var violations: [String] = []
     private var generator: SplitMix64
     private var peers: [Peer]
@@ -24,14 +26,15 @@ struct AdversaryWorld {
     private var ring = KeyRing(of: 0)
     private var time = 0
     private var sequence = 0
-    /// Every datagram ever sent, including wills.
+    /// Every datagram ever sent, including last wills.
     private var recorded: [Recorded] = []
     /// The origin of each datagram, keyed by its unpadded bytes.
     private var origins: [[UInt8]: Origin] = [:]
     /// The datagrams and sequence numbers that each incarnation has accepted.
     private var accepted: Set<[UInt8]> = []
     private var acceptedSequences: Set<[UInt64]> = []
-    /// The sender incarnation last accepted, keyed by receiver, its incarnation, and sender.
+    /// The run of the sender whose datagram was last accepted, keyed by the receiver, the
+    /// receiver's run, and the sender.
     private var latestIncarnation: [[UInt64]: UInt64] = [:]
 
     init(seed: UInt64, peers count: UInt64) {
@@ -63,7 +66,7 @@ struct AdversaryWorld {
         var sender = recorded.sender
         var receiver = recorded.receiver
         switch Int.random(in: 0..<8, using: &generator) {
-        case 0: (sender, receiver) = (receiver, sender)
+        case 0: swap(&sender, &receiver)
         case 1: receiver = anyPeer()
         case 2:
             sender = anyPeer()
@@ -93,21 +96,21 @@ struct AdversaryWorld {
     ///
     /// - Returns: The number of deliveries until the datagram was accepted.
     mutating func recoveryCarries(
-        from sender: UInt64, to receiver: UInt64, after pause: Int = 100
+        from sender: UInt64, to receiver: UInt64, after delay: Int = 100
     ) -> Int {
-        time += pause
+        time += delay
         var waiting = [send(from: sender, to: receiver)]
         let wanted = [receiver, incarnations[Int(receiver) - 1], UInt64(sequence)]
-        for carried in 1...20 where !waiting.isEmpty {
+        for deliveries in 1...20 where !waiting.isEmpty {
             let next = waiting.removeFirst()
             waiting += deliver(next.bytes, from: next.sender, to: next.receiver)
-            if acceptedSequences.contains(wanted) { return carried }
+            if acceptedSequences.contains(wanted) { return deliveries }
         }
         return 1_000
     }
 }
 
-// The peers.
+// The actions of the peers.
 extension AdversaryWorld {
     private mutating func send() { send(from: anyPeer(), to: anyPeer()) }
 
@@ -139,7 +142,7 @@ extension AdversaryWorld {
         time = Bool.random(using: &generator) ? 0 : time
     }
 
-    /// The next step of a rotation of keys, at all peers.
+    /// Performs the next step of a key rotation at all peers.
     private mutating func rotate() {
         let first = ring.keys.count == 1 ? UInt8.random(in: 0...3, using: &generator) : 0
         ring = ring.keys.count == 1 ? KeyRing(ring.keys + [Key(first)]) : KeyRing([ring.keys[1]])
@@ -163,7 +166,7 @@ extension AdversaryWorld {
     }
 }
 
-// The wire.
+// Delivering datagrams and checking the outcome.
 extension AdversaryWorld {
     /// Delivers one of the last few datagrams unchanged.
     private mutating func deliverLatest() {
@@ -175,9 +178,9 @@ extension AdversaryWorld {
     private mutating func deliver(
         _ bytes: [UInt8], from sender: UInt64, to receiver: UInt64
     ) -> [Recorded] {
-        let reception = peers[Int(receiver) - 1].receive(bytes, from: sender, at: time)
-        check(reception, of: bytes, from: sender, to: receiver)
-        return reception.replies.map { record($0, from: receiver, to: sender) }
+        let outcome = peers[Int(receiver) - 1].receive(bytes, from: sender, at: time)
+        check(outcome, of: bytes, from: sender, to: receiver)
+        return outcome.replies.map { record($0, from: receiver, to: sender) }
     }
 
     /// Splices the end of another datagram onto these bytes.
@@ -188,13 +191,13 @@ extension AdversaryWorld {
     }
 
     private mutating func check(
-        _ reception: ReceiveOutcome, of bytes: [UInt8], from sender: UInt64, to receiver: UInt64
+        _ outcome: ReceiveOutcome, of bytes: [UInt8], from sender: UInt64, to receiver: UInt64
     ) {
-        switch reception.result {
+        switch outcome.result {
         case .accepted: checkAccepted(bytes, from: sender, to: receiver)
         case .acceptedUnsigned: violations.append("accepted without a signature: \(bytes.text)")
         case .challenged:
-            if reception.replies.map(\.count).reduce(0, +) > bytes.count {
+            if outcome.replies.map(\.count).reduce(0, +) > bytes.count {
                 violations.append("a challenge is longer than what it is for")
             }
         case .answeredChallenge, .dropped: break
@@ -215,15 +218,16 @@ extension AdversaryWorld {
         if origin.receiverIncarnation != incarnation {
             violations.append("accepted what an earlier incarnation was told: \(bytes.text)")
         }
-        if origin.senderIncarnation < latestIncarnation[[receiver, incarnation, sender]] ?? 0 {
+        let latest = latestIncarnation[[receiver, incarnation, sender]] ?? 0
+        if origin.senderIncarnation < latest {
             violations.append("accepted an earlier incarnation after a later one: \(bytes.text)")
         }
         latestIncarnation[[receiver, incarnation, sender]] = origin.senderIncarnation
         if !accepted.insert(content).inserted {
             violations.append("accepted twice: \(bytes.text)")
         }
-        let said = [receiver, incarnation, UInt64(max(0, number(of: content)))]
-        if !acceptedSequences.insert(said).inserted {
+        let sequenceKey = [receiver, incarnation, UInt64(max(0, number(of: content)))]
+        if !acceptedSequences.insert(sequenceKey).inserted {
             violations.append("accepted the same twice in one incarnation: \(bytes.text)")
         }
     }

@@ -3,7 +3,8 @@
 extension [UInt8] {
     init(hex: String) {
         let digits = hex.utf8.compactMap(Hexadecimal.value(of:))
-        precondition(digits.count == hex.utf8.count && digits.count.isMultiple(of: 2))
+        precondition(digits.count == hex.utf8.count)
+        precondition(digits.count.isMultiple(of: 2))
         self = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
     }
 
@@ -11,7 +12,7 @@ extension [UInt8] {
 }
 
 extension Key {
-    /// A key for tests: the same byte 32 times.
+    /// Creates a test key that repeats the same byte 32 times.
     init(_ byte: UInt8) { self.init(bytes: [UInt8](repeating: byte, count: 32)) }
 }
 
@@ -27,7 +28,7 @@ func datagram(_ sequence: Int, from: UInt64 = 1, to: UInt64 = 2) -> [UInt8] {
             + #""rpc":"Probe","args":{"term":3}}"#).utf8)
 }
 
-/// A client query with padding.
+/// Returns a client query that is padded to 512 bytes.
 func question(_ sequence: Int) -> [UInt8] {
     let text = #"{"v":1,"cluster":"demo","seq":\#(sequence),"rpc":"Transfer","args":{}}"#
     return Array(text.utf8) + [UInt8](repeating: 0x20, count: 512 - text.utf8.count)

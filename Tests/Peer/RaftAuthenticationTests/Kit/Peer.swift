@@ -3,7 +3,10 @@ import Testing
 @testable import RaftAuthentication
 import Raft
 
-/// One incarnation of a peer, with its own random number generator.
+/// A simulated peer that signs and verifies datagrams, with its own seeded random number generator.
+///
+/// An *incarnation* is one run of the peer's process. A test restarts a peer by creating it again
+/// with a higher incarnation.
 struct Peer {
     let id: UInt64
     private(set) var authenticator: Authenticator
@@ -46,8 +49,8 @@ struct Peer {
         authenticator.receive(query: query, at: .milliseconds(time))
     }
 
-    mutating func challenge(_ asker: QuerySender, at time: Int = 0) -> [UInt8]? {
-        authenticator.challenge(asker, at: .milliseconds(time), using: &generator)
+    mutating func challenge(_ sender: QuerySender, at time: Int = 0) -> [UInt8]? {
+        authenticator.challenge(sender, at: .milliseconds(time), using: &generator)
     }
 }
 
@@ -56,21 +59,21 @@ struct Peer {
 /// - Returns: The `seq` of each accepted datagram, and the number of datagrams relayed.
 func exchange(
     _ first: [UInt8], from one: inout Peer, to other: inout Peer, at time: Int = 0
-) -> (believed: [Int], carried: Int) {
-    var believed: [Int] = []
-    var carried = 0
+) -> (accepted: [Int], deliveries: Int) {
+    var accepted: [Int] = []
+    var deliveries = 0
     var waiting = [(bytes: first, isToOther: true)]
-    while !waiting.isEmpty, carried < 20 {
+    while !waiting.isEmpty, deliveries < 20 {
         let (bytes, isToOther) = waiting.removeFirst()
-        let reception =
+        let outcome =
             isToOther
             ? other.receive(bytes, from: one.id, at: time)
             : one.receive(bytes, from: other.id, at: time)
-        carried += 1
-        if reception.result == .accepted { believed.append(sequence(of: bytes)) }
-        waiting += reception.replies.map { ($0, !isToOther) }
+        deliveries += 1
+        if outcome.result == .accepted { accepted.append(sequence(of: bytes)) }
+        waiting += outcome.replies.map { ($0, !isToOther) }
     }
-    return (believed, carried)
+    return (accepted, deliveries)
 }
 
 extension ReceiveOutcome {
@@ -82,8 +85,8 @@ extension ReceiveOutcome {
 func meet(_ one: inout Peer, _ other: inout Peer, at time: Int = 0) {
     let there = exchange(one.sign(900_001, to: other), from: &one, to: &other, at: time)
     let back = exchange(other.sign(900_002, to: one), from: &other, to: &one, at: time)
-    #expect(there.believed == [900_001])
-    #expect(back.believed == [900_002])
+    #expect(there.accepted == [900_001])
+    #expect(back.accepted == [900_002])
 }
 
 /// The `seq` of a datagram.

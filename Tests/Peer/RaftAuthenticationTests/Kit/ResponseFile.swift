@@ -2,7 +2,7 @@ import RaftPOSIX
 
 @testable import RaftAuthentication
 
-/// A response file of the NIST CAVP for a hash: lengths in bits, messages and digests.
+/// A file of test vectors for a hash function, in the response format of the NIST CAVP.
 struct ResponseFile {
     /// A message, and its digest in hexadecimal digits.
     struct Vector {
@@ -12,7 +12,7 @@ struct ResponseFile {
 
     let vectors: [Vector]
 
-    /// The file of that name in `Tests/Peer/Vectors`.
+    /// Reads the file with this name from `Tests/Peer/Vectors`.
     init(_ name: String) throws {
         let tests = #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
         let file = try FileUtilities.read("/\(tests)/Vectors/\(name).rsp", atMost: 1 << 20)
