@@ -9,11 +9,13 @@ import Testing
 
 private struct NoDatabase: Error {}
 
-@Suite("Leader election in two lines", .limited)
+@Suite("Leader election with run(leading:)", .limited)
 struct ElectionTests {
     private static let key = String(repeating: "a1", count: 32)
 
-    @Test("work that throws moves until it reaches the only peer on which it runs")
+    @Test(
+        "leadership moves from peer to peer until it reaches the only peer on which the work does not throw"
+    )
     func moves() async throws {
         let tried = Locked([NodeID]())
         let work: @Sendable (NodeID, Term) async throws -> Void = { id, _ in
@@ -37,7 +39,8 @@ struct ElectionTests {
     }
 
     @Test(
-        "a peer whose state machine is behind gives the work back to peers on which it has failed")
+        "a peer whose state machine is behind hands leadership back to peers on which the work has already failed"
+    )
     func comesBack() async throws {
         let failed = Locked(Set<NodeID>())
         let isArmed = Locked(false)
@@ -60,7 +63,7 @@ struct ElectionTests {
         }
     }
 
-    @Test("without a successor, work that throws is tried again after growing pauses")
+    @Test("in a single-peer cluster, work that throws is retried with exponential backoff")
     func pauses() async throws {
         let starts = Locked([Instant]())
         let work: @Sendable (NodeID, Term) async throws -> Void = { _, _ in
@@ -75,7 +78,7 @@ struct ElectionTests {
         }
     }
 
-    @Test("work that returns runs once in each term, and the peer leads on")
+    @Test("work that returns normally runs once per term, and the peer remains the leader")
     func returns() async throws {
         let terms = Locked([Term]())
         let work: @Sendable (NodeID, Term) async throws -> Void = { _, term in
@@ -96,7 +99,9 @@ struct ElectionTests {
         }
     }
 
-    @Test("a peer needs no file, writes those for raftctl, and takes a cancellation for no failure")
+    @Test(
+        "a peer configured in code writes the files that raftctl needs, and stops cleanly when it is cancelled"
+    )
     func withoutFile() async throws {
         let trio = try Trio(count: 1)
         let directory = trio.cluster.directory.file("new/data")
@@ -118,7 +123,7 @@ struct ElectionTests {
         #expect(throws: PeerError.self) {
             try Peer(cluster: "other", peers: [1: address], id: 1, dataDirectory: directory)
         }
-        // The files are still usable after that mistake.
+        // The failed initializer has left the files usable.
         try peer.reload()
         let file = try String(contentsOfFile: directory + "/cluster.json", encoding: .utf8)
         #expect(file.contains("\"jobs\""))
@@ -136,7 +141,9 @@ struct ElectionTests {
         #expect(!trio.hasLogged("has failed"))
     }
 
-    @Test("a wrong argument is named, shows no key, and creates nothing")
+    @Test(
+        "Peer.init names an invalid argument in its error, reveals no key, and creates no directory"
+    )
     func wrongArguments() throws {
         let trio = try Trio(count: 1)
         let directory = trio.cluster.directory.file("data")

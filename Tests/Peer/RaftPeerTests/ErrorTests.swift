@@ -3,7 +3,7 @@ import RaftTesting
 import Testing
 import RaftPOSIX
 
-/// A state machine that reads no snapshot.
+/// A state machine that rejects every snapshot.
 private struct Stranger: StateMachine {
     init() {}
     init?(snapshot: [UInt8]) { nil }
@@ -11,14 +11,16 @@ private struct Stranger: StateMachine {
     func snapshot() -> [UInt8] { [] }
 }
 
-@Suite("Bad input gets an error", .serialized, .limited)
+@Suite("Errors that Peer throws for bad input", .serialized, .limited)
 struct ErrorTests {
     private func reason(_ call: () async throws -> Void) async -> String {
         do { try await call() } catch PeerError.failed(let reason) { return reason } catch {}
         return "no failure"
     }
 
-    @Test("init names a missing file, an unknown id, and a directory that is locked or another's")
+    @Test(
+        "Peer.init reports a missing file, an unknown id, and a data directory that is locked or has another owner"
+    )
     func files() async throws {
         let trio = try Trio()
         func open(_ id: UInt64, _ configuration: String? = nil, keys: String? = nil) async -> String
@@ -38,7 +40,9 @@ struct ErrorTests {
         #expect(await open(2).contains("peer 1 of cluster test"))
     }
 
-    @Test("after a reload, the peer examines the addresses of the new file as it does at its start")
+    @Test(
+        "after a reload, a peer warns if the new cluster file has addresses that cannot reach each other"
+    )
     func reloadedAddresses() async throws {
         let trio = try Trio(count: 1)
         let id = NodeID(1)
@@ -60,21 +64,21 @@ struct ErrorTests {
         try await run.value
     }
 
-    @Test("run throws if the port is in use, and frees the directory")
+    @Test("run throws if the port is already in use, and releases the data directory")
     func port() async throws {
         try await Trio.running(count: 1) { trio in
             _ = try await trio.leader()
             for _ in 1...2 {
-                let twin = try Peer(
+                let duplicate = try Peer(
                     Tally(), configuration: trio.configuration, id: NodeID(1),
                     dataDirectory: trio.cluster.directory.file("twin"))
-                #expect(await reason { try await twin.run() }.contains("running already"))
-                await #expect(throws: PeerError.stopped) { try await twin.lead { _ in } }
+                #expect(await reason { try await duplicate.run() }.contains("running already"))
+                await #expect(throws: PeerError.stopped) { try await duplicate.lead { _ in } }
             }
         }
     }
 
-    @Test("calls before, during and after run get their own errors")
+    @Test("propose and read throw notLeader before the peer runs, and stopped after it has stopped")
     func phases() async throws {
         let trio = try Trio(count: 1)
         let peer = try trio.make(Tally(), NodeID(1))
@@ -100,7 +104,7 @@ struct ErrorTests {
         #expect(await peer.statuses.reduce(0) { count, _ in count + 1 } == 1)
     }
 
-    @Test("a cancelled proposal returns at once, and its outcome is unknown")
+    @Test("a cancelled proposal throws outcomeUnknown without waiting for the state machine")
     func cancelled() async throws {
         let gate = Gate()
         try await Trio.running(count: 1, machine: Tally(applying: gate)) { trio in
@@ -112,7 +116,7 @@ struct ErrorTests {
         }
     }
 
-    @Test("run throws if the state machine refuses the leader's snapshot, or the saved one")
+    @Test("run throws if the state machine rejects the leader's snapshot or the saved snapshot")
     func refusedSnapshot() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let leader = try await trio.leader().id
@@ -120,8 +124,8 @@ struct ErrorTests {
             try await trio.fillLog(without: follower)
             try await waitUntil("a snapshot") { try trio.hasSnapshot(leader) }
             trio.cluster.directory.remove("data-\(follower)")
-            let told = await reason { try await trio.make(Stranger(), follower).run() }
-            #expect(told.hasPrefix("Stranger refuses the snapshot of the leader"))
+            let received = await reason { try await trio.make(Stranger(), follower).run() }
+            #expect(received.hasPrefix("Stranger refuses the snapshot of the leader"))
             try await trio.stop(leader)
             let saved = await reason { try await trio.make(Stranger(), leader).run() }
             #expect(saved.hasPrefix("Stranger refuses the snapshot in the data directory"))

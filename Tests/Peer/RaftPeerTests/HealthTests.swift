@@ -7,9 +7,9 @@ import RaftVerdict
 import RaftWire
 import Testing
 
-@Suite("A peer says whether its state machine can serve", .limited)
+@Suite("A peer reports whether its state machine can serve", .limited)
 struct HealthTests {
-    @Test("an empty snapshot that cannot be restored replaces no log, and is reported")
+    @Test("an empty snapshot that cannot be restored is reported, and does not replace the log")
     func emptySnapshot() async throws {
         try await Trio.running(count: 1, timing: Trio.patient) { trio in
             let (id, peer) = try await trio.leader()
@@ -28,7 +28,9 @@ struct HealthTests {
         }
     }
 
-    @Test("a restarted peer is not ready, and no successor, until it has applied its log")
+    @Test(
+        "a restarted peer is neither reported as ready nor chosen as successor until it has applied its log"
+    )
     func warming() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let (leader, peer) = try await trio.leader()
@@ -53,7 +55,8 @@ struct HealthTests {
     }
 
     @Test(
-        "a leader that still applies its log hands over to a peer that has, and refuses its reads")
+        "a leader that is still applying its log hands over to a caught-up peer, and fails its pending reads"
+    )
     func warmingLeader() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             try await trio.leader().peer.propose(100, of: [1])
@@ -69,7 +72,7 @@ struct HealthTests {
         }
     }
 
-    @Test("a read that blocks for 10 s is logged, fails the check, and costs no leadership")
+    @Test("a read that blocks for 10 s is logged and reported as an outage, but causes no election")
     func blocked() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let (id, peer) = try await trio.leader()
@@ -88,7 +91,7 @@ struct HealthTests {
         }
     }
 
-    @Test("commands do not wait for all local readers")
+    @Test("a constant stream of local reads does not starve committed commands")
     func readers() async throws {
         let gate = Gate()
         try await Trio.running(count: 1, timing: Trio.patient, machine: Tally(applying: gate)) {
@@ -113,12 +116,14 @@ struct HealthTests {
                 gate.open()
             }
             #expect(try await responses.count == 200)
-            // With a round of the readers before each command, there would be thousands.
+            // If every reader ran once before each command, there would be thousands of reads.
             #expect(reads.withLock { $0 } < 1_000)
         }
     }
 
-    @Test("peers with new data directories warn that the term begins at 1, and not after a restart")
+    @Test(
+        "peers with new data directories warn that the term begins at 1, but do not warn again after a restart"
+    )
     func firstTerm() async throws {
         try await Trio.running { trio in
             try await trio.insist(on: [1])

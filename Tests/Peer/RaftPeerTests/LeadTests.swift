@@ -3,11 +3,13 @@ import RaftPeer
 import RaftTesting
 import Testing
 
-@Suite("Work runs only under the lease", .serialized, .limited)
+@Suite("The leader's work runs only while the peer holds the lease", .serialized, .limited)
 struct LeadTests {
     private struct Failure: Error, Equatable {}
 
-    @Test("lead waits for run, and returns or throws what the work does")
+    @Test(
+        "lead waits until the peer runs, and then returns the closure's result or rethrows its error"
+    )
     func result() async throws {
         let trio = try Trio(count: 1)
         let peer = try trio.make(Tally(), NodeID(1))
@@ -19,7 +21,7 @@ struct LeadTests {
         try await run.value
     }
 
-    @Test("calls of lead run one after the other")
+    @Test("concurrent calls to lead run their closures one at a time")
     func oneAtATime() async throws {
         try await Trio.running(count: 1) { trio in
             let peer = try await trio.leader().peer
@@ -40,7 +42,9 @@ struct LeadTests {
         }
     }
 
-    @Test("a hand-over cancels the work and waits for it; the successor gets a higher term")
+    @Test(
+        "a stopping leader cancels its work and waits for it to end before the successor starts in a higher term"
+    )
     func handOver() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let events = Locked([String]())
@@ -69,7 +73,7 @@ struct LeadTests {
         }
     }
 
-    @Test("the work is cancelled even while the log blocks the peer's thread")
+    @Test("the leader's work is cancelled even while the log callback blocks the peer's thread")
     func slowLog() async throws {
         let trio = try Trio(count: 1)
         let gate = Gate(admitting: .max)
@@ -89,7 +93,9 @@ struct LeadTests {
         }
     }
 
-    @Test("after a restart, the work sees every confirmed command")
+    @Test(
+        "after a restart, the leader's work starts only when every committed command has been applied"
+    )
     func restart() async throws {
         try await Trio.running(count: 1) { trio in
             let id = NodeID(1)
@@ -101,7 +107,9 @@ struct LeadTests {
         }
     }
 
-    @Test("without a majority, the work is cancelled and a proposal's outcome is unknown")
+    @Test(
+        "when the leader loses its majority, its work is cancelled and a proposal throws outcomeUnknown"
+    )
     func lostMajority() async throws {
         try await Trio.running(count: 2, timing: Trio.patient) { trio in
             let (id, peer) = try await trio.leader()

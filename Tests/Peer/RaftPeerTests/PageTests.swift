@@ -4,6 +4,9 @@ import RaftPeer
 import RaftTesting
 import Testing
 
+/// The example state machine from the documentation.
+///
+/// A test checks that the documentation shows the same code.
 struct Jobs: StateMachine, Codable {
     struct Command: Codable {
         let client: String
@@ -37,9 +40,9 @@ func add(_ command: Jobs.Command, through peer: Peer<Jobs>) async throws {
     try await peer.propose(Array(JSONEncoder().encode(command)))
 }
 
-@Suite("The page's example of commands that are Codable", .limited)
+@Suite("The documentation's example of Codable commands", .limited)
 struct PageTests {
-    @Test("the page shows the lines that are tested here")
+    @Test("the example in the documentation is identical to the code that is tested here")
     func sameLines() throws {
         let top = #filePath.replacing("Tests/Peer/RaftPeerTests/PageTests.swift", with: "")
         let page = try String(
@@ -49,7 +52,9 @@ struct PageTests {
         #expect(try String(contentsOfFile: #filePath, encoding: .utf8).contains(example))
     }
 
-    @Test("a command that cannot be read ends the process, and is not skipped")
+    @Test(
+        "the example state machine ends the process instead of skipping a command that it cannot decode"
+    )
     func unreadable() async {
         await #expect(processExitsWith: .failure) {
             var jobs = Jobs()
@@ -57,7 +62,9 @@ struct PageTests {
         }
     }
 
-    @Test("a retried command is applied once, and a snapshot remembers that")
+    @Test(
+        "the example state machine applies a retried command only once, and survives a snapshot unchanged"
+    )
     func retry() async throws {
         let trio = try Trio(count: 1)
         let peer = try trio.make(Jobs(), NodeID(1))

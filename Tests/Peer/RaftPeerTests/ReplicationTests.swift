@@ -6,7 +6,7 @@ import Testing
 @Suite("Peers in one process replicate a state machine", .serialized, .limited)
 struct ReplicationTests {
     @Test(
-        "a proposal returns its response, every peer applies it, and a follower names the leader",
+        "every peer applies a command that is proposed to the leader, and followers reject proposals with notLeader",
         arguments: [[], [String(repeating: "5a", count: 32)]])
     func proposal(keys: [String]) async throws {
         try await Trio.running(keys: keys, timing: Trio.patient) { trio in
@@ -21,7 +21,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a leader that stops hands over with every command, and starts again from its disk")
+    @Test("a leader that stops hands over without losing a command, and catches up after a restart")
     func failover() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let (id, old) = try await trio.leader()
@@ -38,7 +38,9 @@ struct ReplicationTests {
         }
     }
 
-    @Test("after a reload, three peers become one, which leads alone; a wrong file is an error")
+    @Test(
+        "reload shrinks a three-peer cluster to a single leader, and throws if the cluster file is invalid"
+    )
     func reload() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let (id, leader) = try await trio.leader()
@@ -60,7 +62,9 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a peer with a replaced disk gets a snapshot, and finds it again after a restart")
+    @Test(
+        "a peer with a wiped disk receives the leader's snapshot, and a restarted peer restores its saved snapshot"
+    )
     func snapshot() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let (leader, peer) = try await trio.leader()
@@ -80,7 +84,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("readLocally sees the saved snapshot before run")
+    @Test("readLocally sees the saved snapshot even before run is called")
     func beforeRun() async throws {
         try await Trio.running(count: 1) { trio in
             let id = NodeID(1)
@@ -94,7 +98,9 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a reload changes the log level, and changes it back")
+    @Test(
+        "reload applies the log level in the cluster file, and returns to the default when the level is removed"
+    )
     func logLevel() async throws {
         try await Trio.running(count: 1) { trio in
             let (id, peer) = try await trio.leader()
@@ -115,7 +121,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a burst of proposals that is larger than the peer's room waits, and each applies once")
+    @Test("a burst of 300 concurrent proposals succeeds, and each command is applied exactly once")
     func burst() async throws {
         try await Trio.running(count: 1) { trio in
             let peer = try await trio.leader().peer
@@ -124,7 +130,9 @@ struct ReplicationTests {
         }
     }
 
-    @Test("statuses begin with the present one, show the election, and end with the peer")
+    @Test(
+        "the status stream begins with the current status, shows the election, and ends when the peer stops"
+    )
     func statuses() async throws {
         let trio = try Trio(count: 1)
         let peer = try trio.make(Tally(), NodeID(1))
@@ -144,7 +152,9 @@ struct ReplicationTests {
         try await run.value
     }
 
-    @Test("a snapshot that is too large to send shows in the status, and the peer goes on")
+    @Test(
+        "a snapshot that is too large to send is reported in the status, and the peer keeps accepting commands"
+    )
     func largeSnapshot() async throws {
         try await Trio.running(count: 1) { trio in
             try await trio.insist(on: [Tally.swell])

@@ -8,7 +8,7 @@ import Testing
 /// Each test has a process of its own, because it measures or limits the whole process.
 @Suite("A peer shares memory and descriptors with its application", .limited)
 struct ResourceTests {
-    @Test("a peer waits while the application has used up the file descriptors")
+    @Test("a peer waits instead of failing while the application has used up all file descriptors")
     func descriptors() async {
         await #expect(processExitsWith: .success) { try await Self.useUpDescriptors() }
     }

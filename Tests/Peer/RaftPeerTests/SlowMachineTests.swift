@@ -4,10 +4,12 @@ import RaftPeer
 import RaftTesting
 import Testing
 
-@Suite("A slow state machine costs no leadership", .limited)
+@Suite("A slow state machine does not cause an election", .limited)
 struct SlowMachineTests {
-    /// Proposes while `gate` is shut for longer than any election timeout, and expects that the work
-    /// goes on, the term stays, and every proposal succeeds.
+    /// Proposes commands while `gate` stays shut for longer than any election timeout.
+    ///
+    /// Expects that the leader's work continues, the term does not change, and every proposal
+    /// succeeds.
     private func expectPatience(of trio: Trio, at gate: Gate, bytes: Int) async throws {
         let peer = try await trio.leader().peer
         let term = try await peer.lead { term in
@@ -22,7 +24,7 @@ struct SlowMachineTests {
         for peer in trio.peers.values { #expect(await peer.status.term == term) }
     }
 
-    @Test("while apply blocks on all peers, the work goes on and the proposals wait")
+    @Test("while apply blocks on all peers, the leader keeps its leadership and proposals wait")
     func apply() async throws {
         let gate = Gate()
         try await Trio.running(timing: Trio.patient, machine: Tally(applying: gate)) { trio in
@@ -30,7 +32,8 @@ struct SlowMachineTests {
         }
     }
 
-    @Test("while snapshot() blocks on all peers, the work goes on and the proposals wait")
+    @Test(
+        "while snapshot() blocks on all peers, the leader keeps its leadership and proposals wait")
     func snapshot() async throws {
         let gate = Gate()
         try await Trio.running(timing: Trio.patient, machine: Tally(saving: gate)) { trio in
@@ -38,7 +41,9 @@ struct SlowMachineTests {
         }
     }
 
-    @Test("peers that restart have a leader, and answer, while they apply their logs")
+    @Test(
+        "restarted peers elect a leader and answer queries while they are still applying their logs"
+    )
     func restart() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             try await trio.leader().peer.propose(100, of: [1])
@@ -55,7 +60,9 @@ struct SlowMachineTests {
         }
     }
 
-    @Test("a follower whose apply blocks takes only a few megabytes, and then proposals wait")
+    @Test(
+        "a follower whose apply blocks accepts only a few megabytes of entries, after which proposals wait"
+    )
     func follower() async throws {
         try await Trio.running(count: 2, timing: Trio.patient, machine: Tally(applying: Gate())) {
             trio in

@@ -35,17 +35,19 @@ private final class Ledger: StateMachine {
     func hash(into hasher: inout Hasher) {}
 }
 
-/// A state machine that notices when it has a copy, as a dictionary does.
+/// A state machine that detects when its value has been copied, as a copy-on-write collection does.
 private struct Original: StateMachine {
     private var storage = Gate()
     private let saving: Gate
     private var count = 0
 
-    /// How many commands found a copy.
+    /// The number of commands that were applied while a copy of the state machine existed.
     private(set) var copies = 0
 
-    /// The commands so far, and the snapshots that lacked some of them; shared with all copies.
+    /// Counts the applied commands, across all copies of the state machine.
     private let applied = Gate(admitting: .max)
+
+    /// Counts the snapshots that lacked an applied command, across all copies of the state machine.
     let outdated = Gate(admitting: .max)
 
     init(saving: Gate) { self.saving = saving }
@@ -69,11 +71,11 @@ private struct Original: StateMachine {
     }
 }
 
-@Suite("A snapshot is taken of the state machine itself", .serialized, .limited)
+@Suite("A snapshot is taken from the state machine itself, not from a copy", .serialized, .limited)
 struct SnapshotTests {
     private let id = NodeID(1)
 
-    /// Proposes enough for three snapshots, and holds the first one up.
+    /// Proposes enough commands for three snapshots, and blocks the first snapshot for a while.
     private func load(_ peer: Peer<some StateMachine>, of trio: Trio, _ gate: Gate) async throws {
         defer { gate.open() }
         try await peer.lead { _ in }
@@ -87,7 +89,9 @@ struct SnapshotTests {
         try await peer.propose([1])
     }
 
-    @Test("a state machine that is a class counts each command once, even after a restart")
+    @Test(
+        "a state machine that is a class applies each command exactly once across a snapshot and a restart"
+    )
     func reference() async throws {
         let trio = try Trio(count: 1)
         let gate = Gate()
@@ -100,7 +104,9 @@ struct SnapshotTests {
         }
     }
 
-    @Test("the state is never copied, and no snapshot is out of date")
+    @Test(
+        "taking a snapshot never copies the state machine, and the snapshot includes every applied command"
+    )
     func original() async throws {
         let trio = try Trio(count: 1)
         let gate = Gate()
@@ -114,7 +120,9 @@ struct SnapshotTests {
         }
     }
 
-    @Test("after the loss of two disks, the last peer's state goes on far ahead of every log")
+    @Test(
+        "after two of three disks are lost, the cluster recovers the survivor's state at a much higher log index"
+    )
     func recovery() async throws {
         try await Trio.running { trio in
             try await trio.insist(on: [0])

@@ -3,9 +3,9 @@ import RaftPeer
 import RaftTesting
 import Testing
 
-@Suite("A peer says whether it has caught up, and listens where it is told", .serialized, .limited)
+@Suite("A peer's catch-up status and listen address", .serialized, .limited)
 struct StatusTests {
-    @Test("a restarted follower has caught up only when it has applied the log")
+    @Test("a restarted follower reports that it has caught up only after it has applied the log")
     func caughtUp() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let (leader, peer) = try await trio.leader()
@@ -25,10 +25,12 @@ struct StatusTests {
         }
     }
 
-    @Test("a peer whose address is not this machine's advises listen:, and runs with it")
+    @Test(
+        "a peer whose address is not local suggests the listen argument, and runs when that argument is given"
+    )
     func listen() async throws {
         let directory = try TemporaryDirectory()
-        // An address for documentation; a peer that is alone sends nothing.
+        // This address is reserved for documentation. The only peer of a cluster sends nothing.
         try directory.write(
             #"{"cluster":"test","peers":[{"id":1,"address":"192.0.2.1:7001"}]}"#, to: "cluster.json"
         )

@@ -4,7 +4,9 @@ import Testing
 
 @Suite("A planned stop", .limited)
 struct StopTests {
-    @Test("callers whose commands are refused get the refusal, not an unknown outcome")
+    @Test(
+        "while a leader stops, callers whose commands were never appended get stopped, not outcomeUnknown"
+    )
     func refusals() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             for _ in 0..<5 {

@@ -2,7 +2,8 @@ import Raft
 import RaftPOSIX
 import RaftPeer
 
-/// Adds up the first byte of each command.
+/// A state machine that adds up the first byte of each command, and that a test can block or slow
+/// down.
 struct Tally: StateMachine {
     /// The gates that `apply` and `snapshot()` have to pass, until the state is restored.
     var applying: Gate?
@@ -22,13 +23,13 @@ struct Tally: StateMachine {
     /// Whether this state was restored from a snapshot.
     var isRestored = false
 
-    /// With this first byte, snapshots become too large to send.
+    /// A command that begins with this byte makes snapshots too large to send.
     static let swell: UInt8 = 251
 
-    /// Whether snapshots are empty, as after an error of an encoder.
+    /// Whether snapshots are empty, as they would be after an encoding error.
     var cannotEncode = false
 
-    /// This first byte turns ``cannotEncode`` on or off.
+    /// A command that begins with this byte toggles ``cannotEncode``.
     static let spoil: UInt8 = 252
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
@@ -54,11 +55,11 @@ extension Tally {
     }
 }
 
-/// Blocks threads while a test keeps it shut.
+/// Blocks the threads that call `pass()` until the test opens the gate, and counts their calls.
 final class Gate: Hashable, Sendable {
     private let state: Locked<(admitted: Int, arrivals: Int)>
 
-    /// A gate that lets this many calls pass.
+    /// Creates a gate that lets the given number of calls pass.
     init(admitting count: Int = 0) { state = Locked((count, 0)) }
 
     /// How many calls have come to the gate, including those that wait.

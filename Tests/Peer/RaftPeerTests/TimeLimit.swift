@@ -4,7 +4,10 @@ import Testing
 ///
 /// The trait `timeLimit` only cancels a test, which does not end a wait for a thread that is stuck.
 struct TimeLimit: SuiteTrait, TestTrait, TestScoping {
-    /// Only the seconds count in which tasks run, because other tests may occupy all threads for long.
+    /// The limit in seconds.
+    ///
+    /// Only seconds in which tasks can run are counted, because other tests may occupy all threads
+    /// for a long time.
     private static let seconds = 300
 
     var isRecursive: Bool { true }

@@ -7,7 +7,7 @@ import RaftVerdict
 import RaftWire
 import Testing
 
-/// The peers of a cluster in this process.
+/// Runs the peers of a cluster, three by default, inside the test process.
 final class Trio {
     let cluster: Cluster
     private(set) var peers: [NodeID: Peer<Tally>] = [:]
@@ -22,7 +22,7 @@ final class Trio {
     /// The log lines of all peers.
     let lines = Locked([String]())
 
-    /// A timing with which a busy machine costs no leadership.
+    /// A timing that is slow enough that a busy test machine does not cause an election.
     static let patient = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
 
     var configuration: String { cluster.directory.file("cluster.json") }
@@ -86,7 +86,9 @@ final class Trio {
         try await run.value
     }
 
-    /// Waits until all peers name one leader; before that, a slow rival can still depose it.
+    /// Waits until all peers know a leader in the same term.
+    ///
+    /// Before that, a slow candidate could still depose the leader.
     private func awaitAgreement() async throws {
         try await waitUntil("one leader") {
             var all: [PeerStatus] = []
@@ -105,7 +107,9 @@ final class Trio {
         }
     }
 
-    /// Proposes a command that may take effect twice, until a leader confirms it.
+    /// Proposes a command repeatedly until a leader confirms it.
+    ///
+    /// The command may take effect more than once.
     func insist(on command: [UInt8]) async throws {
         _ = try await eventually("a confirmation") { try? await leader().peer.propose(command) }
     }
@@ -113,25 +117,28 @@ final class Trio {
     /// Stops a follower and fills the log, so that this follower needs a snapshot.
     func fillLog(without follower: NodeID) async throws {
         try await stop(follower)
-        // The leader keeps all entries that a follower lacks while that one counts as live.
+        // The leader keeps all entries that a follower lacks for as long as the follower counts as
+        // live.
         try await Task.sleep(for: Self.patient.electionTimeout.lowerBound)
         try await fillLog()
     }
 
-    /// Proposes until the log has outgrown the size for a snapshot.
+    /// Proposes commands until the log exceeds the snapshot threshold.
     func fillLog() async throws {
         for _ in 0..<8 { try await insist(on: [UInt8](repeating: 0, count: 150_000)) }
     }
 }
 
+/// The error that `eventually` throws when it gives up.
 struct NeverCame: Error { let expected: String }
 
-/// Repeats a look until it finds something.
-func eventually<Value>(_ expected: String, _ look: () async throws -> Value?) async throws -> Value
+/// Calls `poll` repeatedly until it returns a value.
+func eventually<Value>(_ expected: String, _ poll: () async throws -> Value?) async throws -> Value
 {
-    // The limit counts looks, because other tests may occupy all threads for minutes.
+    // The limit counts attempts instead of time, because other tests may occupy all threads for
+    // minutes.
     for _ in 0..<20_000 {
-        if let value = try await look() { return value }
+        if let value = try await poll() { return value }
         try await Task.sleep(for: .milliseconds(5))
     }
     throw NeverCame(expected: expected)
@@ -160,9 +167,10 @@ extension Trio {
         try await eventually(code.rawValue) { try verdict().findings.first { $0.code == code } }
     }
 
-    /// Waits for the finding that a peer behind a shut gate is warming.
+    /// Waits for the finding that a peer is warming up, while a shut gate blocks its state machine.
     ///
-    /// If other tests occupy all threads for 10 s, the peer is blocked until a command passes.
+    /// If other tests occupy all threads for 10 s, the peer is reported as blocked instead. This
+    /// method then lets one command through to clear that finding.
     func warming(_ id: NodeID) async throws -> Finding {
         try await eventually("a warming peer") {
             let verdict = try verdict()
@@ -174,7 +182,7 @@ extension Trio {
         }
     }
 
-    /// Whether a running peer has a record of the members.
+    /// Returns whether a running peer has a membership record.
     func hasRecord(_ id: NodeID) throws -> Bool {
         try ClusterClient(cluster.configuration).membersReports(until: .now + .seconds(1))
             .contains { $0.id == id && $0.record != nil }
@@ -213,5 +221,5 @@ extension Peer {
     }
 }
 
-/// A command of this size that adds 1.
+/// Returns a command of the given size that adds 1 to a `Tally`.
 func one(bytes: Int) -> [UInt8] { [UInt8](repeating: 1, count: bytes) }

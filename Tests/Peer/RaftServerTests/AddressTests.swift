@@ -16,7 +16,9 @@ struct AddressTests {
         rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
     }
 
-    @Test("a name is looked up at startup, and a literal address never is")
+    @Test(
+        "a peer's host name is looked up once at startup, and a literal IP address is not looked up"
+    )
     func first() {
         var rig = rig()
         start(&rig)
@@ -25,7 +27,7 @@ struct AddressTests {
         #expect(rig.actions.lookups.isEmpty, "the first one was not answered")
     }
 
-    @Test("nothing is sent to a peer or accepted from it until its name resolves")
+    @Test("nothing is sent to a peer or accepted from it until its host name resolves")
     func unknown() {
         var rig = rig()
         start(&rig)
@@ -42,7 +44,7 @@ struct AddressTests {
     }
 
     @Test(
-        "a member that the file omits keeps its known address only if its own disk answered there",
+        "a member removed from the cluster file keeps its old address only if it replied from there with its own disk id",
         arguments: [(Rig.disk(2), "router:7002"), (999, "10.0.0.2:7001")])
     func omitted(disk: UInt64, address: String) {
         let earlier = ClusterFile.Peer(
@@ -53,7 +55,7 @@ struct AddressTests {
         #expect(peers.address(of: NodeID(2)) == address)
     }
 
-    @Test("a failed look-up keeps the addresses")
+    @Test("a peer's known addresses are kept when a later lookup of its host name fails")
     func failed() {
         var rig = rig()
         start(&rig)
@@ -68,7 +70,7 @@ struct AddressTests {
         #expect(rig.messages(of: "nameUnknown").isEmpty)
     }
 
-    @Test("an unknown name is logged and retried with a backoff of up to 5 s")
+    @Test("a host name that does not resolve is logged, and retried with a backoff of up to 5 s")
     func again() {
         var rig = rig()
         start(&rig)
@@ -88,7 +90,7 @@ struct AddressTests {
         #expect(asked == [0, 1_000, 3_000, 7_000, 12_000, 17_000])
     }
 
-    @Test("while there is no leader, a silent peer's name is looked up every second")
+    @Test("while there is no leader, a silent peer's host name is looked up every second")
     func needed() {
         var rig = rig()
         start(&rig)
@@ -103,7 +105,7 @@ struct AddressTests {
         #expect(asked == [1_000, 2_000, 3_000, 4_000, 5_000, 6_000])
     }
 
-    @Test("a peer's name is looked up again only when the peer falls silent")
+    @Test("a peer's host name is looked up again only when the peer falls silent")
     func silence() {
         var rig = rig()
         start(&rig)
@@ -120,7 +122,9 @@ struct AddressTests {
         #expect(rig.server.node.leader == NodeID(2))
     }
 
-    @Test("a replaced machine that runs on does not put off the look-up of its name")
+    @Test(
+        "messages from a replaced machine that is still running do not postpone the lookup of its host name"
+    )
     func replacedMachine() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
         _ = peers.storeLookupResult(NodeID(2), endpoints: [Rig.endpoint(2)], at: .zero)
@@ -132,7 +136,9 @@ struct AddressTests {
         #expect(peers.deadline(hasLeader: true) ?? .zero > later)
     }
 
-    @Test("a late answer about a name does not replace the address that the file has since got")
+    @Test(
+        "a late lookup result does not overwrite an IP address that was since set in the cluster file"
+    )
     func lateAnswer() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
         peers.update(listed: [Rig.peer(2)], nil, without: NodeID(1), at: .zero)
@@ -140,7 +146,8 @@ struct AddressTests {
         #expect(peers.endpoint(of: NodeID(2), at: .zero) == Rig.endpoint(2))
     }
 
-    /// A rig whose two other peers have names that resolved to their usual addresses.
+    /// Returns a started rig in which the host names of peers 2 and 3 have resolved to their usual
+    /// addresses.
     private func named() -> Rig {
         let three = ClusterFile.Peer(
             id: NodeID(3), address: "three.example:7001", endpoint: nil)
@@ -150,7 +157,7 @@ struct AddressTests {
         return rig
     }
 
-    @Test("a peer can take over the address of a host that is gone")
+    @Test("a peer can take over the IP address of a silent peer whose host name no longer resolves")
     func reused() {
         var rig = named()
         rig.heartbeat(from: 2)
@@ -161,7 +168,9 @@ struct AddressTests {
         #expect(rig.server.node.leader == NodeID(3))
     }
 
-    @Test("a live peer keeps its address even if another peer's name resolves to it")
+    @Test(
+        "a live peer keeps its IP address even if another peer's host name resolves to the same address"
+    )
     func remembered() {
         var rig = named()
         rig.heartbeat(from: 3)
@@ -170,7 +179,9 @@ struct AddressTests {
         #expect(rig.server.node.durable.term == Term(6))
     }
 
-    @Test("a peer keeps its configured address even while it is silent")
+    @Test(
+        "a silent peer keeps its configured IP address even if another peer's host name resolves to it"
+    )
     func configured() {
         var rig = rig()
         start(&rig)
@@ -182,7 +193,9 @@ struct AddressTests {
         }
     }
 
-    @Test("an IPv4 socket uses a name's IPv4 address, and an IPv6 socket uses the first address")
+    @Test(
+        "an IPv4 socket sends to a host's IPv4 address, and an IPv6 socket sends to the host's first address"
+    )
     func families() {
         let six = SocketAddress(.ipv6(high: 0x2001_0DB8_0000_0000, low: 2), port: 7_001)
         for (family, destination) in [(SocketAddress.Family.ipv4, Rig.endpoint(2)), (.ipv6, six)] {
@@ -196,10 +209,10 @@ struct AddressTests {
     }
 }
 
-@Suite("An address and a port")
+@Suite("Socket addresses")
 struct EndpointTests {
     @Test(
-        "addresses are printed in standard notation",
+        "IPv4 and IPv6 socket addresses are printed in standard notation",
         arguments: [
             (SocketAddress(.ipv4(0x0A00_0001), port: 7_001), "10.0.0.1:7001"),
             (SocketAddress(.ipv6(high: 0, low: 1), port: 1), "[::1]:1"),

@@ -14,7 +14,8 @@ struct BeliefTests {
         #expect(rig.sent.map(\.to) == [2])
     }
 
-    @Test("peer 3's vote request from peer 2's address is dropped as a stranger's")
+    @Test(
+        "a vote request that names peer 3 as its sender but comes from peer 2's address is dropped")
     func anotherPeersAddress() {
         var rig = Rig()
         let before = rig.server.node
@@ -25,7 +26,7 @@ struct BeliefTests {
         #expect(rig.dropped(.stranger) == "1")
     }
 
-    @Test("a message from a peer's host but another port is dropped as a stranger's")
+    @Test("a message that comes from a peer's host but from the wrong port is dropped")
     func anotherPort() {
         var rig = Rig()
         let before = rig.server.node
@@ -34,7 +35,7 @@ struct BeliefTests {
         #expect(rig.dropped(.stranger) == "1")
     }
 
-    @Test("a message for another peer changes nothing")
+    @Test("a message that is addressed to another peer is dropped")
     func misaddressed() {
         var rig = Rig()
         let before = rig.server.node
@@ -43,7 +44,9 @@ struct BeliefTests {
         #expect(rig.dropped(.misaddressed) == "1")
     }
 
-    @Test("the cluster name must match exactly", arguments: ["demo2", "dem", "Demo"])
+    @Test(
+        "a message is dropped unless its cluster name matches exactly",
+        arguments: ["demo2", "dem", "Demo"])
     func otherCluster(_ name: String) {
         var rig = Rig()
         let before = rig.server.node
@@ -52,7 +55,9 @@ struct BeliefTests {
         #expect(rig.dropped(.otherCluster) == "1")
     }
 
-    @Test("truncated datagrams, invalid JSON and unsolicited replies are counted by reason")
+    @Test(
+        "truncated datagrams, invalid JSON and unsolicited replies are dropped and counted by reason"
+    )
     func nonsense() {
         var rig = Rig()
         rig.take(.datagram(IncomingDatagram([123], from: Rig.endpoint(2), isTruncated: true)))
@@ -66,7 +71,7 @@ struct BeliefTests {
         #expect(rig.metric("raft_datagrams_received_total") == "3")
     }
 
-    @Test("every sent datagram is counted, including replies to clients")
+    @Test("the metric for sent datagrams counts replies to clients as well as messages to peers")
     func sent() {
         var rig = Rig()
         var given = 0
@@ -80,7 +85,7 @@ struct BeliefTests {
         #expect(rig.metric("raft_datagrams_sent_total") == "4")
     }
 
-    @Test("an IPv6 socket recognizes an IPv4 peer by its mapped address")
+    @Test("an IPv6 socket recognizes an IPv4 peer by its IPv4-mapped address")
     func mapped() {
         var rig = Rig(reaching: .ipv6)
         rig.heartbeat(
@@ -89,7 +94,9 @@ struct BeliefTests {
         #expect(rig.actions.datagrams.map(\.destination) == [Rig.endpoint(2)])
     }
 
-    @Test("refused datagrams are summarized once a minute, by source and reason")
+    @Test(
+        "dropped datagrams are summarized in one log line after a minute, grouped by source and reason"
+    )
     func summary() {
         var rig = Rig()
         for port in UInt16(1)...5 {
@@ -110,7 +117,7 @@ struct BeliefTests {
         #expect(rig.messages(of: "datagramsRefused").count == 1)
     }
 
-    @Test("a steady stream of refused datagrams gets a summary every minute")
+    @Test("a steady stream of dropped datagrams produces one summary in the log every minute")
     func steadySummary() {
         var rig = Rig()
         for _ in 1...9 {
@@ -121,7 +128,7 @@ struct BeliefTests {
         #expect(rig.messages(of: "datagramsRefused") == [line, line, line])
     }
 
-    @Test("a summary has at most eight groups in any flood")
+    @Test("the log summary of dropped datagrams lists at most eight sources")
     func boundedSummary() {
         var rig = Rig()
         for host in UInt32(1)...20 {
@@ -133,7 +140,7 @@ struct BeliefTests {
         #expect(line.hasSuffix(", 12 from elsewhere"))
     }
 
-    @Test("a flood from strangers is throttled, but a peer's heartbeat gets through")
+    @Test("a flood of client queries is rate-limited, but a peer's heartbeat still gets through")
     func flood() {
         var rig = Rig()
         for _ in 1...1_000 { _ = rig.ask(.state) }
@@ -146,7 +153,7 @@ struct BeliefTests {
         #expect(rig.state() == nil)
     }
 
-    @Test("the budget for strangers allows a burst plus 2,000 queries a second")
+    @Test("the rate limiter allows an initial burst plus 2,000 queries per second")
     func budget() {
         var budget = DatagramRateLimiter(at: .zero)
         let taken = (1...25_000).count { query in
@@ -155,7 +162,9 @@ struct BeliefTests {
         #expect(taken == DatagramRateLimiter.burst + 10 * 2_000)
     }
 
-    @Test("a page costs as much of a stranger's budget as four other queries")
+    @Test(
+        "a query for metrics or leader changes counts as four ordinary queries against the rate limit"
+    )
     func floodOfPages() {
         for query in [Query.leaderChanges(after: 0), .metrics(after: 0)] {
             var rig = Rig()
@@ -164,7 +173,9 @@ struct BeliefTests {
         }
     }
 
-    @Test("a flood of queries from a peer's address is throttled, but its heartbeat gets through")
+    @Test(
+        "a flood of queries from a peer's address is rate-limited, but the peer's heartbeat still gets through"
+    )
     func floodInAName() {
         var rig = Rig()
         for _ in 1...1_000 { _ = rig.ask(.state, from: Rig.endpoint(2)) }
@@ -176,7 +187,7 @@ struct BeliefTests {
 
 @Suite("Delivery errors from the network")
 struct RefusalTests {
-    @Test("a refused datagram to the leader is a hint that its process is gone")
+    @Test("a follower suspects that the leader is dead when the leader's host refuses a datagram")
     func leader() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -185,7 +196,9 @@ struct RefusalTests {
         #expect(rig.metric("raft_datagrams_unsent_total", ",reason=\"refused\"") == "1")
     }
 
-    @Test("fifty clients that close their sockets early do not cast suspicion on the leader")
+    @Test(
+        "a follower does not suspect the leader when clients on the leader's host close their sockets early"
+    )
     func clients() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -201,7 +214,8 @@ struct RefusalTests {
     }
 
     @Test(
-        "other delivery failures are counted by reason", arguments: SendFailure.allCases)
+        "a send failure is counted by reason and does not change the Raft state",
+        arguments: SendFailure.allCases)
     func undelivered(_ failure: SendFailure) {
         var rig = Rig()
         let before = rig.server.node

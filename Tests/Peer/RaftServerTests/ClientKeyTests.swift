@@ -7,7 +7,8 @@ import Testing
 
 @Suite("Client keys")
 struct ClientKeyTests {
-    @Test("read-only queries need no signature, and the state names the signing key")
+    @Test(
+        "read-only queries need no signature, and the GetState reply names the peer's signing key")
     func queries() {
         var keyed = KeyedRig()
         for query in [Query.state, .leaderChanges(after: 0), .metrics(after: 0)] {
@@ -37,7 +38,9 @@ struct ClientKeyTests {
         #expect(keyed.ask(forged) == [])
     }
 
-    @Test("a signed, fresh Transfer is accepted from any address, but only once")
+    @Test(
+        "a signed Transfer request is accepted from any address after a challenge, but cannot be replayed"
+    )
     func transfer() {
         var keyed = KeyedRig()
         var client = keyed.client()
@@ -62,7 +65,9 @@ struct ClientKeyTests {
         #expect(client.receive(keyed.ask(fresh).first ?? []) == .challenged)
     }
 
-    @Test("Drain and Undrain are accepted from any address, but only if signed and fresh")
+    @Test(
+        "Drain and Undrain requests take effect only if they are signed and answer the peer's challenge"
+    )
     func drain() {
         for (query, isDrained) in [(Query.drain, true), (.undrain, false)] {
             var keyed = KeyedRig()
@@ -82,7 +87,9 @@ struct ClientKeyTests {
         }
     }
 
-    @Test("Vouch must be signed and fresh, even from the local machine")
+    @Test(
+        "a Vouch request, which grants voting rights, must be signed even if it comes from the local machine"
+    )
     func vouch() {
         let empty = DurableState(term: .zero, vote: nil, votingRights: nil)
         var keyed = KeyedRig()
@@ -97,7 +104,9 @@ struct ClientKeyTests {
         #expect(keyed.rig.messages(of: "votingRightsVouched").count == 1)
     }
 
-    @Test("if unsigned datagrams are accepted, an unsigned Transfer must come from loopback")
+    @Test(
+        "if unsigned datagrams are allowed, an unsigned Transfer request must come from a loopback address"
+    )
     func lenientTransfer() {
         var keyed = KeyedRig(.accepted)
         let unsigned = KeyedRig.query(.transfer(to: nil))

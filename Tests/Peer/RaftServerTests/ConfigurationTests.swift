@@ -12,7 +12,10 @@ struct ConfigurationTests {
     ).digest
     private static let others = Rig.settings(peers: [1, 2, 4].map(Rig.peer)).digest
 
-    /// With a record, the ids of a file are only a wish.
+    /// The settings of a peer without a membership record.
+    ///
+    /// Only such a peer compares the ids in the cluster files, because with a record the file
+    /// merely lists the desired members.
     private static let fixed = Rig.settings().fixed
 
     @Test(
@@ -57,7 +60,7 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "the log says once what differs, as far as it is known",
+        "a configuration mismatch is logged once, with a description of what differs",
         arguments: [
             (Rig.settings(), slower, "another heartbeat or election timeout"),
             (fixed, larger, "5 peers, this one 3"), (fixed, others, "other ids"),
@@ -79,7 +82,7 @@ struct ConfigurationTests {
         #expect(rig.server.node.leader == NodeID(2))
     }
 
-    @Test("different addresses cause only a warning")
+    @Test("a peer whose cluster file differs only in an address is accepted, with one warning")
     func layout() {
         let moved = ClusterFile.Peer(
             id: NodeID(3), address: "10.0.0.9:7001", endpoint: Rig.endpoint(9))
@@ -91,14 +94,14 @@ struct ConfigurationTests {
         #expect(rig.dropped(.otherConfiguration) == "0")
     }
 
-    @Test("a fixed cluster accepts a message without a configuration digest")
+    @Test("a peer without a membership record accepts a message that has no configuration digest")
     func earlierVersion() {
         var rig = Rig(Self.fixed)
         rig.heartbeat(from: 2, configuration: nil)
         #expect(rig.server.node.leader == NodeID(2))
     }
 
-    @Test("peer messages and GetState carry the sender's configuration digest")
+    @Test("peer messages and GetState replies carry the sender's configuration digest")
     func told() throws {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -111,7 +114,7 @@ struct ConfigurationTests {
         #expect(rig.state()?.configuration == digest)
     }
 
-    @Test("the order of the peers in the file makes no difference")
+    @Test("the order of the peers in the cluster file does not affect the configuration digest")
     func order() {
         let digest = Rig.settings(peers: [3, 1, 2].map(Rig.peer)).digest
         #expect(digest == Rig.settings().digest)

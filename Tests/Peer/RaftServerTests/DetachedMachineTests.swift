@@ -4,13 +4,14 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A state machine with a thread of its own")
+@Suite("A state machine that runs on its own thread")
 struct DetachedMachineTests {
     private func position(_ index: UInt64, term: UInt64 = 5) -> LogPosition {
         LogPosition(term: Term(term), index: LogIndex(index))
     }
 
-    /// A log of term 4 whose entries count 64 KiB each, so that four of them fill the queue.
+    /// Returns a log of term 4 whose entries count as 64 KiB each, so that four entries fill the
+    /// state machine's queue.
     private func largeLog(_ count: UInt64) -> Log {
         Log(DetachedRig.entries(1...count, term: 4, bytes: (1 << 16) - 24))
     }
@@ -24,7 +25,7 @@ struct DetachedMachineTests {
     }
 
     @Test(
-        "the log grows by four times a small snapshot, but only by the size of a large one",
+        "a snapshot is due when the log exceeds four times a small previous snapshot, or the size of a large one",
         arguments: [(1, 4), (20, 48), (50, 50)])
     func longestLog(snapshotMebibytes: Int, logMebibytes: Int) {
         let data = [UInt8](repeating: 0, count: snapshotMebibytes << 20)
@@ -38,14 +39,16 @@ struct DetachedMachineTests {
         #expect(begins == [false, true])
     }
 
-    /// A leader with its lease, whose state machine has done nothing yet.
+    /// Returns a leader that holds its lease, and whose state machine has not run any job yet.
     private func leader(_ settings: ServerSettings, log: Log = Log()) -> DetachedRig {
         var leader = DetachedRig(settings, log: log)
         leader.run { $0.node.lease(at: $0.now) != nil }
         return leader
     }
 
-    @Test("the queue holds 256 KiB, the loop rests meanwhile, and every command comes once")
+    @Test(
+        "the state machine's queue holds at most 256 KiB, and every command is still applied exactly once"
+    )
     func capacity() {
         var peer = leader(settings(alone: true), log: largeLog(10))
         peer.run(for: .milliseconds(500))
@@ -55,7 +58,7 @@ struct DetachedMachineTests {
         #expect(peer.done.commands == Array(1...10))
     }
 
-    @Test("a proposal is answered only when its command has room in the queue")
+    @Test("a proposal is answered only when the state machine's queue has room for its command")
     func proposal() {
         var peer = leader(settings(alone: true), log: largeLog(4))
         peer.take(.command([1], ticket: 1))
@@ -65,7 +68,9 @@ struct DetachedMachineTests {
         #expect(peer.answers.map(\.outcome) == [.applied(position(6), response: [])])
     }
 
-    @Test("a command is not queued before it can be confirmed, while an earlier lease may run")
+    @Test(
+        "a command is not queued for the state machine until the previous leader's lease has expired"
+    )
     func earlierLease() throws {
         var peer = DetachedRig()
         peer.run { $0.node.isLeader }
@@ -80,7 +85,7 @@ struct DetachedMachineTests {
         #expect(peer.answers.count == 1)
     }
 
-    @Test("a read waits for the commands before it, but not for later ones")
+    @Test("a read waits for earlier commands to be applied, but not for later commands")
     func read() {
         var peer = leader(settings(alone: true), log: largeLog(6))
         peer.take(.read(ticket: 1))
@@ -98,7 +103,7 @@ struct DetachedMachineTests {
         #expect(peer.server.peer.applyState?.isCurrent == false)
     }
 
-    @Test("the work starts only when the commands of earlier terms are applied")
+    @Test("the leader's work starts only after the commands of earlier terms have been applied")
     func work() {
         var peer = leader(settings(alone: true), log: Log(DetachedRig.entries(1...3, term: 4)))
         peer.take(.workWaiting)
@@ -111,7 +116,7 @@ struct DetachedMachineTests {
         #expect(peer.server.peer.hasCaughtUp)
     }
 
-    @Test("a follower that is 4 MiB behind answers, but acknowledges no new entry until it is not")
+    @Test("a follower stops acknowledging new entries while its state machine is 4 MiB behind")
     func behind() {
         var peer = DetachedRig(settings(), log: largeLog(69))
         #expect(peer.follow(commit: 68) == LogIndex(69))
@@ -123,7 +128,9 @@ struct DetachedMachineTests {
         #expect(peer.follow(commit: 71) == LogIndex(71))
     }
 
-    @Test("a follower has caught up with what its first leader had committed, whatever follows")
+    @Test(
+        "a follower counts as caught up once it has applied the entries that its first leader had committed"
+    )
     func catchUp() {
         var peer = DetachedRig()
         for index in 1...4 as ClosedRange<UInt64> {
@@ -135,7 +142,7 @@ struct DetachedMachineTests {
         #expect(peer.server.peer.hasCaughtUp)
     }
 
-    @Test("a follower has not caught up while its new leader does not know what is committed")
+    @Test("a follower does not count as caught up while its new leader has not committed anything")
     func newLeader() {
         var peer = DetachedRig(log: Log(DetachedRig.entries(1...3, term: 4)))
         peer.follow(commit: 0)
@@ -146,7 +153,9 @@ struct DetachedMachineTests {
         #expect(peer.server.peer.hasCaughtUp)
     }
 
-    @Test("one snapshot is taken at a time, and the next one has everything since then")
+    @Test(
+        "only one snapshot is taken at a time, and the next snapshot covers all commands applied meanwhile"
+    )
     func oneSnapshot() {
         var peer = leader(settings(alone: true, leastLogBytes: 1))
         for ticket in 1...3 as ClosedRange<UInt64> { peer.take(.command([1], ticket: ticket)) }
@@ -158,7 +167,9 @@ struct DetachedMachineTests {
         #expect(peer.node.snapshot?.last == position(4))
     }
 
-    @Test("a snapshot waits for a backlog until it would replace two thirds of the log")
+    @Test(
+        "while the state machine has a backlog, a snapshot is delayed until it would cover two thirds of the log"
+    )
     func backlog() {
         var peer = DetachedRig(settings(leastLogBytes: 1), log: largeLog(30))
         peer.follow(commit: 30)
@@ -166,7 +177,9 @@ struct DetachedMachineTests {
         #expect(peer.queue.snapshots == [21])
     }
 
-    @Test("of the leader's snapshots that wait for the queue, only the last is restored")
+    @Test(
+        "if several snapshots from the leader are waiting for the state machine, only the latest is restored"
+    )
     func restore() {
         var peer = DetachedRig(settings(), log: largeLog(6))
         peer.follow(commit: 6)
@@ -183,7 +196,9 @@ struct DetachedMachineTests {
             ])
     }
 
-    @Test("a follower is warming while it applies commands a second late, but not while it is busy")
+    @Test(
+        "a follower reports that it is warming up only while its state machine lags by a second or more"
+    )
     func lag() {
         var peer = DetachedRig()
         peer.follow(DetachedRig.entries(1...1, term: 5), commit: 1)
@@ -202,7 +217,9 @@ struct DetachedMachineTests {
         #expect(warming == [7, 8])
     }
 
-    @Test("a recovering leader appends nothing and starts no work until it has skipped ahead")
+    @Test(
+        "during a recovery, the leader accepts no command and starts no work until its log index has skipped ahead"
+    )
     func recovery() {
         var settings = settings(alone: true)
         let member = MembershipRecord.Member(

@@ -3,7 +3,9 @@ import RaftWire
 
 @testable import RaftServer
 
-/// Peer 1 as the library runs it; the test plays its state machine's thread and the other peers.
+/// Drives peer 1 as the `RaftPeer` library does, with its state machine outside the event loop.
+///
+/// The test plays the state machine's thread and the other peers.
 struct DetachedRig {
     typealias Input = EmbeddedServer<DetachedStateMachine>.Input
 
@@ -11,18 +13,22 @@ struct DetachedRig {
     var now = Instant.zero + .seconds(1_000)
     private var generator = SplitMix64(seed: 1)
 
-    /// The jobs that are not done yet, and those that are.
+    /// The state machine's jobs that have not run yet.
     private(set) var queue: [StateMachineJob] = []
+
+    /// The state machine's jobs that have run.
     private(set) var done: [StateMachineJob] = []
 
-    /// Everything since the start.
+    /// All responses to clients since the start.
     private(set) var answers: [ClientResponse] = []
+
+    /// All orders for the leader's work since the start.
     private(set) var orders: [LeaderWorkOrder] = []
 
     /// The messages that the other peers have not seen yet.
     private var sent: [Envelope] = []
 
-    /// The settings of a cluster of this size.
+    /// Returns the settings of a cluster with the given number of peers.
     static func settings(peers: UInt64 = 3) -> ServerSettings {
         Rig.settings(peers: (1...peers).map(Rig.peer))
     }
@@ -37,7 +43,7 @@ struct DetachedRig {
 
     var node: RaftNode { server.peer.node }
 
-    /// The entries with these indexes, each a command of this size.
+    /// Returns log entries with the given indexes, each with a command of `bytes` bytes.
     static func entries(_ indexes: ClosedRange<UInt64>, term: UInt64, bytes: Int = 400)
         -> [LogEntry]
     {
@@ -45,7 +51,7 @@ struct DetachedRig {
         return indexes.map { LogEntry(term: Term(term), index: LogIndex($0), command: command) }
     }
 
-    /// Takes a step, and saves at once.
+    /// Passes the inputs to the server, and confirms any resulting disk write immediately.
     mutating func take(_ inputs: Input...) {
         let output = server.handle(inputs, at: now, using: &generator)
         queue += output.actions.jobs
@@ -56,7 +62,8 @@ struct DetachedRig {
         if output.actions.peer.record != nil { take(.peer(.recordSaved(failure: nil))) }
     }
 
-    /// Does the queued jobs and those that follow, up to the first one that matches.
+    /// Runs the state machine's jobs, including newly queued ones, and stops before the first job
+    /// that matches.
     mutating func work(until isLeft: (StateMachineJob) -> Bool = { _ in false }) {
         while let job = queue.first, !isLeft(job) {
             done.append(queue.removeFirst())
@@ -69,7 +76,8 @@ struct DetachedRig {
         }
     }
 
-    /// Delivers a request of peer 2 in term 5, and returns the last entry that is acknowledged.
+    /// Delivers an AppendEntries request from peer 2 in term 5, and returns the last index that
+    /// peer 1 acknowledges.
     @discardableResult
     mutating func follow(
         _ entries: [LogEntry] = [], after previous: LogPosition? = nil, commit: UInt64,
@@ -84,7 +92,8 @@ struct DetachedRig {
         return reply.match
     }
 
-    /// Lets time pass among cooperative peers, until something is true or for this span.
+    /// Advances the clock while the other peers cooperate, until `isDone` returns true or the
+    /// duration has passed.
     mutating func run(
         for duration: Duration = .seconds(2), until isDone: (Self) -> Bool = { _ in false }
     ) {
@@ -97,6 +106,7 @@ struct DetachedRig {
         }
     }
 
+    /// Grants every pending vote request and acknowledges every pending AppendEntries request.
     mutating func oblige() {
         while !sent.isEmpty {
             let envelope = sent.removeFirst()
@@ -127,12 +137,12 @@ struct DetachedRig {
 }
 
 extension [StateMachineJob] {
-    /// The indexes of the commands.
+    /// The log indexes of the commands that these jobs apply.
     var commands: [UInt64] {
         compactMap { if case .apply(_, let position) = $0 { position.index.number } else { nil } }
     }
 
-    /// The last indexes of the snapshots to take.
+    /// The last included index of each snapshot that these jobs take.
     var snapshots: [UInt64] {
         compactMap { if case .takeSnapshot(let last) = $0 { last.index.number } else { nil } }
     }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftServer
 
-/// Keeps the last command, or all commands.
+/// A state machine whose size the test controls: it keeps either the last command or all commands.
 private struct Shelf: StateMachine {
     var bytes: [UInt8] = []
 
@@ -12,7 +12,7 @@ private struct Shelf: StateMachine {
 
     init?(snapshot: [UInt8]) { bytes = snapshot }
 
-    /// A command that begins with 1 is added, and any other replaces everything.
+    /// Appends a command that begins with 1, and replaces the whole state with any other command.
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
         bytes = (command.first == 1 ? bytes : []) + command
         return []
@@ -21,7 +21,7 @@ private struct Shelf: StateMachine {
     func snapshot() -> [UInt8] { bytes }
 }
 
-@Suite("A disk that is short of room")
+@Suite("Snapshots when disk space is low")
 struct SnapshotScheduleTests {
     /// Commits 40 kB in ten commands, reports the free bytes, and returns the snapshot, if any.
     private func snapshot(afterCommands kind: UInt8, free: Int) -> Snapshot? {
@@ -41,7 +41,7 @@ struct SnapshotScheduleTests {
         return rig.server.node.snapshot
     }
 
-    @Test("a snapshot is taken early if the room is short, it fits, and it frees room")
+    @Test("when disk space is low, a snapshot is taken early, but only if it fits and frees space")
     func early() {
         #expect(snapshot(afterCommands: 0, free: 70_000)?.data.count == 4_000)
         #expect(snapshot(afterCommands: 0, free: 150_000) == nil)
@@ -49,9 +49,12 @@ struct SnapshotScheduleTests {
         #expect(snapshot(afterCommands: 1, free: 70_000) == nil)
     }
 
-    @Test("a snapshot is taken even if every commit ends in the middle of a large value")
+    @Test(
+        "a snapshot is taken between commands even if the commit index is in the middle of a multi-entry command"
+    )
     func betweenLargeValues() {
-        // No datagram holds these entries, and only a fixed peer takes a message without one.
+        // These entries do not fit in a datagram, so the test passes the message in directly. Only
+        // a peer without a membership record accepts such a message.
         var settings = Rig.settings().fixed
         settings.snapshotThresholdBytes = 0
         var rig = Rig(settings, machine: Shelf())
@@ -70,12 +73,14 @@ struct SnapshotScheduleTests {
     }
 }
 
-@Suite("A data directory that cannot be written, or was lost")
+@Suite("A data directory that is unwritable or was lost")
 struct DiskFaultTests {
     private static let readOnly = RigInput.peer(
         .disk(.unwritable("open state", isReadOnly: true)))
 
-    @Test("a read-only disk shows in the state, the metrics and the log until it is writable")
+    @Test(
+        "a read-only disk is reported in GetState, the metrics and the log until it becomes writable again"
+    )
     func shown() {
         var rig = Rig()
         rig.take([Self.readOnly, Self.readOnly])
@@ -89,7 +94,7 @@ struct DiskFaultTests {
         #expect(rig.log.map(\.event) == ["diskUnwritable", "diskWritable"])
     }
 
-    @Test("a peer that cannot write stays in its term, so nothing waits for a save")
+    @Test("a peer with a read-only disk stays in its current term and tries to save nothing")
     func staysInTerm() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -103,7 +108,7 @@ struct DiskFaultTests {
         #expect(rig.saved == saved)
     }
 
-    @Test("a peer whose term waits for a disk that cannot be written still reports, and stops")
+    @Test("a peer that cannot save its new term still answers state queries and can be stopped")
     func heldBack() throws {
         var rig = Rig()
         var loop = EventLoop(rig.server)
@@ -131,7 +136,9 @@ struct DiskFaultTests {
         #expect(stops == [true])
     }
 
-    @Test("files that were written anew are reported for ten minutes, and the peer votes")
+    @Test(
+        "after rewriting its data files, a peer reports the fault for ten minutes but may still vote"
+    )
     func rewritten() {
         var rig = Rig()
         rig.take(.disk(.rewritten(["state", "log"])))
@@ -143,7 +150,9 @@ struct DiskFaultTests {
         #expect(rig.messages(of: "filesRewritten").count == 1)
     }
 
-    @Test("an inspection that does not end shows as a hung disk, and the leader keeps its lease")
+    @Test(
+        "an overdue check of the data files is reported as a hung disk, and the leader keeps its lease"
+    )
     func lateInspection() {
         var rig = Rig()
         rig.lead()

@@ -4,9 +4,12 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Followers that are too far away for the timing")
+@Suite("Followers whose round-trip time is too long for the election timeout")
 struct DistantFollowerTests {
-    /// Leads for some milliseconds while peer 2 answers at once, and peer 3 when `arrival` says.
+    /// Runs the leader for `duration` milliseconds.
+    ///
+    /// Peer 2 replies immediately, and `arrival` maps the time of a request to the time of peer 3's
+    /// reply.
     ///
     /// Returns the times at which peer 3 was reported as distant.
     private func lead(_ rig: inout Rig, for duration: Int, arrival: (Int) -> Int) -> [Int] {
@@ -29,7 +32,7 @@ struct DistantFollowerTests {
     }
 
     @Test(
-        "a far follower is reported at its first reply, until it is near or silent",
+        "a high-latency follower is reported as distant from its first reply until it speeds up or falls silent",
         arguments: [200, 900])
     func far(roundTrip: Int) throws {
         var rig = Rig()
@@ -46,14 +49,16 @@ struct DistantFollowerTests {
         #expect(rig.state()?.distantFollowers == [])
     }
 
-    @Test("a pause does not make a follower distant")
+    @Test("a follower that freezes once for two seconds is not reported as distant")
     func pause() {
         var rig = Rig()
         rig.lead()
         #expect(lead(&rig, for: 3_000) { max($0, 2_000) } == [])
     }
 
-    @Test("a follower that was near becomes distant only after seconds of late replies")
+    @Test(
+        "a follower that used to reply quickly is reported as distant only after two seconds of late replies"
+    )
     func busy() throws {
         var rig = Rig()
         rig.lead()

@@ -4,9 +4,13 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A peer keeps the promises that it made under a longer election timeout")
+@Suite(
+    "A restarted peer keeps its promise not to vote, even if its election timeout is now shorter")
 struct EarlierPromiseTests {
-    /// A peer with a timeout of 300 ms that has just started with this span on its disk.
+    /// Returns a peer with an election timeout of 300 ms that has just started with the given
+    /// promise duration on its disk.
+    ///
+    /// The promise duration is how long the peer promised a leader not to vote for another peer.
     private func started(
         _ milliseconds: Int?, restoring state: DurableState = Rig.voter,
         _ settings: ServerSettings = Rig.settings()
@@ -18,7 +22,8 @@ struct EarlierPromiseTests {
         return rig
     }
 
-    /// Whether the peer would now grant a pre-vote and a vote, and obey an order to stand.
+    /// Returns whether the peer would now grant a pre-vote, grant a vote, and start an election on
+    /// TimeoutNow.
     private func rights(_ rig: Rig) -> [Bool] {
         let term = rig.server.node.durable.term
         let messages: [Message] = [
@@ -53,7 +58,7 @@ struct EarlierPromiseTests {
     private let all = [true, true, true], none = [false, false, false]
 
     @Test(
-        "it neither votes nor stands until the saved span, or else the longest one, has run out",
+        "a restarted peer neither votes nor campaigns until its last promise to a leader must have expired",
         arguments: [(3_000, 3_000), (nil, 3_333)] as [(Int?, Int)])
     func waits(saved: Int?, wait: Int) {
         var rig = started(saved)
@@ -70,7 +75,9 @@ struct EarlierPromiseTests {
         #expect(spans(rig) == [300])
     }
 
-    @Test("no answer and no leader shortens a saved span, and meanwhile the peer answers no probe")
+    @Test(
+        "a restarted peer waits for its whole saved promise duration even if it hears from a leader"
+    )
     func savedSpanStays() {
         var rig = started(3_000)
         for peer in UInt64(2)...3 { answer(&rig, as: peer) }
@@ -82,7 +89,9 @@ struct EarlierPromiseTests {
         #expect(!rig.sent.contains { $0.message.isReply })
     }
 
-    @Test("without a saved span, a leader ends the wait only if it has the same timing")
+    @Test(
+        "if no promise duration was saved, only a current leader with the same timing ends the wait to vote"
+    )
     func leader() {
         var rig = started(nil)
         let slow = Timing(electionTimeout: .seconds(3) ... .seconds(5))
@@ -97,8 +106,8 @@ struct EarlierPromiseTests {
     }
 
     @Test(
-        "without a saved span, the wait ends when all others have answered this incarnation",
-        // With a record, a peer without a leader keeps asking all members.
+        "if no promise duration was saved, the wait to vote ends when all other peers answer a new probe",
+        // A peer that has a membership record and no leader keeps probing all members.
         arguments: [(Rig.settings(), [UInt64(2), 3]), (Rig.settings().fixed, [3])])
     func answers(_ settings: ServerSettings, askedAgain: [UInt64]) {
         var rig = started(nil, settings)
@@ -114,7 +123,9 @@ struct EarlierPromiseTests {
         #expect(spans(rig) == [300])
     }
 
-    @Test("a longer span is saved in the first step, and holds back the replies")
+    @Test(
+        "a peer whose election timeout has grown saves the longer promise duration before it sends any reply"
+    )
     func lengthening() {
         let rig = started(200)
         #expect(spans(rig) == [300])
@@ -125,7 +136,9 @@ struct EarlierPromiseTests {
         #expect(commit.endWriteWithoutLog().persisted.promiseDuration == .milliseconds(300))
     }
 
-    @Test("an ordinary restart neither waits nor writes")
+    @Test(
+        "a peer that restarts with an unchanged election timeout can vote at once and writes nothing"
+    )
     func ordinaryRestart() {
         var rig = started(300)
         for peer in UInt64(2)...3 { answer(&rig, as: peer) }
@@ -133,7 +146,9 @@ struct EarlierPromiseTests {
         #expect(rig.saved == [])
     }
 
-    @Test("a new cluster does not wait, and saves the span together with its first term")
+    @Test(
+        "a peer of a new cluster can vote at once, and saves its promise duration with its first term"
+    )
     func firstStart() {
         var rig = started(nil, restoring: .empty)
         answer(&rig, as: 2, isEmpty: true)
@@ -144,6 +159,6 @@ struct EarlierPromiseTests {
         #expect(spans(rig) == [300])
     }
 
-    @Test("a single peer without a saved span does not wait")
+    @Test("the only peer of a cluster does not wait at startup if no promise duration was saved")
     func single() { #expect(spans(started(nil, Rig.settings(peers: [Rig.peer(1)]))) == [300]) }
 }

@@ -5,7 +5,8 @@ import Testing
 
 @testable import RaftServer
 
-/// Peer 1, which has keys and follows peer 2, and an eavesdropper that replays mutated traffic.
+/// A server under attack: peer 1 has keys and follows peer 2, while an eavesdropper replays mutated
+/// copies of the traffic.
 private struct FuzzedServer {
     private(set) var server: RigServer
     private(set) var received = 0
@@ -172,7 +173,7 @@ struct FuzzTests {
         let refused = fuzzed.server.prometheus(at: .zero + .seconds(2_000)).lines.filter {
             $0.hasPrefix("raft_datagrams_dropped_total") && !$0.hasSuffix(" 0")
         }
-        // Each check has had something to refuse.
+        // The fuzzer must have triggered each of these checks.
         for reason in [DropReason.unauthenticated, .replayed, .malformed] {
             #expect(refused.contains { $0.contains("\"\(reason.rawValue)\"") }, "\(refused)")
         }

@@ -35,7 +35,9 @@ struct GroupCommitTests {
         actions.flatMap(\.lookups).map(\.number)
     }
 
-    @Test("entries do not delay their step, and pending entries are merged into one write")
+    @Test(
+        "appending entries does not delay a step's actions, and pending entries are merged into one write"
+    )
     func entriesOnly() {
         var commit = GroupCommit<RigActions>()
         #expect(commit.submit(step(1, saving: entries(1...1)))?.lookups == [NodeID(1)])
@@ -50,7 +52,7 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == entries(2...4))
     }
 
-    @Test("a vote holds back its step and those after it, until it is on the disk")
+    @Test("a vote delays the actions of its own step and of later steps until the vote is on disk")
     func vote() {
         var commit = GroupCommit<RigActions>()
         #expect(commit.submit(step(1, saving: vote(in: 1))) == nil)
@@ -66,7 +68,9 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == nil)
     }
 
-    @Test("a drain holds back its step until it is on the disk", arguments: [true, false])
+    @Test(
+        "a change of the drained flag delays the step's actions until the flag is on disk",
+        arguments: [true, false])
     func drain(_ isDrained: Bool) {
         var commit = GroupCommit<RigActions>()
         let change = DurableChange(state: nil, log: nil, isDrained: isDrained)
@@ -75,7 +79,7 @@ struct GroupCommitTests {
         #expect(numbers(commit.endWrite().actions) == [1])
     }
 
-    @Test("while a vote hangs on the disk, only the first 1,024 steps keep their replies")
+    @Test("while the write of a vote hangs, only the replies of the first 1,024 steps are kept")
     func hungDisk() {
         var commit = GroupCommit<RigActions>()
         _ = commit.submit(step(0, saving: vote(in: 1)))
@@ -96,7 +100,7 @@ struct GroupCommitTests {
         #expect(numbers(commit.endWrite().actions) == [2], "a later vote still holds them back")
     }
 
-    @Test("a full disk delays entries until there is space, but does not delay a vote")
+    @Test("a full disk delays log entries until there is space, but does not delay a vote")
     func fullDisk() {
         var commit = GroupCommit<RigActions>()
         _ = commit.submit(step(1, saving: entries(1...1)))
@@ -115,7 +119,7 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == nil)
     }
 
-    @Test("a tail that was replaced before it was written is never written")
+    @Test("log entries that are overwritten while they wait for the disk are never written")
     func replacedTail() {
         var commit = GroupCommit<RigActions>()
         for change in [entries(1...5), entries(3...4, term: 2)] {
@@ -126,7 +130,9 @@ struct GroupCommitTests {
         #expect(log?.start == LogIndex(1))
     }
 
-    @Test("a snapshot takes the place of the entries before it, and leaves those after it")
+    @Test(
+        "a pending snapshot replaces the pending entries that it covers, and later entries are still written"
+    )
     func snapshot() {
         var commit = GroupCommit<RigActions>()
         let last = LogPosition(term: Term(1), index: LogIndex(3))
@@ -141,7 +147,7 @@ struct GroupCommitTests {
     }
 
     @Test(
-        "of all replies to a candidate, only the grant of a pre-vote does not wait for the disk",
+        "a granted pre-vote is sent at once, and every other reply to a candidate waits for the disk",
         arguments: [true, false], [true, false])
     func preVote(isPreVote: Bool, isGranted: Bool) throws {
         var rig = Rig()

@@ -4,9 +4,11 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("What an operator reads at 3 a.m.")
+@Suite("Log messages about the health of the cluster")
 struct HealthTests {
-    @Test("the leader logs once that a follower fell silent, and once that it is back")
+    @Test(
+        "the leader logs once when a follower falls silent, and once when the follower answers again"
+    )
     func silence() {
         var rig = Rig()
         rig.lead()
@@ -60,7 +62,7 @@ struct HealthTests {
         #expect(rig.messages(of: "leaderless").count == before)
     }
 
-    @Test("a witness or drained peer without a leader logs why it does not campaign")
+    @Test("a witness or a drained peer that has no leader logs why it does not start an election")
     func unwilling() {
         let witness = ClusterFile.Peer(
             id: NodeID(1), address: "10.0.0.1:7001", endpoint: Rig.endpoint(1), priority: 0)
@@ -82,7 +84,7 @@ struct HealthTests {
         }
     }
 
-    @Test("a follower logs a second leader in its term once a minute")
+    @Test("a follower that hears from two leaders in the same term logs the conflict once a minute")
     func twoLeaders() {
         var rig = Rig()
         for _ in 0..<1_210 {
@@ -151,7 +153,7 @@ struct HealthTests {
         #expect(rig.messages(of: "evenNumber") == (count.isMultiple(of: 2) ? [words] : []))
     }
 
-    @Test("node events are logged with a name and machine-readable fields")
+    @Test("a Raft event is logged with an event name and machine-readable fields")
     func fields() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -164,7 +166,8 @@ struct HealthTests {
         #expect(awaited.fields == [.text("others", "2, 3")], "no field stands there twice")
     }
 
-    @Test("the `reason` field is a fixed keyword, and free text goes in `detail`")
+    @Test(
+        "a log line's `reason` field is a fixed keyword, and free text goes in its `detail` field")
     func reasons() {
         let peer = NodeID(2)
         let term = Term(5)

@@ -23,7 +23,9 @@ struct HeartbeatDelayTests {
         return messages
     }
 
-    @Test("a total heartbeat delay of one second is logged with advice, once a minute")
+    @Test(
+        "a leader whose heartbeats are a total of one second late logs a warning, at most once a minute"
+    )
     func logged() {
         var delay = HeartbeatDelayMonitor()
         let first = messages(&delay, heartbeats: 590, lateBy: 50)
@@ -35,7 +37,7 @@ struct HeartbeatDelayTests {
         #expect(delay.total == .milliseconds(690 * 50))
     }
 
-    @Test("small or occasional delays are not logged")
+    @Test("small or occasional heartbeat delays are not logged")
     func harmless() {
         var delay = HeartbeatDelayMonitor()
         #expect(messages(&delay, heartbeats: 1_000, lateBy: 9) == [:])
@@ -46,7 +48,8 @@ struct HeartbeatDelayTests {
         }
     }
 
-    @Test("flushes do not hide a delay, because they run on another thread")
+    @Test(
+        "time spent flushing the disk on another thread is not subtracted from the heartbeat delay")
     func flush() {
         var rig = Rig()
         rig.lead()

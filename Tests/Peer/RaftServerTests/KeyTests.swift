@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Keys between peers")
+@Suite("Authentication between peers")
 struct KeyTests {
     @Test("an unsigned heartbeat is dropped, counted, and logged once")
     func unsigned() {
@@ -22,16 +22,16 @@ struct KeyTests {
             ])
     }
 
-    @Test("the first signed heartbeat takes an extra round trip, and later ones do not")
+    @Test("the first signed heartbeat takes an extra round trip, and later heartbeats do not")
     func signed() {
         var keyed = KeyedRig()
         let first = keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
         #expect(keyed.rig.server.node.leader == NodeID(2))
-        #expect(first.believed.count == 1)
-        #expect(first.carried == 4)
+        #expect(first.accepted.count == 1)
+        #expect(first.datagramCount == 4)
         let next = keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
-        #expect(next.believed.count == 1)
-        #expect(next.carried == 2)
+        #expect(next.accepted.count == 1)
+        #expect(next.datagramCount == 2)
     }
 
     @Test("a signed datagram from an unknown session is challenged and counted, but not logged")
@@ -64,7 +64,9 @@ struct KeyTests {
         #expect(other.rig.actions.datagrams.map(\.bytes.count).reduce(0, +) <= recorded.count)
     }
 
-    @Test("a forged term, however high, does not move the term")
+    @Test(
+        "a heartbeat with the highest possible term and a forged signature does not change the peer's state"
+    )
     func forged() {
         var keyed = KeyedRig()
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
@@ -88,12 +90,12 @@ struct KeyTests {
             let opening = keyed.others[2]?.receive(
                 datagram.bytes, from: 1, at: .zero, using: &keyed.rig.generator)
             #expect(opening?.result == .challenged)
-            let carried = keyed.converse(opening?.replies.first ?? [], with: 2)
-            #expect(carried.believed.count == 1)
+            let exchange = keyed.converse(opening?.replies.first ?? [], with: 2)
+            #expect(exchange.accepted.count == 1)
         }
     }
 
-    @Test("forged datagrams cannot flood the log, even when mixed with valid ones")
+    @Test("forged datagrams cannot flood the log, even when they are mixed with valid datagrams")
     func forgedComplaints() {
         var keyed = KeyedRig()
         for name in UInt32(0)..<100 {
@@ -115,7 +117,9 @@ struct KeyTests {
         #expect(keyed.rig.messages(of: "peerUnsigned").count == 2)
     }
 
-    @Test("a valid signature from one peer does not reset the warning about another")
+    @Test(
+        "a valid signature from one peer does not make the warning about another, unsigned peer repeat"
+    )
     func complaintAboutAnother() {
         var keyed = KeyedRig()
         for _ in 1...3 {
@@ -126,7 +130,7 @@ struct KeyTests {
         #expect(keyed.rig.messages(of: "peerUnsigned").count == 1)
     }
 
-    @Test("a peer with an unknown key is rejected, and the log names the key")
+    @Test("a peer that signs with an unknown key is ignored, and the log names the key")
     func otherKey() {
         var keyed = KeyedRig(others: .test(2))
         for _ in 1...2 {
@@ -142,7 +146,7 @@ struct KeyTests {
             ])
     }
 
-    @Test("if unsigned datagrams are accepted, their count is logged once a minute")
+    @Test("if unsigned datagrams are allowed, their number is logged once a minute")
     func accepted() {
         var keyed = KeyedRig(.accepted)
         keyed.rig.heartbeat(from: 2)
@@ -160,20 +164,21 @@ struct KeyTests {
     }
 
     @Test(
-        "a peer without keys accepts signed datagrams only from peers that accept unsigned ones")
+        "a peer without keys accepts a signed datagram only if the sender itself allows unsigned datagrams"
+    )
     func withoutKeys() {
-        for (policy, isBelieved) in [(UnsignedPolicy.accepted, true), (.refused, false)] {
+        for (policy, isAccepted) in [(UnsignedPolicy.accepted, true), (.refused, false)] {
             var keyed = KeyedRig(.refused, ring: .test(1), others: .test(1), policy)
             keyed.rig = Rig()
             keyed.deliver(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), from: 2)
             keyed.deliver(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), from: 2)
-            #expect((keyed.rig.server.node.leader == NodeID(2)) == isBelieved)
-            #expect(keyed.rig.dropped(.unauthenticated) == (isBelieved ? "0" : "2"))
-            #expect(keyed.rig.messages(of: "peerSigned").count == (isBelieved ? 0 : 1))
+            #expect((keyed.rig.server.node.leader == NodeID(2)) == isAccepted)
+            #expect(keyed.rig.dropped(.unauthenticated) == (isAccepted ? "0" : "2"))
+            #expect(keyed.rig.messages(of: "peerSigned").count == (isAccepted ? 0 : 1))
         }
     }
 
-    @Test("at startup, a peer logs its keys and whether it accepts unsigned datagrams")
+    @Test("at startup, a peer logs its key ids and whether it accepts unsigned datagrams")
     func announcement() {
         for (policy, events) in [
             (UnsignedPolicy.refused, ["listening", "keysRead"]),
@@ -190,7 +195,9 @@ struct KeyTests {
         }
     }
 
-    @Test("a reload replaces the keys; an invalid file is logged, and the old keys stay")
+    @Test(
+        "reloading a valid key file replaces the keys, and reloading an invalid file keeps the old keys"
+    )
     func reload() {
         var keyed = KeyedRig(others: .test(2))
         keyed.rig.take(.keysRefused("cluster.key: line 2: expected a key"))

@@ -5,7 +5,8 @@ import Testing
 
 @testable import RaftServer
 
-/// Peer 1 with keys, plus the authenticators of peers 2 and 3.
+/// A `Rig` whose peer 1 has keys, together with authenticators that sign and verify on behalf of
+/// peers 2 and 3.
 struct KeyedRig {
     var rig: Rig
     var others: [UInt64: Authenticator] = [:]
@@ -19,7 +20,7 @@ struct KeyedRig {
         for id in UInt64(2)...3 { restart(id, ring: otherRing, otherPolicy) }
     }
 
-    /// Restarts another peer.
+    /// Gives another peer a fresh authenticator without sessions, as a restart would.
     mutating func restart(
         _ id: UInt64, ring: KeyRing = .test(1), _ policy: UnsignedPolicy = .refused
     ) {
@@ -53,17 +54,17 @@ struct KeyedRig {
     @discardableResult
     mutating func converse(
         _ bytes: [UInt8], with id: UInt64, at source: SocketAddress? = nil
-    ) -> (believed: [Message], carried: Int) {
-        let place = source ?? Rig.endpoint(id)
-        deliver(bytes, from: id, at: place)
-        var believed: [Message] = []
-        var carried = 1
+    ) -> (accepted: [Message], datagramCount: Int) {
+        let address = source ?? Rig.endpoint(id)
+        deliver(bytes, from: id, at: address)
+        var accepted: [Message] = []
+        var datagramCount = 1
         while true {
-            let datagrams = rig.actions.datagrams.filter { $0.destination == place }
-            guard !datagrams.isEmpty, carried < 20 else { return (believed, carried) }
+            let datagrams = rig.actions.datagrams.filter { $0.destination == address }
+            guard !datagrams.isEmpty, datagramCount < 20 else { return (accepted, datagramCount) }
             var replies: [[UInt8]] = []
             for datagram in datagrams {
-                carried += 1
+                datagramCount += 1
                 guard
                     let reception = others[id]?.receive(
                         datagram.bytes, from: 1, at: .zero, using: &generator)
@@ -72,12 +73,12 @@ struct KeyedRig {
                 guard reception.result == .accepted,
                     case .peer(_, _, _, let message, _)? = try? Rig.codec.decode(datagram.bytes)
                 else { continue }
-                believed.append(message)
+                accepted.append(message)
             }
-            guard !replies.isEmpty else { return (believed, carried) }
+            guard !replies.isEmpty else { return (accepted, datagramCount) }
             for bytes in replies {
-                carried += 1
-                deliver(bytes, from: id, at: place)
+                datagramCount += 1
+                deliver(bytes, from: id, at: address)
             }
         }
     }

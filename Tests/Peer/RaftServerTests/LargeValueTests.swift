@@ -14,13 +14,14 @@ extension Rig {
     fileprivate var tape: [UInt8]? { (server.peer.stateMachine?.base as? Tape)?.bytes }
 }
 
-@Suite("Large values and large snapshots")
+@Suite("Large commands and large snapshots")
 struct LargeValueTests {
     private func position(_ index: UInt64) -> LogPosition {
         index == 0 ? .zero : LogPosition(term: Term(5), index: LogIndex(index))
     }
 
-    /// A request of peer 2 with the command `[index]`, and this commit index.
+    /// Returns an AppendEntries request from peer 2 with the command `[index]` and the given commit
+    /// index.
     private func request(_ index: UInt64, commit: UInt64 = 0) -> Message {
         let entry = LogEntry(term: Term(5), index: LogIndex(index), command: [0, UInt8(index)])
         return .appendEntries(
@@ -44,7 +45,9 @@ struct LargeValueTests {
                 snapshot: SnapshotPiece(offset: 0, total: data.count, bytes: data)))
     }
 
-    @Test("all parts of a value leave at once, so that a follower needs one flush")
+    @Test(
+        "the leader sends all entries of a large command together, so that a follower needs only one flush"
+    )
     func oneBurst() {
         var leader = Rig(appliedBytesPerTurn: 1 << 16)
         leader.lead()
@@ -63,7 +66,9 @@ struct LargeValueTests {
         #expect(sent == Array(leader.server.node.log.entries.suffix(5)))
     }
 
-    @Test("a follower saves a burst at once, but not its copy from another peer's address")
+    @Test(
+        "a follower saves a burst of entries in one write, and drops an entry that comes from the wrong address"
+    )
     func burst() throws {
         var follower = Rig(appliedBytesPerTurn: 1 << 16)
         follower.heartbeat(from: 2)
@@ -74,7 +79,9 @@ struct LargeValueTests {
         #expect(follower.dropped(.stranger) == "1")
     }
 
-    @Test("a large snapshot is decoded beside the loop, and later entries wait for it")
+    @Test(
+        "a large snapshot is decoded outside the event loop, and later entries are applied only afterwards"
+    )
     func restoring() {
         var follower = Rig(appliedBytesPerTurn: 3)
         follower.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
@@ -88,7 +95,9 @@ struct LargeValueTests {
         #expect(follower.tape == [1, 2, 3, 4, 5])
     }
 
-    @Test("a snapshot that a later one has replaced is dropped", arguments: [[9], [9, 9, 9, 9]])
+    @Test(
+        "a snapshot that is still being decoded is discarded when a newer snapshot arrives",
+        arguments: [[9], [9, 9, 9, 9]])
     func replaced(later: [UInt8]) {
         var follower = Rig(appliedBytesPerTurn: 3)
         follower.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
@@ -98,7 +107,9 @@ struct LargeValueTests {
         #expect(follower.tape == later)
     }
 
-    @Test("a peer that leads while it decodes a snapshot lets nobody read before it is done")
+    @Test(
+        "a peer that becomes leader while it decodes a snapshot delays reads until the snapshot is restored"
+    )
     func leading() {
         var peer = Rig(appliedBytesPerTurn: 3)
         peer.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
@@ -109,7 +120,7 @@ struct LargeValueTests {
         #expect(peer.tape == [1, 2, 3, 4])
     }
 
-    @Test("a large snapshot that the state machine refuses is reported")
+    @Test("a follower logs that its state machine cannot decode a large snapshot")
     func unreadable() {
         var follower = Rig(appliedBytesPerTurn: 3)
         follower.hear(snapshot([255, 2, 3, 4], after: 4), from: 2)

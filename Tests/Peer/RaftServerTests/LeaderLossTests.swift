@@ -4,9 +4,10 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Every follower remembers when it lost its leader")
+@Suite("How a follower records the time at which it lost its leader")
 struct LeaderLossTests {
-    /// Peer 1, which has followed peer 2 in term 5 and last heard it this long ago.
+    /// Returns peer 1 as a follower of peer 2 in term 5, at the given time after the last
+    /// heartbeat.
     private func follower(silence: Duration = .milliseconds(60)) -> Rig {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
         rig.heartbeat(from: 2)
@@ -43,7 +44,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "a voter dates the loss by the request for an ordered election",
+        "after a TimeoutNow election, a voter records that it lost the leader when the vote request arrived",
         arguments: [ElectionCause.refused, .leadershipTransfer])
     func orderedElection(cause: ElectionCause) {
         var rig = follower()
@@ -53,7 +54,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "a voter dates the loss by the last heartbeat if the leader had fallen silent",
+        "if the leader had fallen silent, a voter records that it lost the leader at the last heartbeat",
         arguments: [false, true])
     func silentLeader(isOrdered: Bool) {
         var rig = follower(silence: .milliseconds(290))
@@ -61,21 +62,27 @@ struct LeaderLossTests {
         #expect(losses(&rig) == ["term 5, no cause, 298 ms ago"])
     }
 
-    @Test("a voter that reads the request and the result at once knows only the last heartbeat")
+    @Test(
+        "if the vote request and the new leader's heartbeat arrive together, the loss dates from the old heartbeat"
+    )
     func busyVoter() {
         var rig = follower()
         electPeer3(&rig, because: .refused, isOrdered: true, duration: .zero)
         #expect(losses(&rig) == ["term 5, no cause, 60 ms ago"])
     }
 
-    @Test("a peer that reads the last heartbeat and the whole election at once records no loss")
+    @Test(
+        "a peer that receives the last heartbeat and a whole election at once records no leaderless period"
+    )
     func pausedPeer() {
         var rig = follower(silence: .zero)
         electPeer3(&rig, because: .refused, isOrdered: true, duration: .zero)
         #expect(changes(&rig).map(\.leader) == [NodeID(2), NodeID(3)])
     }
 
-    @Test("a datagram from the restarted leader is no sign that it still led")
+    @Test(
+        "a probe from the restarted former leader does not move the recorded time of the leader's loss"
+    )
     func restartedLeader() {
         var rig = follower(silence: .milliseconds(250))
         rig.hear(.probe(Probe(term: Term(5))), from: 2)
@@ -85,7 +92,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "the successor dates the loss by the guard's order, unless the leader hung before",
+        "a dead leader's successor records the loss when TimeoutNow arrives, unless the leader was already silent",
         arguments: [(60, "term 6, refused, 0 ms ago"), (290, "term 5, refused, 290 ms ago")])
     func successor(silence: Int, expected: String) {
         var rig = follower(silence: .milliseconds(silence))
@@ -94,7 +101,9 @@ struct LeaderLossTests {
         #expect(losses(&rig) == [expected])
     }
 
-    @Test("two ages differ by the same number of milliseconds in every reply")
+    @Test(
+        "the intervals between leader changes are the same in every reply, despite rounding to milliseconds"
+    )
     func stableAges() {
         var rig = follower()
         electPeer3(&rig, because: .refused, isOrdered: true, duration: .microseconds(8_500))

@@ -4,21 +4,23 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A peer under a long lease")
+@Suite("A leader with a long lease")
 struct LongLeaseTests {
     private var rig = Rig(
         Rig.settings(peers: [Rig.peer(1)], timing: Timing(shortestTimeout: .seconds(3))))
 
     init() { rig.run(for: .seconds(10)) }
 
-    @Test("a successor waits only for the part of the lease that a client was told")
+    @Test(
+        "a leader with a 3 s lease reports only 300 ms to a client, so that a successor need not wait longer"
+    )
     mutating func told() {
         #expect(rig.lease()?.lease == .milliseconds(300))
         #expect(rig.server.peer.reportedLeaseEnd == rig.now + .milliseconds(400))
         #expect(rig.metric("raft_lease_seconds").flatMap { Double($0) } == 2.97)
     }
 
-    @Test("work in the peer's own process has a sixth of the timeout to return")
+    @Test("the leader's work is cancelled a sixth of the election timeout before the lease ends")
     mutating func notice() {
         var work = LeaderWorkController()
         var step = ServerStep(at: rig.now, seed: 1)

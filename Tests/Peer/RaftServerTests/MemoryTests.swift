@@ -6,7 +6,9 @@ import Testing
 
 @Suite("What peers remember of each other")
 struct MemoryTests {
-    /// Peer 1 of a fixed cluster, which last followed a leader under the membership `known`.
+    /// Returns peer 1 without a membership record.
+    ///
+    /// When it last followed a leader, the members were `known`.
     private func rig(_ peers: [UInt64] = [1, 2, 3], knowing known: [UInt64]) -> Rig {
         var settings = Rig.settings(peers: peers.map { Rig.peer($0) }).fixed
         settings.memory = ClusterMemory(members: known.map { NodeID($0) })
@@ -20,7 +22,9 @@ struct MemoryTests {
         return .probeReply(reply)
     }
 
-    @Test("a peer whose membership changed by more than one id logs that and may not vote")
+    @Test(
+        "a peer may not vote if its cluster file differs from the members it remembers by more than one id"
+    )
     func oldFile() {
         var old = rig(knowing: [1, 2, 3, 4, 5])
         old.take(.started(StartupInfo(at: Rig.endpoint(1))))
@@ -37,7 +41,9 @@ struct MemoryTests {
         }
     }
 
-    @Test("vouching for the file resolves doubt about the membership, but not an empty disk")
+    @Test(
+        "vouching for the cluster file lets a peer with changed members vote, but not a peer with an empty disk"
+    )
     func vouching() {
         var old = rig(knowing: [1, 2, 3, 4, 5])
         _ = old.ask(.vouch)
@@ -49,7 +55,7 @@ struct MemoryTests {
         #expect(empty.state()?.mayVote == false)
     }
 
-    @Test("the set of peers is saved as soon as a leader is heard, and only once")
+    @Test("a peer saves the list of members once, as soon as it hears from a leader")
     func savesMembers() {
         var rig = rig(knowing: [])
         rig.heartbeat(from: 2)
@@ -58,7 +64,7 @@ struct MemoryTests {
         #expect(rig.actions.memory == nil)
     }
 
-    @Test("new terms are saved together after a delay, and only if they changed")
+    @Test("the terms seen from other peers are saved after a delay, and only if they have changed")
     func savesTerms() {
         var settings = Rig.settings()
         settings.memory = ClusterMemory(members: settings.peers.map(\.id))
@@ -76,7 +82,9 @@ struct MemoryTests {
         #expect(saved.first?.leadership?.leader == NodeID(2))
     }
 
-    @Test("a probe reply gives the term in which the sender was last heard, and since when")
+    @Test(
+        "a probe reply states the latest term seen from the probing peer, and how long ago that term was first seen"
+    )
     func tells() {
         var rig = Rig()
         rig.heartbeat(from: 2, term: 5)
@@ -90,7 +98,9 @@ struct MemoryTests {
         #expect(reply.rememberedSpan == .milliseconds(50))
     }
 
-    @Test("a peer that others remember in a later term treats its disk as empty")
+    @Test(
+        "a peer gives up its voting rights if another peer remembers it in a later term than its disk holds"
+    )
     func rolledBack() {
         var rig = Rig()
         rig.hear(reply(remembering: 4), from: 2)
@@ -102,7 +112,9 @@ struct MemoryTests {
         #expect(rig.messages(of: "rolledBack").count == 1)
     }
 
-    @Test("a term that this process has reached proves a rollback only if it was seen earlier")
+    @Test(
+        "a remembered term that the peer has reached again proves a rollback only if it predates the restart"
+    )
     func ownAnswers() {
         for (duration, isProof) in [
             (Duration.zero, false), (.seconds(2), false), (.seconds(20), true),
@@ -122,7 +134,9 @@ struct MemoryTests {
         #expect(rig.messages(of: "rolledBack").isEmpty)
     }
 
-    @Test("a rolled-back leader hands over first, so that the next fencing token is new")
+    @Test(
+        "a leader whose disk was rolled back hands over before giving up its vote, so the next fencing token is new"
+    )
     func rolledBackLeader() {
         var rig = Rig()
         rig.lead()
@@ -137,7 +151,7 @@ struct MemoryTests {
         #expect(rig.state()?.mayVote == false)
     }
 
-    @Test("a second leadership in one term is logged as a possible rollback")
+    @Test("a second leader in the same term is logged as a possible disk rollback")
     func secondLeadership() {
         var settings = Rig.settings()
         settings.memory = ClusterMemory(
@@ -149,7 +163,9 @@ struct MemoryTests {
         #expect(rig.messages(of: "termLedTwice").first?.contains("rolled back") == true)
     }
 
-    @Test("even with probing off, a peer asks at startup what the others remember")
+    @Test(
+        "even with probing off, a starting peer asks the other peers which term they remember for it"
+    )
     func withoutProbing() {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
         rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
@@ -157,7 +173,7 @@ struct MemoryTests {
         #expect(rig.sent.allSatisfy { $0.message == .probe(Probe(term: Term(4))) })
     }
 
-    @Test("a peer keeps asking a live peer what it remembers until it gets an answer")
+    @Test("a peer keeps asking a live peer for the remembered term until it gets a reply")
     func asksAgain() {
         var rig = Rig()
         func probes(after duration: Duration) -> Int {

@@ -8,7 +8,7 @@ import Testing
 struct OperatingTests {
     private static let elsewhere = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
 
-    @Test("draining is saved once and shown in the state and the metrics")
+    @Test("a Drain request is saved once, and shows in GetState and the metrics until Undrain")
     func drained() {
         var rig = Rig()
         #expect(rig.state()?.isDrained == false)
@@ -23,7 +23,7 @@ struct OperatingTests {
         #expect(rig.log.map(\.event) == ["drained", "undrained"])
     }
 
-    @Test("without keys, Drain, Undrain, Pause and Vouch are accepted only from loopback")
+    @Test("without keys, Drain, Undrain, Pause and Vouch requests from another machine are refused")
     func steering() {
         for query in [Query.drain, .undrain, .pause(false), .vouch] {
             var rig = Rig()
@@ -35,7 +35,9 @@ struct OperatingTests {
         }
     }
 
-    @Test("a local Vouch lets a peer vote at once, and a remote one does not")
+    @Test(
+        "a Vouch request from the local machine lets an empty peer vote, and a remote request does not"
+    )
     func vouchedFor() {
         var rig = Rig(restoring: DurableState(term: .zero, vote: nil, votingRights: nil))
         #expect(rig.state()?.mayVote == false)
@@ -48,7 +50,7 @@ struct OperatingTests {
         #expect(rig.saved.isEmpty, "it is an empty peer's right until it enters a term")
     }
 
-    @Test("a Vouch request that is too short grants no voting rights")
+    @Test("a truncated Vouch request grants no voting rights")
     func shortVouch() {
         var rig = Rig(restoring: DurableState(term: .zero, vote: nil, votingRights: nil))
         #expect(rig.ask(.vouch, bytes: 80) == nil)
@@ -56,7 +58,7 @@ struct OperatingTests {
         #expect(rig.state()?.mayVote == false)
     }
 
-    @Test("a drained peer does not campaign after a restart")
+    @Test("a drained peer does not start an election after a restart")
     func restarted() {
         for isDrained in [false, true] {
             var settings = Rig.settings()
@@ -64,16 +66,16 @@ struct OperatingTests {
             var rig = Rig(settings)
             rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
             #expect(rig.messages(of: "drained").count == (isDrained ? 1 : 0))
-            var isStanding = false
+            var requestsVotes = false
             rig.run(for: .seconds(5)) { rig in
-                for case .requestVote in rig.sent.map(\.message) { isStanding = true }
+                for case .requestVote in rig.sent.map(\.message) { requestsVotes = true }
             }
-            #expect(isStanding != isDrained)
+            #expect(requestsVotes != isDrained)
             #expect(rig.state()?.isDrained == isDrained)
         }
     }
 
-    @Test("the state includes the priority only if some peer has one configured")
+    @Test("the GetState reply includes the priority only if some peer has a priority configured")
     func priority() {
         var plain = Rig()
         #expect(plain.state()?.priority == nil)
@@ -83,7 +85,9 @@ struct OperatingTests {
         #expect(rig.state()?.priority == 1)
     }
 
-    @Test("priorities and preempt affect only the layout digest, and only if they are set")
+    @Test(
+        "priorities and preemption change the layout part of the configuration digest, but not the safety part"
+    )
     func digest() {
         let plain = Rig.settings()
         let other = Rig.settings(peers: Rig.peers(1, 2, 1))

@@ -11,7 +11,7 @@ struct OtherClusterTests {
         "neither accepts the other until both have the same name in cluster.json"
 
     @Test(
-        "the mismatch is logged at once, without quoting an arbitrary name from the sender",
+        "a different cluster name is logged at once, without quoting arbitrary text from the sender",
         arguments: [
             ("Demo", "peer 2 is in cluster \"Demo\", this one in \"demo\": \(consequence)"),
             ("billing", "peer 2 is in another cluster than \"demo\": \(consequence)"),
@@ -26,7 +26,7 @@ struct OtherClusterTests {
         #expect(rig.messages(of: "otherCluster") == [message, message], "it was right in between")
     }
 
-    @Test("the mismatch is logged even with keys, when it invalidates the signature")
+    @Test("a different cluster name is logged even if it makes the datagram's signature invalid")
     func signed() throws {
         var keyed = KeyedRig()
         var generator = SplitMix64(seed: 3)
@@ -44,7 +44,9 @@ struct OtherClusterTests {
                 == ["peer 2 is in cluster \"Demo\", this one in \"demo\": \(Self.consequence)"])
     }
 
-    @Test("no mismatch is logged for strangers, or for datagrams dropped for other reasons")
+    @Test(
+        "no cluster name mismatch is logged for unknown senders, or for misaddressed or malformed datagrams"
+    )
     func silent() {
         var rig = Rig()
         rig.hear(KeyedRig.heartbeat(from: 2), from: 2, at: Rig.client, cluster: "Demo")

@@ -29,7 +29,8 @@ struct QueryTests {
         #expect(report.command == nil)
     }
 
-    @Test("a peer whose disk was replaced says that it may not vote")
+    @Test(
+        "a peer with an empty disk reports that it may not vote, and which peers it is waiting for")
     func mayNotVote() {
         var rig = Rig(restoring: .empty)
         let report = rig.state()
@@ -37,7 +38,7 @@ struct QueryTests {
         #expect(report?.awaitedPeers == [NodeID(2), NodeID(3)])
     }
 
-    @Test("Transfer is accepted only from a loopback address")
+    @Test("without keys, a Transfer request is accepted only from a loopback address")
     func loopbackOnly() {
         let addresses: [(SocketAddress, Bool)] = [
             (Rig.client, true), (SocketAddress(.ipv6(high: 0, low: 1), port: 9), true),
@@ -54,18 +55,20 @@ struct QueryTests {
         }
     }
 
-    @Test("::ffff:127.0.0.1 may neither order a transfer nor use the store")
+    @Test(
+        "a client at the mapped address ::ffff:127.0.0.1 may neither request a transfer nor use the store"
+    )
     func mappedLoopback() {
         var rig = Rig()
         rig.lead()
         _ = rig.ask(.transfer(to: NodeID(2)), at: .ipv6)
         #expect(rig.server.node.lease(at: rig.now) != nil)
-        let inquiry = Query.store(StoreDatagram(requestID: 1, .request(Piece(of: [0], at: 0))))
-        #expect(rig.ask(inquiry, at: .ipv6) == .store(.forbidden))
-        #expect(rig.ask(inquiry, at: .ipv4) != .store(.forbidden))
+        let request = Query.store(StoreDatagram(requestID: 1, .request(Piece(of: [0], at: 0))))
+        #expect(rig.ask(request, at: .ipv6) == .store(.forbidden))
+        #expect(rig.ask(request, at: .ipv4) != .store(.forbidden))
     }
 
-    @Test("a transfer that is accepted tells the successor to take over, at once")
+    @Test("a leader that accepts a Transfer request immediately sends TimeoutNow to the successor")
     func accepted() {
         var rig = Rig()
         rig.lead()
@@ -77,7 +80,7 @@ struct QueryTests {
         }
     }
 
-    @Test("an impossible transfer is refused with a reason")
+    @Test("an impossible leadership transfer is refused with a reason")
     func refused() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -91,7 +94,9 @@ struct QueryTests {
                 == "it is stopping, resigning or handing over to another peer")
     }
 
-    @Test("History dates a leaderless period from the old leader's last sign of life")
+    @Test(
+        "the leader history shows a leaderless period as starting at the old leader's last heartbeat"
+    )
     func history() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -106,7 +111,9 @@ struct QueryTests {
         #expect(page.changes.map(\.age) == [.milliseconds(148), .milliseconds(148), .zero])
     }
 
-    @Test("History marks a leader that was elected before the peer started, and gives the cause")
+    @Test(
+        "the leader history marks a leader that was elected before the peer started, and gives the election's cause"
+    )
     func historyAfterStart() {
         func first(_ begin: (inout Rig) -> Void) -> LeaderChange? {
             var rig = Rig()
@@ -140,7 +147,9 @@ struct QueryTests {
         #expect(first { $0.lead() }?.beganEarlier == false)
     }
 
-    @Test("History dates a leaderless period from the last heartbeat even with probing off")
+    @Test(
+        "even with probing off, the leader history shows a leaderless period as starting at the last heartbeat"
+    )
     func historyWithoutProbes() {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
         rig.heartbeat(from: 2)
@@ -153,7 +162,7 @@ struct QueryTests {
         #expect(page.changes[0].age == page.changes[1].age)
     }
 
-    @Test("all counters exist from the start, with the value 0")
+    @Test("the Prometheus counters exist from startup, with the value 0")
     func metrics() throws {
         var rig = Rig()
         guard case .metrics(let page)? = rig.ask(.metrics(after: 0)) else {
@@ -174,7 +183,7 @@ struct QueryTests {
         }
     }
 
-    @Test("every sample follows the help and the type of its metric")
+    @Test("every Prometheus sample comes after the HELP and TYPE lines of its metric")
     func headings() {
         var name: Substring = ""
         for line in Rig().server.prometheus(at: .zero).lines {

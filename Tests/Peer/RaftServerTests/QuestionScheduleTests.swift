@@ -3,13 +3,13 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("The schedule of the questions to other machines")
+@Suite("The schedule of repeated queries to other machines")
 struct QuestionScheduleTests {
     private typealias Question = QuerySchedule.OpenQuery
 
     private func at(_ milliseconds: Int) -> Instant { .zero + .milliseconds(milliseconds) }
 
-    @Test("each open question is asked at once, and then after each of its pauses")
+    @Test("an open query is sent immediately, and then repeated at its own interval")
     func repeated() {
         var schedule = QuerySchedule()
         let open = [
@@ -24,7 +24,9 @@ struct QuestionScheduleTests {
         #expect(schedule.deadline == at(150))
     }
 
-    @Test("a question that closes during its first pause is never asked, and needs no tick")
+    @Test(
+        "a delayed query that is closed before its first attempt is never sent and leaves no deadline"
+    )
     func closed() {
         var schedule = QuerySchedule()
         let open = [
@@ -38,12 +40,14 @@ struct QuestionScheduleTests {
         #expect(schedule.deadline == at(500))
     }
 
-    @Test("a shorter pause brings the next question forward, and a longer one does not delay it")
+    @Test(
+        "shortening a query's interval brings the next attempt forward, and lengthening it causes no delay"
+    )
     func changedPause() {
         var schedule = QuerySchedule()
-        let deadlines = [(0, 1_000), (100, 250), (200, 1_000)].map { now, pause in
+        let deadlines = [(0, 1_000), (100, 250), (200, 1_000)].map { now, interval in
             _ = schedule.takeDue(
-                of: [Question(topic: .newMachines, interval: .milliseconds(pause))], at: at(now))
+                of: [Question(topic: .newMachines, interval: .milliseconds(interval))], at: at(now))
             return schedule.deadline
         }
         #expect(deadlines == [at(1_000), at(350), at(350)])

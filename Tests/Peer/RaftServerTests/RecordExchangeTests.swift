@@ -4,9 +4,10 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("The record of another peer")
+@Suite("Receiving another peer's membership record")
 struct RecordExchangeTests {
-    /// A leader to which peer 2 has sent the record of a recovery without it.
+    /// Returns a leader to which peer 2 has sent the membership record of a recovery that excludes
+    /// the leader.
     private func leader(toldFrom source: SocketAddress) throws -> Rig {
         var rig = Rig()
         rig.lead()
@@ -27,14 +28,16 @@ struct RecordExchangeTests {
         return rig
     }
 
-    @Test("deposes a leader, whose log names the members and not the network")
+    @Test(
+        "a leader steps down when it receives a membership record that excludes it, and logs that reason"
+    )
     func deposes() throws {
         let rig = try leader(toldFrom: Rig.endpoint(2))
         #expect(
             rig.messages(of: "leadershipLost").last?.hasSuffix(": its disk is no member") == true)
     }
 
-    @Test("does not count if a copy of that peer sends it from another port")
+    @Test("a leader ignores a membership record that a copy of a peer sends from another port")
     func rescuedCopy() throws {
         #expect(try leader(toldFrom: Rig.endpoint(2).withPort(7_999)).server.node.isLeader)
     }

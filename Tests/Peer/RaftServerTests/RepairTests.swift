@@ -13,7 +13,7 @@ struct RepairTests {
         LogPosition(term: Term(4), index: LogIndex(index))
     }
 
-    /// The reply of a follower whose whole log ends at this index.
+    /// Returns the probe reply of a follower whose log is complete and ends at the given index.
     static func reply(_ index: UInt64) -> Probe.Reply {
         var reply = Probe.Reply(
             term: Term(4), isLeader: false, isEmpty: false, lastLog: position(index))
@@ -35,7 +35,9 @@ struct RepairTests {
         return rig
     }
 
-    /// Lets the others answer every question for this long; a missing reply is silence.
+    /// Runs the rig while the other peers answer every probe about the damaged log.
+    ///
+    /// A peer without an entry in `replies` stays silent.
     func answer(
         _ replies: [UInt64: Probe.Reply], standings: [UInt64: MembershipHeader] = [:],
         to rig: inout Rig,
@@ -80,7 +82,7 @@ struct RepairTests {
     }
 
     @Test(
-        "it keeps its term and its vote, and votes only for the newest log of the others",
+        "after replacing its damaged log, a peer keeps its term and vote, and refuses a candidate that lacks entries",
         arguments: [Rig.settings(), Rig.settings().fixed])
     func repaired(_ settings: ServerSettings) {
         var rig = damaged(settings)
@@ -98,7 +100,7 @@ struct RepairTests {
         #expect(rig.server.node.durable.vote == nil)
     }
 
-    @Test("its state, its metrics and its log say for which peers it waits, and why")
+    @Test("a peer with a damaged log reports which peers it is waiting for, and why")
     func waits() throws {
         let replies = [UInt64(2): Self.reply(9), 3: Self.reply(9)]
         expectWait([2: Self.reply(9)], for: [3], .silent)
@@ -108,7 +110,9 @@ struct RepairTests {
         expectWait(replies, for: [3], .replaced, Rig.settings(), standings: [3: newDisk])
     }
 
-    @Test("with a record, the reply of a former leader is enough")
+    @Test(
+        "with a membership record, a former leader's reply is enough for a peer to replace its damaged log"
+    )
     func formerLeader() {
         var rig = damaged()
         var reply = Self.reply(9)
@@ -117,14 +121,18 @@ struct RepairTests {
         #expect(rig.saved.first?.state?.votingRights?.log == Self.position(9))
     }
 
-    @Test("a peer that has never been in a term has no entries, and waits for no other peer")
+    @Test(
+        "a peer that has never entered a term replaces its damaged log without waiting for other peers"
+    )
     func neverInTerm() {
         let rig = damaged(Rig.settings(), .empty)
         #expect(rig.messages(of: "logReplaced").count == 1)
         #expect(rig.saved.first?.state == .empty)
     }
 
-    @Test("a reply counts neither if it is old nor if it answers an earlier incarnation")
+    @Test(
+        "a peer with a damaged log ignores expired replies, and replies to probes from before its restart"
+    )
     func staleReplies() {
         var rig = damaged()
         answer([2: Self.reply(9)], to: &rig)
@@ -135,7 +143,9 @@ struct RepairTests {
         #expect(rig.state()?.awaitedPeers == [NodeID(2)])
     }
 
-    @Test("while it waits, it answers no peer and saves nothing, and can still be stopped")
+    @Test(
+        "a peer that waits to replace its damaged log answers no peer and saves nothing, but can be stopped"
+    )
     func untouched() {
         var rig = damaged()
         let request = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: Self.position(5))
@@ -161,7 +171,9 @@ struct RepairTests {
         return nil
     }
 
-    @Test("another peer says that its log is whole only if it has rights, their log and its files")
+    @Test(
+        "a peer reports a complete log only if it may vote, has regained all lost entries, and can write its disk"
+    )
     func wholeLog() {
         let behind = VotingRights(floor: .zero, log: Self.position(1))
         for (rights, isWhole) in [(VotingRights?.none, false), (behind, false), (.unlimited, true)]
@@ -173,7 +185,9 @@ struct RepairTests {
         }
     }
 
-    @Test("a peer says which term it has led only while it runs and can save its log")
+    @Test(
+        "a former leader reports the term that it led, unless it has restarted or cannot write its disk"
+    )
     func ledTerm() {
         var rig = Rig()
         #expect(replyToDamagedPeer(&rig)?.ledTerm == nil)
@@ -189,7 +203,9 @@ struct RepairTests {
         #expect(replyToDamagedPeer(&rig).map(\.ledTerm) == .some(nil))
     }
 
-    @Test("two empty peers do not begin a new cluster while a damaged one asks them")
+    @Test(
+        "two empty peers do not bootstrap a new cluster while a peer with a damaged log is probing them"
+    )
     func noBootstrap() throws {
         var rig = Rig(restoring: .empty)
         rig.take(.tick)

@@ -9,7 +9,9 @@ import Testing
 struct ReplayWarningTests {
     private var keyed = KeyedRig()
 
-    @Test("a restarted peer that sends several datagrams before its challenge causes no warning")
+    @Test(
+        "a restarted peer that sends several datagrams before it is challenged causes no replay warning"
+    )
     mutating func burstAfterRestart() {
         for _ in 1...3 {
             keyed.restart(2)
@@ -22,7 +24,7 @@ struct ReplayWarningTests {
         #expect(warnings() == [])
     }
 
-    @Test("a handshake that never ends causes the warning after its first two seconds")
+    @Test("a handshake that never completes causes a replay warning after two seconds")
     mutating func endlessHandshake() {
         for _ in 1...10 {
             for _ in 1...2 { keyed.deliver(heartbeat(), from: 2) }
@@ -33,7 +35,9 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 8)])
     }
 
-    @Test("a second challenge causes no warning, even if a key was removed since the datagram")
+    @Test(
+        "a duplicate challenge, or a challenge for a key that was just removed, causes no replay warning"
+    )
     mutating func secondChallenge() throws {
         let challenge = try challengeFromPeer2()
         for _ in 1...2 { keyed.deliver(challenge, from: 2) }
@@ -48,7 +52,7 @@ struct ReplayWarningTests {
         #expect(warnings() == [])
     }
 
-    @Test("a challenge that is repeated long after its handshake causes the warning")
+    @Test("a challenge that is repeated long after its handshake causes a replay warning")
     mutating func lateChallenge() throws {
         let challenge = try challengeFromPeer2()
         keyed.deliver(challenge, from: 2)
@@ -57,7 +61,7 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 1)])
     }
 
-    @Test("the copies of a dead leader's will cause no warning")
+    @Test("duplicates of the last will that is sent for a dead leader cause no replay warning")
     mutating func copiesOfWill() throws {
         let will = try willOfPeer2()
         for _ in 1...3 {
@@ -68,7 +72,7 @@ struct ReplayWarningTests {
         #expect(warnings() == [])
     }
 
-    @Test("a will that keeps arriving causes the warning after two seconds")
+    @Test("a last will that keeps arriving for more than two seconds causes a replay warning")
     mutating func lastingWill() throws {
         let will = try willOfPeer2()
         for _ in 1...5 {
@@ -79,7 +83,7 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 3)])
     }
 
-    @Test("a copy of a will with a wrong tag causes the warning")
+    @Test("a duplicate of a last will with an invalid signature causes a replay warning")
     mutating func damagedWill() throws {
         var will = try willOfPeer2()
         keyed.deliver(will, from: 2)
@@ -88,7 +92,7 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 1)])
     }
 
-    @Test("a reverted peer gets no answer and causes the warning, even right after a handshake")
+    @Test("a peer that was reverted to a VM snapshot gets no reply and causes a replay warning")
     mutating func revertedPeer() throws {
         let will = try willOfPeer2()
         keyed.deliver(will, from: 2)
@@ -102,7 +106,9 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 3)])
     }
 
-    @Test("a silent peer that keeps repeating counters is reported, until that ends or it is heard")
+    @Test(
+        "a peer that keeps reusing message counters is reported until it stops or sends a new counter"
+    )
     mutating func lastingRepeats() {
         openSession()
         let snapshot = keyed.others[2]
@@ -124,7 +130,9 @@ struct ReplayWarningTests {
         #expect(suspects == [])
     }
 
-    @Test("a network's duplicates, and old datagrams with a wrong tag, suggest no revert")
+    @Test(
+        "network duplicates and old datagrams with invalid signatures do not mark a peer as reverted"
+    )
     mutating func harmlessRepeats() {
         openSession()
         var datagram = heartbeat()
@@ -137,7 +145,9 @@ struct ReplayWarningTests {
         #expect(keyed.rig.messages(of: "peerReverted") == [])
     }
 
-    @Test("a client's repeats cause the warning only if they go on after its handshake")
+    @Test(
+        "a client's repeated requests cause a replay warning only if they continue after the handshake period"
+    )
     mutating func repeatingClient() {
         var client = keyed.client()
         let query = KeyedRig.query(.transfer(to: NodeID(2)))
@@ -148,7 +158,7 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 2, from: "127.0.0.1")])
     }
 
-    /// The peers that peer 1 reports for their replays.
+    /// The peers that peer 1 reports as reusing their message counters.
     private var suspects: [NodeID] { keyed.rig.server.state(at: keyed.rig.now).replayingPeers }
 
     private mutating func heartbeat() -> [UInt8] {
@@ -156,7 +166,7 @@ struct ReplayWarningTests {
     }
 
     private mutating func openSession() {
-        let accepted = keyed.converse(heartbeat(), with: 2).believed
+        let accepted = keyed.converse(heartbeat(), with: 2).accepted
         #expect(!accepted.isEmpty)
     }
 
@@ -170,7 +180,8 @@ struct ReplayWarningTests {
         return try #require(reception?.replies.first)
     }
 
-    /// Opens a session with peer 2, and returns a message that it has signed ahead.
+    /// Opens a session with peer 2, and returns a message that peer 2 has signed in advance, like a
+    /// last will.
     private mutating func willOfPeer2() throws -> [UInt8] {
         openSession()
         let datagram = Datagram.peer(

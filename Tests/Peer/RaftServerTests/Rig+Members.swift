@@ -4,29 +4,30 @@ import RaftWire
 @testable import RaftServer
 
 extension Rig {
-    /// The id of the disk that the record names for a peer.
+    /// Returns the disk id that the membership record lists for a peer.
     static func disk(_ id: UInt64) -> UInt64 { 100 + id }
 
-    /// What another peer says about itself: this file, and the same record as peer 1, if it has one.
+    /// Returns the configuration digest that another peer advertises.
     ///
-    /// A file that has a standing keeps it.
+    /// If `file` has no membership header, the result gets one from peer 1's membership record, if
+    /// there is a record.
     func introduction(of id: UInt64, with file: ConfigurationDigest = settings().digest)
         -> ConfigurationDigest
     {
         var file = file
-        file.membershipHeader = file.membershipHeader ?? server.peer.node.record?.standing(of: id)
+        file.membershipHeader = file.membershipHeader ?? server.peer.node.record?.header(of: id)
         return file
     }
 }
 
 extension MembershipRecord {
-    fileprivate func standing(of id: UInt64) -> MembershipHeader {
+    fileprivate func header(of id: UInt64) -> MembershipHeader {
         MembershipHeader(disk: Rig.disk(id), clusterID: clusterID, version: version)
     }
 }
 
 extension ServerSettings {
-    /// The same peer with a saved record of the peers of its file.
+    /// These settings with a saved membership record that lists the peers of the cluster file.
     var recorded: ServerSettings {
         var settings = self
         let members = peers.sorted { $0.id < $1.id }.map { peer in
@@ -40,14 +41,16 @@ extension ServerSettings {
         return settings
     }
 
-    /// What another peer with the same file and the same record says about itself.
+    /// Returns the configuration digest that another peer with the same cluster file and membership
+    /// record advertises.
     func introduction(of id: UInt64) -> ConfigurationDigest {
         var file = digest
-        file.membershipHeader = record?.standing(of: id)
+        file.membershipHeader = record?.header(of: id)
         return file
     }
 
-    /// The same peer without a record: it is new, or the others run an earlier version.
+    /// These settings without a membership record, as for a new peer or a peer whose cluster runs
+    /// an earlier release.
     var fixed: ServerSettings {
         var settings = self
         settings.record = nil

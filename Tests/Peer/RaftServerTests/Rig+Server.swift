@@ -8,7 +8,8 @@ typealias RigInput = RigServer.Input
 typealias RigActions = RigServer.Actions
 
 extension Rig {
-    /// This peer has no work, and so no jobs for it.
+    /// A placeholder for the record of the leader's work, which only the rig of `RaftServiceTests`
+    /// keeps.
     struct Work {
         func note(_ actions: RigActions) -> [RigInput] { [] }
     }
@@ -19,7 +20,7 @@ extension Rig {
         reaching family: SocketAddress.Family = .ipv4
     ) {
         self.init(starting: { now, generator in
-            // An empty data directory has no record.
+            // An empty data directory has no membership record.
             EmbeddedServer(
                 RaftServer(
                     durable.isEmpty ? settings.fixed : settings, restoring: durable, log: log,
@@ -41,7 +42,9 @@ extension EmbeddedServer {
     func prometheus(at now: Instant) -> PrometheusText { peer.prometheusMetrics(at: now) }
 }
 
-/// Any state machine of a test; a snapshot can restore only a tape.
+/// Wraps any state machine of a test, so that all rigs have the same server type.
+///
+/// Restoring a snapshot always produces a `Tape`.
 struct RigMachine: StateMachine {
     var base: any StateMachine
 
@@ -65,7 +68,9 @@ struct RigMachine: StateMachine {
     func hash(into hasher: inout Hasher) { hasher.combine(AnyHashable(base)) }
 }
 
-/// A state machine that keeps all bytes of its commands; a snapshot begins with 1 or 9.
+/// A state machine that concatenates its commands.
+///
+/// It rejects a snapshot that does not begin with 1 or 9.
 struct Tape: StateMachine {
     var bytes: [UInt8] = []
 

@@ -4,9 +4,10 @@ import Testing
 
 @testable import RaftServer
 
-/// Peer 1 in a recorded cluster of three, with a manual clock and a note of everything it did.
+/// Drives a server as peer 1 of a three-peer cluster, with a manual clock, and records everything
+/// that the server does.
 ///
-/// The tests of the service share this file, and have their own `Rig+Server.swift`.
+/// `RaftServiceTests` shares this file through a symbolic link, and has its own `Rig+Server.swift`.
 struct Rig {
     var server: RigServer
     var now: Instant
@@ -15,22 +16,24 @@ struct Rig {
     /// The actions from the last input.
     private(set) var actions = RigActions()
 
-    /// What was written into the log since the start.
+    /// The lines that the server has logged since the start.
     private(set) var log: [LogLine] = []
 
-    /// What was saved, in order.
+    /// The changes that the server has saved, in order.
     private(set) var saved: [DurableChange] = []
 
-    /// The notes on the work that follows the lease.
+    /// A record of what the server has asked of the leader's work, which runs while the peer holds
+    /// the lease.
     private(set) var work = Work()
 
-    /// The results of all snapshots and other jobs that the test has not handed in yet.
+    /// The results of snapshots and other background jobs that the test has not yet passed back to
+    /// the server.
     var jobs: [RigInput] = []
 
-    /// Whether the others say that they would lead.
+    /// Whether the other peers report that they are willing to lead.
     var isWillingToLead = true
 
-    /// The fitness that the others report, by their ids.
+    /// The fitness to lead that the other peers report, by peer id.
     var fitness: [UInt64: Fitness] = [:]
 
     static let codec = DatagramCodec(cluster: "demo")
@@ -99,17 +102,17 @@ struct Rig {
         return actions
     }
 
-    /// Lets time pass, with a tick at its end only.
+    /// Advances the clock, and ticks only once, at the end.
     @discardableResult
     mutating func pass(_ duration: Duration) -> RigActions {
         now = now + duration
         return take(.tick)
     }
 
-    /// More ticks than this mean that the server is spinning.
+    /// The number of ticks in one run at which the server is considered to be spinning.
     private static let mostTicks = 20_000
 
-    /// Lets time pass, with a tick whenever the server wants one.
+    /// Advances the clock, and ticks at each of the server's deadlines.
     mutating func run(for duration: Duration, _ body: (inout Rig) -> Void = { _ in }) {
         let end = now + duration
         var ticks = 0
@@ -265,6 +268,7 @@ extension Rig {
         take(.tick)
     }
 
+    /// Keeps leading for the given duration, while the given peers acknowledge every request.
     mutating func leadOn(for duration: Duration, _ peers: [UInt64] = [2, 3]) {
         run(for: duration) { $0.oblige(peers) }
     }

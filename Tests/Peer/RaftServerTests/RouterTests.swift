@@ -5,12 +5,14 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Peers behind a router")
+@Suite("Peers behind a NAT router")
 struct RouterTests {
     /// Another port of peer 2's host.
     private static let detour = SocketAddress(.ipv4(0x0A00_0002), port: 1_024)
 
-    @Test("without keys, a peer that sends from another port is rejected and logged")
+    @Test(
+        "without keys, messages from a peer whose source port has changed are dropped, with a warning"
+    )
     func unsigned() {
         var rig = Rig()
         rig.heartbeat(from: 2, at: Self.detour)
@@ -28,7 +30,9 @@ struct RouterTests {
         #expect(rig.messages(of: "portChanged").count == 2)
     }
 
-    @Test("another port on a peer's host is ignored while the peer is heard on its own port")
+    @Test(
+        "a message from another port of a peer's host is dropped silently while the peer is heard on its own port"
+    )
     func busyHost() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -43,7 +47,7 @@ struct RouterTests {
         let first = keyed.converse(
             keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.detour)
         #expect(keyed.rig.server.node.leader == NodeID(2))
-        #expect(first.believed.count == 1)
+        #expect(first.accepted.count == 1)
         #expect(
             keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: keyed.rig.now) == Self.detour)
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
@@ -51,7 +55,7 @@ struct RouterTests {
         #expect(endpoint == Rig.endpoint(2))
     }
 
-    @Test("a translated port is forgotten after 3 s of silence")
+    @Test("a peer's NAT-translated port is forgotten after 3 s of silence")
     func forgotten() {
         var keyed = KeyedRig()
         keyed.converse(
@@ -60,7 +64,9 @@ struct RouterTests {
         #expect(keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: later) == Rig.endpoint(2))
     }
 
-    @Test("an unsigned datagram from another port is dropped even if unsigned ones are accepted")
+    @Test(
+        "an unsigned datagram from the wrong port is dropped even if unsigned datagrams are allowed"
+    )
     func mixed() {
         var keyed = KeyedRig(.accepted)
         keyed.rig.heartbeat(from: 2, at: Self.detour)
@@ -68,7 +74,7 @@ struct RouterTests {
         #expect(keyed.rig.dropped(.stranger) == "1")
     }
 
-    @Test("the state lists the peers whose hosts refused datagrams in the last 3 s")
+    @Test("the GetState reply lists the peers whose hosts refused datagrams in the last 3 s")
     func refusals() {
         var rig = Rig()
         rig.take(.refused(by: Rig.endpoint(2)))

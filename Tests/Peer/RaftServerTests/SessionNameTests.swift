@@ -4,9 +4,10 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("The names of sessions come from the shell's generator")
+@Suite("The source of randomness for authentication sessions")
 struct SessionNameTests {
-    /// Counts upwards from `rest`, after a first number that is always the same.
+    /// A generator that always returns 1 first, which becomes the seed of the step, and then counts
+    /// upwards from `rest`.
     private struct Counter: RandomNumberGenerator {
         var rest: UInt64
         var count: UInt64 = 0
@@ -17,7 +18,9 @@ struct SessionNameTests {
         }
     }
 
-    @Test("the seed of a step does not decide a name", arguments: [true, false])
+    @Test(
+        "new sessions draw their randomness from the caller's generator, not from the seed of the server's step",
+        arguments: [true, false])
     func names(isReload: Bool) {
         var keyed = KeyedRig()
         let bytes = keyed.signed(KeyedRig.heartbeat(from: 2), from: 2)

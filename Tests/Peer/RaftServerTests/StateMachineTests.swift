@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftServer
 
-/// Records every command and responds with the count so far.
+/// A state machine that records every command and responds with the number of commands so far.
 private struct Diary: StateMachine {
     var commands: [[UInt8]] = []
 
@@ -36,7 +36,7 @@ struct StateMachineTests {
         LogPosition(term: Term(5), index: LogIndex(index))
     }
 
-    @Test("a client gets the result of its command once a majority has it")
+    @Test("a client gets the result of its command once a majority has stored the command")
     func command() {
         var leader = leader()
         #expect(leader.take(.command([7, 8], ticket: 3)).responses == [])
@@ -46,7 +46,9 @@ struct StateMachineTests {
         #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [[7, 8]])
     }
 
-    @Test("commands that come together share a datagram, and each client gets its own answer")
+    @Test(
+        "commands that arrive together are replicated in one datagram, and each client gets its own response"
+    )
     func severalCommands() {
         var leader = leader()
         leader.take((1...3).map { .command([UInt8($0)], ticket: UInt64($0)) })
@@ -63,7 +65,8 @@ struct StateMachineTests {
         #expect(leader.actions.responses == answers)
     }
 
-    @Test("a command of 10,000 bytes travels in parts, and is applied as one")
+    @Test(
+        "a command of 10,000 bytes is replicated in several parts and applied as a single command")
     func longCommand() {
         var leader = leader()
         let command = (0..<10_000).map { UInt8(truncatingIfNeeded: $0) }
@@ -73,7 +76,9 @@ struct StateMachineTests {
         #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [command])
     }
 
-    @Test("a command that is too long, or for a peer that does not lead, is refused at once")
+    @Test(
+        "an oversized command, or a request to a peer that is not the leader, is refused immediately"
+    )
     func refused() {
         var leader = leader()
         let long = [UInt8](repeating: 0, count: 163_841)
@@ -114,7 +119,7 @@ struct StateMachineTests {
         #expect(self.leader().server.node.log.entries.isEmpty)
     }
 
-    @Test("a long log is applied in turns of 64 KiB, and a read waits for the last one")
+    @Test("a long backlog is applied in steps of 64 KiB, and a read waits for the last step")
     func longLog() {
         var leader = Rig(Rig.settings(peers: [Rig.peer(1)]), machine: Diary())
         leader.lead()
@@ -135,7 +140,9 @@ struct StateMachineTests {
         #expect(leader.actions.responses.last == ClientResponse(ticket: 999, outcome: .readable))
     }
 
-    @Test("at most 8 MiB of commands wait for stalled disks; there is room again after a commit")
+    @Test(
+        "the leader answers \"busy\" while 8 MiB of commands are uncommitted, and accepts more after a commit"
+    )
     func stalled() {
         var leader = leader()
         let long = [UInt8](repeating: 1, count: 1 << 17)
@@ -150,7 +157,7 @@ struct StateMachineTests {
         #expect(leader.take(.command([1], ticket: 67)).responses == [])
     }
 
-    @Test("a snapshot replaces the log once the log has grown")
+    @Test("a snapshot replaces the log once the log exceeds the snapshot threshold")
     func snapshot() {
         var leader = leader(leastLogBytes: 0)
         leader.take(.command([7], ticket: 3))

@@ -5,7 +5,9 @@ import Testing
 @testable import RaftServer
 
 @Suite struct WorkFailureTests {
-    @Test(arguments: [true, false])
+    @Test(
+        "a peer's count of work failures is reset when the next leader hands back without having failed",
+        arguments: [true, false])
     func failuresAreForgottenIfAnotherPeerHandsOverWithoutFailing(hasOtherFailed: Bool) {
         var rig = Rig()
         rig.isWillingToLead = false

@@ -5,16 +5,18 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("Absurd sizes, and absurd numbers under a right checksum")
+@Suite("Implausible file sizes, and implausible numbers with a valid checksum")
 final class AbsurdFileTests {
     private let root = FileManager.default.temporaryDirectory
         .appending(path: "raft-absurd-\(UInt64.random(in: 0...UInt64.max))").path
 
     deinit { try? FileManager.default.removeItem(atPath: root) }
 
-    /// A disk with a snapshot and no entries, on which a file has the greatest number at an offset.
+    /// Returns a disk with a snapshot and no entries, on which the named file has a huge number at
+    /// the given offset.
     ///
-    /// Each of the `parts` gets the number, and then the checksum that follows it.
+    /// The number is written into each of the `parts`, and the checksum after each part is updated
+    /// to match.
     private func disk(_ name: String, at offset: Int, in parts: [Range<Int>]) throws
         -> SimulatedDisk
     {
@@ -37,7 +39,9 @@ final class AbsurdFileTests {
         return disk
     }
 
-    @Test("an absurd number in the state is damage", arguments: [96, 104, 112, 120, 128, 136, 144])
+    @Test(
+        "an implausibly large number in the state file is reported as damage",
+        arguments: [96, 104, 112, 120, 128, 136, 144])
     func state(offset: Int) throws {
         let disk = try disk("state", at: offset, in: [0..<156, 2_048..<2_204])
         #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .revision)) {
@@ -45,7 +49,9 @@ final class AbsurdFileTests {
         }
     }
 
-    @Test("an absurd position, term or index of the snapshot is damage", arguments: [96, 104, 112])
+    @Test(
+        "an implausibly large position, term or index in the snapshot header is reported as damage",
+        arguments: [96, 104, 112])
     func snapshotHeader(offset: Int) throws {
         let disk = try disk("log", at: offset, in: [0..<128])
         #expect(throws: StorageError.damaged(file: "\(path)/log", offset: 96, .snapshot)) {
@@ -53,7 +59,7 @@ final class AbsurdFileTests {
         }
     }
 
-    @Test("an entry of an absurd term is damage")
+    @Test("a log entry with an implausibly large term is reported as damage")
     func entry() {
         let disk = SimulatedDisk()
         _ = disk.run([save(entries: [.max], from: 1)])
@@ -62,7 +68,9 @@ final class AbsurdFileTests {
         }
     }
 
-    @Test("a memory of the others with an absurd number is ignored", arguments: [96, 104, 136])
+    @Test(
+        "a peers file that contains an implausibly large number is ignored",
+        arguments: [96, 104, 136])
     func peers(offset: Int) throws {
         let disk = try disk("peers", at: offset, in: [0..<144, 4_096..<4_240])
         let clusterMemory = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
@@ -70,7 +78,7 @@ final class AbsurdFileTests {
         #expect(clusterMemory == ClusterMemory())
     }
 
-    @Test("a file of 2 GiB is damage", arguments: ["identity", "state", "log"])
+    @Test("a data file of 2 GiB is reported as damage", arguments: ["identity", "state", "log"])
     func huge(name: String) throws {
         do {
             var storage = try Storage.open(root, of: owner, in: LocalFileSystem())

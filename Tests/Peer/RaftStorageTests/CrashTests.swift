@@ -6,7 +6,7 @@ import Testing
 
 @Suite("A crash at any instant")
 struct CrashTests {
-    /// The calls of a run without faults.
+    /// The system calls that the script makes when there is no fault.
     private static let calls: [String] = {
         let disk = SimulatedDisk()
         _ = disk.run(script)
@@ -20,7 +20,7 @@ struct CrashTests {
         }
     }
 
-    /// All faults that can end the process at the call of this number.
+    /// Returns the faults that can end the process at the call with the given index.
     private static func faults(at call: Int) -> [SimulatedDisk.Fault] {
         [.stop, .stopHalfway, .fail(call % 2 == 0 ? .inputOutput : .noSpace)]
     }
@@ -31,7 +31,7 @@ struct CrashTests {
         var cuts = 0
         for call in Self.changes(among: Self.calls) {
             for fault in Self.faults(at: call) {
-                let disk = SimulatedDisk(DiskImage(), (call, fault), generator: generator.next())
+                let disk = SimulatedDisk(DiskImage(), (call, fault), seed: generator.next())
                 let outcome = disk.run(script)
                 #expect(outcome.error?.exitStatus == .diskFailed)
                 for image in powerCuts(of: disk.image, limit: 24, &generator) {
@@ -43,7 +43,9 @@ struct CrashTests {
         #expect(cuts > 1_000)
     }
 
-    @Test("a power cut while the members are saved leaves the old or the new ones, and the disk id")
+    @Test(
+        "a power cut while saving the membership record leaves the old or the new record, and keeps the disk id"
+    )
     func members() throws {
         func incarnation(_ disk: SimulatedDisk, saving records: [[UInt8]]) throws -> (
             [UInt8]?, UInt64?
@@ -63,7 +65,7 @@ struct CrashTests {
         var found: Set<[UInt8]?> = []
         for call in Self.changes(among: whole.calls) {
             for fault in Self.faults(at: call) {
-                let disk = SimulatedDisk(earlier.image, (call, fault), generator: generator.next())
+                let disk = SimulatedDisk(earlier.image, (call, fault), seed: generator.next())
                 _ = try? incarnation(disk, saving: records)
                 for image in powerCuts(of: disk.image, limit: 8, &generator) {
                     #expect(try SimulatedDisk(image).readBack() == memory)
@@ -76,7 +78,7 @@ struct CrashTests {
         #expect(found == [nil, [1], [2, 2]])
     }
 
-    @Test("room that is only reserved survives a power cut, even after a kill and a start")
+    @Test("a log with preallocated space survives a power cut, even after a kill and a restart")
     func reservedRoom() throws {
         let changes = [save(entries: [1], from: 1), save(entries: [1], from: 2, bytes: 1 << 15)]
         func open(_ disk: SimulatedDisk) throws -> DataDirectory<SimulatedFiles> {
@@ -103,12 +105,14 @@ struct CrashTests {
         #expect(try lastIndex(afterPowerCutOf: restarted) == 1)
     }
 
-    @Test("after a kill, a second crash at any call of the next start loses nothing either")
+    @Test(
+        "no saved state is lost if a killed process crashes again at any system call of its next start"
+    )
     func crashWhileStarting() throws {
         var generator = SplitMix64(seed: 2)
         for call in Self.changes(among: Self.calls) {
             for fault in Self.faults(at: call) {
-                let killed = SimulatedDisk(DiskImage(), (call, fault), generator: generator.next())
+                let killed = SimulatedDisk(DiskImage(), (call, fault), seed: generator.next())
                 let first = killed.run(script)
                 try crashAgain(first, killed.image, &generator)
             }
@@ -125,7 +129,7 @@ struct CrashTests {
         #expect(whole.run([memory.continuation], after: first).error == nil)
         for call in Self.changes(among: whole.calls) {
             let fault = Self.faults(at: call)[Int.random(in: 0..<3, using: &generator)]
-            let disk = SimulatedDisk(image, (call, fault), generator: generator.next())
+            let disk = SimulatedDisk(image, (call, fault), seed: generator.next())
             let second = disk.run([memory.continuation], after: first)
             #expect(second.error?.exitStatus == .diskFailed)
             for image in powerCuts(of: disk.image, limit: 1, &generator) {

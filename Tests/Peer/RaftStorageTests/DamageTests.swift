@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Damage to the state file")
 struct DamageTests {
-    /// A disk after the whole script.
+    /// The disk image after the whole script has been saved.
     private static let disk: DiskImage = {
         let disk = SimulatedDisk()
         _ = disk.run(script)
@@ -16,7 +16,7 @@ struct DamageTests {
     private static let stateBytes = disk.contents(of: "\(path)/state") ?? []
     private static let state = StateFileFormat(owner: owner)
 
-    @Test("whichever bit of the state is flipped, the newest record is read back")
+    @Test("the newest state is recovered whichever single bit of the state file is flipped")
     func flippedState() throws {
         let newest = try Self.state.recover(Self.stateBytes, of: "state").newest
         #expect(newest.state.term == Term(7))
@@ -32,7 +32,7 @@ struct DamageTests {
         }
     }
 
-    @Test("the padding between the copies is ignored")
+    @Test("damage to the padding between the copies in the state file is ignored")
     func flippedPadding() throws {
         var bytes = Self.stateBytes
         let newest = try Self.state.recover(bytes, of: "state").newest
@@ -44,7 +44,9 @@ struct DamageTests {
         #expect(read.unreadable == [])
     }
 
-    @Test("a slot without a readable copy is refused: it may have held the newest vote")
+    @Test(
+        "a state file is refused if both copies in a slot are damaged, because they may have held the newest vote"
+    )
     func lostSlot() {
         for slot in [0, 4096] {
             for bits in [0..<1, 4..<8] {
@@ -69,7 +71,9 @@ struct DamageTests {
         }
     }
 
-    @Test("the maximum sequence number counts as damage, even with a valid checksum")
+    @Test(
+        "the maximum sequence number in the state file counts as damage, even with a valid checksum"
+    )
     func lastNumber() {
         let record = StateRevision(sequence: .max, state: .empty, logEnd: FileHeader.size)
         let slots =
@@ -80,7 +84,7 @@ struct DamageTests {
         }
     }
 
-    @Test("recovery never traps on randomly corrupted bytes", arguments: UInt64(0)..<20)
+    @Test("reading a randomly corrupted state file never traps", arguments: UInt64(0)..<20)
     func anyBytes(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
         for _ in 0..<20 {

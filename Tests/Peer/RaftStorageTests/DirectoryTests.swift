@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The data directory")
 struct DirectoryTests {
-    /// A disk on which the owner has run the script, or has only started.
+    /// Returns the image of a disk on which the peer has started and saved the given changes.
     private func disk(_ script: [DurableChange] = script) -> DiskImage {
         let disk = SimulatedDisk()
         #expect(disk.run(script).error == nil)
@@ -46,7 +46,7 @@ struct DirectoryTests {
         #expect(try incarnation() == [false, false])
     }
 
-    @Test("a pause survives votes and restarts until it is ended")
+    @Test("the paused flag survives votes and restarts until it is cleared")
     func paused() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         var found: [Bool] = []
@@ -59,7 +59,7 @@ struct DirectoryTests {
         #expect(found == [false, true, true, false])
     }
 
-    @Test("the span of the promises survives votes and restarts")
+    @Test("the saved promise duration survives votes and restarts")
     func promiseSpan() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         func incarnation(saving changes: DurableChange...) throws -> Duration? {
@@ -77,14 +77,14 @@ struct DirectoryTests {
         #expect(try incarnation() == .milliseconds(300))
     }
 
-    @Test("creating a directory is reported once")
+    @Test("the creation of the data directory is reported only at the first start")
     func made() throws {
         #expect(try open(DiskImage()) == [.createdDirectory(directory: path)])
         #expect(try open(disk([])) == [])
     }
 
     @Test(
-        "a new directory survives a power cut, whatever its path",
+        "a new data directory survives a power cut, whether its path is absolute or relative",
         arguments: ["/var/raft-data/demo/0", "raft-data/demo/0", "./raft-data", "raft-data"])
     func durable(path: String) throws {
         let disk = SimulatedDisk()
@@ -95,7 +95,7 @@ struct DirectoryTests {
     }
 
     @Test(
-        "another peer's directory, and another cluster's, are refused with status 78",
+        "the data directory of another peer or another cluster is refused with exit status 78",
         arguments: [
             DataDirectoryOwner(cluster: "demo", id: NodeID(1)),
             DataDirectoryOwner(cluster: "other", id: NodeID(0)),
@@ -107,7 +107,8 @@ struct DirectoryTests {
         #expect(refusal.exitStatus == .badConfiguration)
     }
 
-    @Test("a file of another peer is refused as well", arguments: ["state", "log"])
+    @Test(
+        "a state or log file that belongs to another peer is refused", arguments: ["state", "log"])
     func foreignFile(name: String) throws {
         let other = DataDirectoryOwner(cluster: "demo", id: NodeID(1))
         var image = disk()
@@ -122,7 +123,7 @@ struct DirectoryTests {
     }
 
     @Test(
-        "a file of a newer version is refused, and the error names the version",
+        "a file with a newer format version is refused, and the error names the version",
         arguments: [("identity", UInt32(3)), ("state", 2), ("log", 3)])
     func newer(name: String, version: UInt32) throws {
         var image = disk()
@@ -157,7 +158,7 @@ struct DirectoryTests {
         }
     }
 
-    @Test("whichever bit of the identity is flipped, it is refused")
+    @Test("the identity file is refused if any single bit is flipped")
     func flippedIdentity() throws {
         let image = disk()
         let bytes = try #require(image.contents(of: "\(path)/identity"))
@@ -175,7 +176,7 @@ struct DirectoryTests {
         }
     }
 
-    @Test("a damaged copy and a torn tail are repaired and reported")
+    @Test("a damaged copy of the state and a torn tail of the log are both reported as repairs")
     func repairs() throws {
         var image = disk(Array(script.prefix(2)))
         var state = try #require(image.contents(of: "\(path)/state"))
@@ -191,7 +192,7 @@ struct DirectoryTests {
     }
 
     @Test(
-        "a vote in a term that was saved before is read back, whichever slot it is in",
+        "a vote that is saved after its term is read back, whichever slot of the state file holds it",
         arguments: 0...3)
     func lateVote(earlier: UInt64) throws {
         let disk = SimulatedDisk()
@@ -221,7 +222,7 @@ struct DirectoryTests {
         #expect(throws: refusal) { try open(image) }
     }
 
-    @Test("a directory that is in use is refused until its holder is gone")
+    @Test("a locked data directory cannot be opened until its holder closes it")
     func locked() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         let refusal = StorageError.locked(directory: path)

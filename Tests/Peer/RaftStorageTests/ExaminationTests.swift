@@ -27,7 +27,7 @@ struct ExaminationTests {
         return try examine(SimulatedFiles(disk: SimulatedDisk(image)))
     }
 
-    @Test("a peer's own directory is reported as idle or in use, and nothing is written")
+    @Test("examining a peer's own data directory reports whether it is in use, and writes nothing")
     func own() throws {
         let files = files()
         #expect(try examine(files) == .idle)
@@ -64,14 +64,16 @@ struct ExaminationTests {
         _ = consume holder
     }
 
-    @Test("a directory with a missing file is refused", arguments: ["identity", "state", "log"])
+    @Test(
+        "examining a data directory reports a missing file as damage",
+        arguments: ["identity", "state", "log"])
     func missing(name: String) {
         #expect(throws: StorageError.damaged(file: "\(path)/\(name)", offset: 0, .missing)) {
             try examine { $0.remove(name, from: path) }
         }
     }
 
-    @Test("a zeroed state file is reported as damage")
+    @Test("examining a data directory reports a zeroed state file as damage")
     func damaged() {
         #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .revision)) {
             try examine {

@@ -7,7 +7,7 @@ import Testing
 @Suite("A disk that fails")
 struct FailureTests {
     @Test(
-        "any failed call is reported in one line, with exit status 74",
+        "a failure of any system call is reported in one line, with exit status 74",
         arguments: [
             ErrorNumber.inputOutput, .noSpace, .readOnlyFileSystem,
         ])
@@ -30,7 +30,7 @@ struct FailureTests {
         }
     }
 
-    @Test("after a failure, later saves fail without touching the disk")
+    @Test("after a failed flush, later saves fail without touching the disk")
     func final() throws {
         let made = SimulatedDisk()
         _ = try made.readBack()
@@ -46,7 +46,7 @@ struct FailureTests {
         #expect(storage.state == .empty)
     }
 
-    @Test("after a full disk has space again, a restart resumes where it left off")
+    @Test("a peer that stopped on a full disk resumes where it left off once there is space")
     func roomAgain() throws {
         let whole = SimulatedDisk()
         let promised = whole.run(script).promised
@@ -108,7 +108,7 @@ struct FailureTests {
     }
 
     @Test(
-        "the advice fits the failure",
+        "the message for a failed system call gives advice that matches the error number",
         arguments: [
             (ErrorNumber.noSpace, "make room on the disk and start again"),
             (.quotaExceeded, "make room on the disk and start again"),

@@ -3,8 +3,8 @@ import Testing
 
 @testable import RaftStorage
 
-/// The tables of the article on crash safety, byte by byte.
-@Suite("The format")
+/// Checks the byte layouts that the tables in the documentation on crash safety specify.
+@Suite("The format of the data files")
 struct FormatTests {
     private let owner = DataDirectoryOwner(cluster: "demo", id: NodeID(0x0102))
 
@@ -16,7 +16,9 @@ struct FormatTests {
         #expect(Checksum.of([]) == 0)
     }
 
-    @Test("the processor's instruction gives the portable checksum, at every length and offset")
+    @Test(
+        "the hardware CRC instruction gives the same checksum as the portable code, at every length and offset"
+    )
     func portableChecksum() {
         let bytes = (0..<80).map { UInt8(truncatingIfNeeded: $0 &* 167) }
         for start in 0..<9 {
@@ -54,7 +56,7 @@ struct FormatTests {
         #expect(bytes[180...].number(at: 0) == Checksum.of(bytes[172..<180]))
         #expect(Array(bytes[160..<168]) == [0x0B, 0x0A, 0, 0, 0, 0, 0, 0])
         #expect(bytes[168...].number(at: 0) == Checksum.of(bytes[160..<168]))
-        // An earlier program writes zeros after the first checksum.
+        // An earlier release writes zeros after the first checksum.
         let earlier = Array(bytes[..<160]) + [UInt8](repeating: 0, count: 24)
         #expect(StateRevision(copy: earlier[...])?.diskID == nil)
         #expect(StateRevision(copy: earlier[...])?.log == LogExtent(end: 0x0809, size: 0x0809))
@@ -66,7 +68,8 @@ struct FormatTests {
         #expect(StateRevision(copy: bytes[...])?.state == state)
     }
 
-    @Test("the span of the promises follows the flags, and zero means that none is saved")
+    @Test(
+        "the promise duration is stored after the flags, and zero means that no duration is saved")
     func promiseSpan() {
         var record = StateRevision(sequence: 0, state: .empty, logEnd: 96)
         for (duration, bytes) in [(nil, [0, 0]), (.milliseconds(0x0B04), [4, 11])]
@@ -90,7 +93,7 @@ struct FormatTests {
         }
     }
 
-    @Test("no vote is encoded differently from a vote for peer 0")
+    @Test("the absence of a vote is encoded differently from a vote for peer 0")
     func nobody() {
         for vote in [nil, NodeID(0)] {
             let state = DurableState(term: Term(1), vote: vote, votingRights: nil)

@@ -9,7 +9,7 @@ final class SmallDisk {
     let path = FileManager.default.temporaryDirectory
         .appending(path: "raft-small-disk-\(UInt64.random(in: 0...UInt64.max))").path
 
-    /// Whether this user may mount one here.
+    /// Whether the current user may mount a tmpfs on this machine.
     static let isPossible = (try? SmallDisk(bytes: 4096)) != nil
 
     init(bytes: Int) throws {
@@ -64,7 +64,9 @@ struct FullDiskTests {
         #expect(storage.state.vote == NodeID(100))
     }
 
-    @Test("entries that do not fit are absent after a restart and can be saved later")
+    @Test(
+        "log entries that do not fit on the disk are absent after a restart, and can be saved once there is space"
+    )
     func entries() throws {
         let disk = try SmallDisk(bytes: 7 * 4096)
         let path = disk.path

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("Files that are taken from a running peer")
+@Suite("Data files that are removed or changed while the peer runs")
 final class InspectionTests {
     private let root = FileManager.default.temporaryDirectory
         .appending(path: "raft-inspection-\(UInt64.random(in: 0...UInt64.max))").path
@@ -23,13 +23,13 @@ final class InspectionTests {
         return storage
     }
 
-    /// The state that a start after a power cut finds.
+    /// Returns the state that a restart recovers after a power cut.
     private func readBack(_ disk: SimulatedDisk) throws -> Memory {
         var nothing = Choices(0)
         return try SimulatedDisk(disk.image.afterPowerLoss(&nothing)).readBack()
     }
 
-    @Test("an inspection of whole files neither reads nor writes")
+    @Test("checking intact data files only opens them, and neither reads nor writes")
     func idle() throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
@@ -38,7 +38,7 @@ final class InspectionTests {
         #expect(Array(disk.calls[count...]) == ["open state", "open log"])
     }
 
-    @Test("a probe writes and flushes only the memory of the others")
+    @Test("probing the disk writes and flushes only the peers file")
     func probe() throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
@@ -49,7 +49,7 @@ final class InspectionTests {
     }
 
     @Test(
-        "removed files are written anew by an inspection, and with the log before entries count",
+        "deleted data files are rewritten by the next check, and a deleted log is rewritten by the next save",
         arguments: [["identity"], ["state"], ["log"], ["identity", "state", "log"]], [false, true])
     func removed(names: [String], isIdle: Bool) throws {
         let disk = SimulatedDisk()
@@ -63,7 +63,7 @@ final class InspectionTests {
     }
 
     @Test(
-        "any removed file is written anew before a vote counts",
+        "a deleted data file is rewritten before the save of a vote completes",
         arguments: ["identity", "state", "log"])
     func removedBeforeVote(name: String) throws {
         let disk = SimulatedDisk()
@@ -75,7 +75,7 @@ final class InspectionTests {
         #expect(try readBack(disk) == Self.before.steps(of: vote)[1])
     }
 
-    @Test("a log that was emptied in place is written anew")
+    @Test("a log file that was truncated to zero bytes is rewritten by the next save")
     func emptied() throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
@@ -85,17 +85,19 @@ final class InspectionTests {
     }
 
     @Test(
-        "a file that is cut before any call of a save is written anew, even if the save makes it grow",
+        "a file that is truncated before or during a save is rewritten, even if the save extends it again",
         arguments: ["state", "log"], [0, 100])
     func cutAndGrown(name: String, size: Int) throws {
-        // The votes go to both slots of the state, and the entries outgrow the log's spare room.
+        // The votes go to both slots of the state file, and the entries outgrow the log's
+        // preallocated space.
         let changes = [
             save(.unlimited, term: 8, vote: 1), save(.unlimited, term: 9, vote: 1),
             save(entries: [9], from: 12, bytes: 9_000),
         ]
         for (index, change) in changes.enumerated() {
             let expected = changes[...index].reduce(Self.before) { $0.steps(of: $1)[1] }
-            // A cut that leaves the header is certain to show only if it comes before the save.
+            // A truncation that keeps the header is certain to be detected only if it happens
+            // before the save.
             for delay in 0..<(size == 0 ? 4 : 1) {
                 let disk = SimulatedDisk()
                 var storage = try running(on: disk)
@@ -113,7 +115,9 @@ final class InspectionTests {
         }
     }
 
-    @Test("a read-only disk saves nothing until it is writable", arguments: [false, true])
+    @Test(
+        "saves fail while the disk is read-only, and succeed once it is writable again",
+        arguments: [false, true])
     func readOnly(isIdle: Bool) throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
@@ -130,7 +134,9 @@ final class InspectionTests {
         #expect(try readBack(disk) == Self.after)
     }
 
-    @Test("a crash while the files are written anew leaves all of the state, none, or damage")
+    @Test(
+        "a crash while deleted files are being rewritten never leaves a partial state that looks valid"
+    )
     func crash() throws {
         func lose(_ disk: SimulatedDisk) throws -> Int {
             var storage = try running(on: disk)
@@ -142,7 +148,7 @@ final class InspectionTests {
         let whole = SimulatedDisk()
         var generator = SplitMix64(seed: 1)
         for call in try lose(whole)..<whole.calls.count {
-            let disk = SimulatedDisk(DiskImage(), (call, .stopHalfway), generator: generator.next())
+            let disk = SimulatedDisk(DiskImage(), (call, .stopHalfway), seed: generator.next())
             _ = try lose(disk)
             for cut in powerCuts(of: disk.image, limit: 4, &generator) {
                 guard let memory = try? SimulatedDisk(cut).readBack() else { continue }
@@ -151,7 +157,7 @@ final class InspectionTests {
         }
     }
 
-    @Test("a removed directory is made and locked anew, with the memory of the others")
+    @Test("a deleted data directory is recreated and locked again, including its peers file")
     func removedDirectory() throws {
         let memory = ClusterMemory(members: [NodeID(0), NodeID(1)])
         do {
@@ -168,7 +174,7 @@ final class InspectionTests {
         #expect(storage.clusterMemory == memory)
     }
 
-    @Test("a moved directory saves nothing until it is back")
+    @Test("saves fail while the data directory is moved away, and succeed once it is moved back")
     func movedDirectory() throws {
         var storage = try openStorage("\(root)/data")
         try FileManager.default.moveItem(atPath: "\(root)/data", toPath: "\(root)/other")
@@ -179,7 +185,9 @@ final class InspectionTests {
         try storage.save(script[1])
     }
 
-    @Test("the directory of another peer is not overwritten")
+    @Test(
+        "a save fails instead of overwriting another peer's directory that has appeared at the same path"
+    )
     func foreignDirectory() throws {
         var storage = try openStorage("\(root)/data")
         try FileManager.default.removeItem(atPath: root)
@@ -191,7 +199,7 @@ final class InspectionTests {
         }
     }
 
-    @Test("the room is reported only when it is short, and the log then takes little spare room")
+    @Test("free space is reported only when it is low, and the log then preallocates only 4 KiB")
     func room() throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)

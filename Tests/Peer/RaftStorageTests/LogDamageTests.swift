@@ -12,7 +12,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
     /// The end offset of each record and the log up to it, starting with the empty log.
     private(set) var records: [(end: Int, log: Log)]
 
-    /// How many bytes come after the last record.
+    /// The number of preallocated bytes after the last record.
     let room: Int
 
     private init(
@@ -20,7 +20,8 @@ struct LogSample: Sendable, CustomTestStringConvertible {
         room: Int
     ) {
         testDescription = name
-        (bytes, layout) = file
+        bytes = file.bytes
+        layout = file.layout
         self.room = room
         var log = Log(after: base)
         records = [(bytes.count, log)]
@@ -68,7 +69,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
 
 @Suite("Damage to the log file")
 struct LogDamageTests {
-    @Test("every prefix is read up to its last complete record", arguments: LogSample.all)
+    @Test("a truncated log file is read up to its last complete record", arguments: LogSample.all)
     func prefixes(of sample: LogSample) throws {
         for size in sample.layout.firstBatchOffset...sample.bytes.count {
             let read = try sample.recover(sample.bytes.prefix(size))
@@ -78,14 +79,18 @@ struct LogDamageTests {
         }
     }
 
-    @Test("a file that ends before its first record is refused", arguments: LogSample.all)
+    @Test(
+        "a log file that is truncated within its header or snapshot is refused",
+        arguments: LogSample.all)
     func prefixesOfHeader(of sample: LogSample) {
         for size in 0..<sample.layout.firstBatchOffset {
             #expect(throws: StorageError.self) { try sample.recover(sample.bytes.prefix(size)) }
         }
     }
 
-    @Test("a prefix is refused if more of it was known to be on the disk", arguments: LogSample.all)
+    @Test(
+        "a truncated log file is refused if the state file records that the log was longer",
+        arguments: LogSample.all)
     func promised(of sample: LogSample) {
         let start = sample.records[1].end
         let end = sample.records[2].end
@@ -99,19 +104,19 @@ struct LogDamageTests {
     }
 
     @Test(
-        "a flipped bit in any byte is refused, and the error gives the offset",
+        "a log file with a flipped bit in any byte is refused, and the error gives the offset",
         arguments: LogSample.all)
     func flipped(_ sample: LogSample) {
         for offset in 0..<sample.last.end {
             var bytes = sample.bytes
             bytes[offset] ^= 1 << (offset % 8)
-            let place =
+            let damageOffset =
                 sample.records.last { $0.end <= offset }?.end
                 ?? [0, 96, 132].last { $0 <= offset && $0 < sample.layout.firstBatchOffset }
             let damage: StorageError.Damage =
                 offset >= sample.layout.firstBatchOffset
                 ? .entries : offset < 96 ? .header : .snapshot
-            #expect(throws: StorageError.damaged(file: "log", offset: place ?? 0, damage)) {
+            #expect(throws: StorageError.damaged(file: "log", offset: damageOffset ?? 0, damage)) {
                 try sample.recover(bytes)
             }
         }
@@ -144,7 +149,7 @@ struct LogDamageTests {
     }
 
     @Test(
-        "a sector of the last record that never reached the disk is a torn tail",
+        "a last record with an unwritten sector is treated as a torn write and dropped",
         arguments: LogSample.all)
     func tornSector(of sample: LogSample) throws {
         let (start, end, before) = sample.last
@@ -157,7 +162,8 @@ struct LogDamageTests {
         }
     }
 
-    @Test("a record before the last one that reads as zeros is damage", arguments: LogSample.all)
+    @Test(
+        "a zeroed record in the middle of the log is reported as damage", arguments: LogSample.all)
     func lostRecord(of sample: LogSample) {
         for (before, after) in zip(sample.records.dropLast(2), sample.records.dropFirst()) {
             var bytes = sample.bytes

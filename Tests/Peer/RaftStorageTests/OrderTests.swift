@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("The order of calls")
+@Suite("The order of system calls")
 struct OrderTests {
     /// The calls needed to save these changes in an existing directory, except those that only read.
     private func calls(_ durableChange: DurableChange...) throws -> [String] {
@@ -15,13 +15,13 @@ struct OrderTests {
         return disk.calls.dropFirst(made.callsToOpen).filter { !$0.hasPrefix("read") }
     }
 
-    @Test("a vote takes one write and one flush")
+    @Test("saving a vote takes one write and one flush")
     func vote() throws {
         #expect(
             try calls(save(.unlimited, term: 1, vote: 1)) == ["write state", "flush state"])
     }
 
-    @Test("saving an unchanged state or log makes no calls")
+    @Test("saving an unchanged state or log makes no system calls")
     func repeated() throws {
         let vote = save(.unlimited, term: 1, vote: 1)
         let once = try calls(vote)
@@ -29,7 +29,7 @@ struct OrderTests {
     }
 
     // The simulated disk reports a file under the name it was created with.
-    @Test("the state is on the disk before the log is touched")
+    @Test("the state file is flushed before the log file is written")
     func stateFirst() throws {
         let first = save(.unlimited, term: 1, vote: 1, entries: [1])
         let second = save(.unlimited, term: 2, vote: 1, entries: [2], from: 2)
@@ -43,7 +43,8 @@ struct OrderTests {
             save(entries: [1], from: 1), save(snapshot(term: 1, index: 1, bytes: 9)),
         ])
     func replacedLog(change: DurableChange) throws {
-        // The data of a snapshot has a write of its own, because joining it would need a copy.
+        // The snapshot's data is written separately, because joining it to the header would need a
+        // copy.
         let writes = Array(repeating: "write log.new", count: change.snapshot == nil ? 1 : 3)
         #expect(
             try calls(change) == ["create log.new"] + writes + [
@@ -51,7 +52,9 @@ struct OrderTests {
             ])
     }
 
-    @Test("the identity is written after the other files and all parent directories are flushed")
+    @Test(
+        "at the first start, the identity file is written only after the other files and all parents are flushed"
+    )
     func firstStart() throws {
         let disk = SimulatedDisk()
         _ = try disk.readBack()

@@ -15,7 +15,9 @@ struct PeersFileTests {
         try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
     }
 
-    @Test("the cluster memory is read back, and is empty if the file is missing")
+    @Test(
+        "the saved information about other peers is read back, and is empty if the peers file is missing"
+    )
     func readBack() throws {
         let disk = SimulatedDisk()
         var storage = try open(disk)
@@ -25,7 +27,9 @@ struct PeersFileTests {
         #expect(try open(later).clusterMemory == memory)
     }
 
-    @Test("a new membership survives a power cut, but a later term is not flushed")
+    @Test(
+        "a new list of members is flushed and survives a power cut, but a peer's later term is not flushed"
+    )
     func powerCut() throws {
         let disk = SimulatedDisk()
         var storage = try open(disk)
@@ -40,7 +44,8 @@ struct PeersFileTests {
         #expect(try open(later).clusterMemory == memory)
     }
 
-    @Test("a damaged slot is skipped and never prevents a start", arguments: 0...2)
+    @Test(
+        "a damaged slot in the peers file is skipped and never prevents a start", arguments: 0...2)
     func damaged(slots: Int) throws {
         let disk = SimulatedDisk()
         var storage = try open(disk)
@@ -50,14 +55,14 @@ struct PeersFileTests {
         try storage.save(other)
         var image = disk.image
         var bytes = try #require(image.contents(of: "\(path)/peers"))
-        // The second memory is in the first slot.
+        // The second save went to the first slot.
         for slot in 0..<slots { bytes[slot * PeersFileFormat.slotSize + 150] ^= 1 }
         image.replace("\(path)/peers", with: bytes)
         let found = try open(SimulatedDisk(image)).clusterMemory
         #expect(found == [other, memory, ClusterMemory()][slots])
     }
 
-    @Test("failing to save the cluster memory on a full disk does not block votes")
+    @Test("a failure to write the peers file on a full disk does not prevent saving a vote")
     func fullDisk() throws {
         let whole = SimulatedDisk()
         _ = try open(whole)
@@ -69,7 +74,7 @@ struct PeersFileTests {
         #expect(storage.clusterMemory == memory)
     }
 
-    @Test("101 peers fit in a slot")
+    @Test("the information about 101 peers fits in one slot of the peers file")
     func largest() {
         let ids = (0..<101).map { NodeID(Term.last.number - $0) }
         let memory = ClusterMemory(

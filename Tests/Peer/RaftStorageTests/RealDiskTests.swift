@@ -31,7 +31,8 @@ final class RealDiskTests {
         #expect(storage.repairs == [])
     }
 
-    @Test("the room after large records is reserved, and holds the records that follow")
+    @Test(
+        "the log file preallocates space after large records, so later records do not make it grow")
     func largeRecords() throws {
         let entries = (1...200).map { (index: UInt64) in
             LogEntry(
@@ -72,7 +73,9 @@ final class RealDiskTests {
         #expect(try openStorage(directory).state == .empty)
     }
 
-    @Test("a child inherits neither the lock nor a file")
+    @Test(
+        "the data directory's lock and files are opened close-on-exec, so a child process cannot inherit them"
+    )
     func closedOnExec() throws {
         let storage = try openStorage(directory)
         var flags: [Int] = []
@@ -94,7 +97,7 @@ final class RealDiskTests {
         return try #require(line.split(separator: "\t").last.flatMap { Int($0, radix: 8) })
     }
 
-    @Test("only this user may read the files")
+    @Test("only the owner can access the data directory and its files")
     func permissions() throws {
         _ = try openStorage(directory).state
         for (name, expected): (String, UInt) in [
@@ -106,7 +109,7 @@ final class RealDiskTests {
         }
     }
 
-    @Test("a file in place of the directory is reported")
+    @Test("opening a data directory whose path is a regular file fails with ENOTDIR")
     func notADirectory() throws {
         try Data().write(to: URL(filePath: "\(root)/file"))
         #expect(

@@ -4,11 +4,12 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("A log that is damaged at the start")
+@Suite("A log file that is found damaged at startup")
 struct RepairTests {
     private static let vote = save(.unlimited, term: 3, vote: 2)
 
-    /// A vote, and then entries that make the file grow, with or without a snapshot before them.
+    /// Returns a disk with a vote and enough entries to make the log file grow, optionally with a
+    /// snapshot.
     private func disk(hasSnapshot: Bool = true) -> DiskImage {
         let disk = SimulatedDisk()
         let entries = (1...12).map { save(entries: [3], from: UInt64($0), bytes: 900) }
@@ -34,7 +35,9 @@ struct RepairTests {
         VotingRights(floor: .zero, log: LogPosition(term: Term(3), index: LogIndex(12))), term: 3,
         vote: 2, entries: [])
 
-    @Test("a log that has lost any part of its tail is damaged", arguments: [false, true])
+    @Test(
+        "a log file that has lost any part of its tail is reported as damaged",
+        arguments: [false, true])
     func truncated(hasSnapshot: Bool) throws {
         let whole = disk(hasSnapshot: hasSnapshot)
         let log = try #require(whole.contents(of: "\(path)/log"))
@@ -50,7 +53,7 @@ struct RepairTests {
         }
     }
 
-    @Test("the state is written when the log file grows, and not for other entries")
+    @Test("appending entries also writes the state file only when the log file has to grow")
     func growth() throws {
         let disk = SimulatedDisk(disk())
         var storage = try open(disk)
@@ -63,7 +66,8 @@ struct RepairTests {
         #expect(writes == [true, false, false, true])
     }
 
-    @Test("a damaged log is left untouched, and the term and the vote are read")
+    @Test(
+        "opening a directory with a damaged log recovers the term and the vote, and writes nothing")
     func untouched() throws {
         let disk = SimulatedDisk(try damaged().image)
         var storage = try open(disk)
@@ -76,7 +80,7 @@ struct RepairTests {
         #expect(disk.calls.filter { call in writes.contains { call.hasPrefix($0) } } == [])
     }
 
-    @Test("the log of another peer is refused, and is no damage to repair")
+    @Test("another peer's log file is refused instead of being treated as repairable damage")
     func foreign() {
         let other = DataDirectoryOwner(cluster: "demo", id: NodeID(1))
         var image = disk()
@@ -87,7 +91,7 @@ struct RepairTests {
     }
 
     @Test(
-        "after a crash at any instant of a repair, the log is still damaged or the votes are limited"
+        "a log repair that crashes at any point can be repeated, and keeps a copy of the damaged log"
     )
     func crash() throws {
         let (image, log) = try damaged()
@@ -100,7 +104,7 @@ struct RepairTests {
         var generator = SplitMix64(seed: 1)
         for call in whole.calls.indices {
             for fault in [SimulatedDisk.Fault.stop, .stopHalfway, .fail(.noSpace)] {
-                let disk = SimulatedDisk(image, (call, fault), generator: generator.next())
+                let disk = SimulatedDisk(image, (call, fault), seed: generator.next())
                 try? repair(disk)
                 for cut in [disk.image] + powerCuts(of: disk.image, limit: 6, &generator) {
                     let next = SimulatedDisk(cut)

@@ -4,12 +4,12 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("A log that a later history replaces")
+@Suite("A log that is replaced by the log of a recovered cluster")
 struct ReplacedLogTests {
     private let image: DiskImage
     private let old: Memory
 
-    /// What the leader of the later history sends.
+    /// The snapshot that the leader of the recovered cluster sends.
     private let replacement = save(snapshot(term: 7, index: 900, bytes: 9), entries: [], from: 901)
 
     init() throws {
@@ -27,14 +27,17 @@ struct ReplacedLogTests {
         return (names ?? []).filter { $0.hasPrefix("log.replaced") }
     }
 
-    /// What a peer reads if the copy takes the place of its log, as in the manual.
+    /// Returns the state that a peer recovers if an operator puts the named copy in place of its
+    /// log, as the manual describes.
     private func rescue(_ name: String, from image: DiskImage) throws -> Memory {
         var image = image
         image.replace("\(path)/log", with: try #require(image.contents(of: "\(path)/\(name)")))
         return try SimulatedDisk(image).readBack()
     }
 
-    @Test("after a power cut at any call, the new record is never there without one whole copy")
+    @Test(
+        "a power cut at any point while a log is being replaced still ends with one complete backup of the old log"
+    )
     func powerCut() throws {
         func incarnation(_ disk: SimulatedDisk) throws {
             var storage = try open(disk)
@@ -49,9 +52,10 @@ struct ReplacedLogTests {
         var records: Set<[UInt8]?> = []
         for call in whole.calls.indices {
             for fault in [SimulatedDisk.Fault.stop, .stopHalfway, .fail(.noSpace)] {
-                let disk = SimulatedDisk(image, (call, fault), generator: generator.next())
+                let disk = SimulatedDisk(image, (call, fault), seed: generator.next())
                 try? incarnation(disk)
-                // The first image is that of a kill, after which the power fails later.
+                // The first image is what a killed process leaves behind. The power then fails
+                // later.
                 for cut in [disk.image] + powerCuts(of: disk.image, limit: 4, &generator) {
                     records.insert(try open(SimulatedDisk(cut)).membershipRecord)
                     whole = SimulatedDisk(cut)
@@ -66,7 +70,9 @@ struct ReplacedLogTests {
         #expect(records == [nil, [2]])
     }
 
-    @Test("a copy that fails leaves the old record and no file, and the next attempt succeeds")
+    @Test(
+        "a failed log backup keeps the old membership record and leaves no file, and a retry succeeds"
+    )
     func fullDisk() throws {
         let whole = SimulatedDisk(image)
         _ = try open(whole).copyLog()
@@ -79,7 +85,8 @@ struct ReplacedLogTests {
         #expect(try storage.save(record: [2], settingLogAside: true) == "\(path)/log.replaced")
     }
 
-    @Test("another log gets another name, and the same log gets no second copy")
+    @Test(
+        "each different log is backed up under a new name, and the same log is not backed up twice")
     func names() throws {
         let disk = SimulatedDisk(image)
         var storage = try open(disk)
@@ -93,7 +100,9 @@ struct ReplacedLogTests {
         #expect(try rescue("log.replaced.2", from: disk.image) == Memory(storage))
     }
 
-    @Test("an empty log is not copied, nor is any log with an ordinary record")
+    @Test(
+        "saving a membership record makes no log backup if the log is empty or no backup is requested"
+    )
     func noCopy() throws {
         for (disk, isAsked) in [(SimulatedDisk(), true), (SimulatedDisk(image), false)] {
             var storage = try open(disk)

@@ -67,7 +67,8 @@ struct DiskImage {
     }
 }
 
-/// The names in a directory as the processes see them, and as the disk has them.
+/// The entries of a simulated directory, both as processes see them and as they are stored on the
+/// disk.
 struct DirectoryImage {
     /// A created or renamed entry.
     private struct Change {

@@ -1,4 +1,4 @@
-/// A file as the processes see it, and as the disk has it.
+/// The contents of a simulated file, both as processes see them and as they are stored on the disk.
 struct FileImage {
     static let sectorSize = 512
 
@@ -14,7 +14,9 @@ struct FileImage {
     /// The sizes that the file has had since the last flush.
     private var sizes: [Int] = []
 
-    /// The size that writes have made; as on ZFS, a flush saves no more than that.
+    /// The size that the file has reached through writes.
+    ///
+    /// As on ZFS, a flush does not save reserved space beyond this size.
     private var writtenSize = 0
 
     init() {}
@@ -48,8 +50,8 @@ struct FileImage {
         forgetVersions()
     }
 
-    /// Simulates a failed flush: the disk has some of the data, but the kernel marks all as
-    /// written.
+    /// Simulates a failed flush: only some of the data reaches the disk, but the kernel marks all
+    /// of it as written.
     mutating func failToFlush(_ choices: inout Choices) {
         durable = surviving(&choices)
         forgetVersions()

@@ -16,13 +16,15 @@ final class SimulatedDisk {
 
     var image: DiskImage
 
-    /// The free bytes that the disk reports; it never runs out of them.
+    /// The number of free bytes that the disk reports.
+    ///
+    /// Writes succeed regardless of this value.
     var freeBytes: Int?
 
     /// Whether every call fails, except those that only read.
     var isReadOnly = false
 
-    /// What another program does just before the call of this number.
+    /// A change that another program makes just before the call with the given index.
     var interference: (call: Int, act: (inout DiskImage) -> Void)?
 
     /// The calls so far, by name.
@@ -35,11 +37,11 @@ final class SimulatedDisk {
 
     /// Creates a disk from `image`, with an optional fault at a zero-based call index.
     init(
-        _ image: DiskImage = DiskImage(), _ fault: (call: Int, Fault)? = nil, generator: UInt64 = 0
+        _ image: DiskImage = DiskImage(), _ fault: (call: Int, Fault)? = nil, seed: UInt64 = 0
     ) {
         self.image = image
         self.fault = fault
-        choices = Choices(generator)
+        choices = Choices(seed)
     }
 
     func call<Answer>(

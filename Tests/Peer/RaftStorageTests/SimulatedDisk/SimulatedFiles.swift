@@ -1,5 +1,7 @@
 import RaftPOSIX
 
+/// A file system that passes every call to a `SimulatedDisk`, which records the call and may inject
+/// a fault.
 struct SimulatedFiles: FileSystem {
     let disk: SimulatedDisk
 
@@ -27,6 +29,7 @@ struct SimulatedFiles: FileSystem {
     func status(of path: String) -> FileStatus? { disk.image.find(path).map(disk.image.status) }
 }
 
+/// An open directory on a `SimulatedDisk`.
 final class SimulatedDirectory: Directory {
     private let disk: SimulatedDisk
     private let number: Int
@@ -85,6 +88,7 @@ final class SimulatedDirectory: Directory {
     }
 }
 
+/// An open file on a `SimulatedDisk`.
 final class SimulatedFile: File {
     private let disk: SimulatedDisk
     private let number: Int

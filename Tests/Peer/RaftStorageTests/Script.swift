@@ -6,7 +6,7 @@ import Raft
 let owner = DataDirectoryOwner(cluster: "demo", id: NodeID(0))
 let path = "/var/raft-data/demo/0"
 
-/// A peer's durable state.
+/// A peer's durable state, as a test expects to read it back from the disk.
 struct Memory: Hashable {
     var state = DurableState.empty
     var snapshot: Snapshot?
@@ -26,7 +26,7 @@ struct Memory: Hashable {
         return [between, after]
     }
 
-    /// A vote in the next term and an entry of that term, saved at once.
+    /// A change that saves a vote in the next term together with an entry of that term.
     var continuation: DurableChange {
         let term = state.term.next.number
         return save(
@@ -51,6 +51,7 @@ struct Outcome {
     /// The error that ended the process; `nil` if it finished.
     var error: StorageError?
 
+    /// The states that a restart may recover.
     var legal: Set<Memory> { Set([promised] + unfinished) }
 }
 
@@ -81,8 +82,10 @@ extension SimulatedDisk {
     }
 }
 
-/// A peer's history: votes, entries, a replaced tail, a truncated tail, a late vote in a saved
-/// term, a local snapshot, and a snapshot beyond the end of the log.
+/// The changes that most tests save, in order.
+///
+/// They include votes, entries, a replaced tail, a truncated tail, a late vote in a saved term, a
+/// local snapshot, and a snapshot beyond the end of the log.
 let script: [DurableChange] = [
     save(.unlimited, term: 0, vote: nil),
     save(.unlimited, term: 1, vote: 0),
@@ -102,7 +105,7 @@ let script: [DurableChange] = [
     save(entries: [7, 7], from: 10),
 ]
 
-/// A snapshot of this size that ends at this entry.
+/// Returns a snapshot of the given size that ends at the given entry.
 func snapshot(term: UInt64, index: UInt64, bytes: Int) -> Snapshot {
     Snapshot(
         last: LogPosition(term: Term(term), index: LogIndex(index)),
