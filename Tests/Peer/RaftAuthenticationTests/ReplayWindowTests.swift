@@ -42,7 +42,7 @@ struct ReplayWindowTests {
     }
 
     @Test(
-        "a large jump in the counter makes old counters unacceptable and leaves its neighbours acceptable"
+        "after a large jump in the counter, old counters are rejected and nearby unused counters are accepted"
     )
     func leap() {
         var window = ReplayWindow()

@@ -67,7 +67,9 @@ struct RotationTests {
                 == ReceiveOutcome(.dropped(.unauthenticated)))
     }
 
-    @Test("removing a stolen key restores a session whose counters an attacker used up")
+    @Test(
+        "if an attacker with a stolen key has used up the counters of a session, removing the key restores traffic"
+    )
     func exhausted() throws {
         var one = Peer(1, keys: KeyRing(of: 1, 2))
         var two = Peer(2, keys: KeyRing(of: 1, 2))

@@ -23,7 +23,8 @@ struct SignatureTests {
         #expect(signed(datagram(17)).count == datagram(17).count + 100)
     }
 
-    @Test("a signature's claims round-trip, and its tag verifies")
+    @Test(
+        "a signature that is parsed from a signed datagram has the original fields and a valid tag")
     func roundTrip() throws {
         let signature = try #require(Signature(endOf: signed(datagram(1))))
         #expect(signature.claims == claims)
@@ -54,7 +55,7 @@ struct SignatureTests {
     }
 
     @Test(
-        "a signature takes the place of a datagram's padding, and does not cover the remaining padding"
+        "a signature uses up a datagram's padding, and any remaining padding is not signed"
     )
     func padding() throws {
         let bytes = signed(question(1))

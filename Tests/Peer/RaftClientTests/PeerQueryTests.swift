@@ -201,7 +201,7 @@ struct PeerQueryTests {
         #expect(query.isFinished)
     }
 
-    @Test("a faster retry policy applies at once to peers that have answered")
+    @Test("switching to fast polling moves up the next request to a peer that has already replied")
     func hurry() {
         var query = query(of: 1, .state, .slowPolling)
         _ = query.requests(at: instant(0))

@@ -13,7 +13,7 @@ struct PollTests {
         #expect(readings[0] > .zero)
     }
 
-    @Test("the clock includes the time that the machine was suspended, and never more")
+    @Test("the clock advances by the monotonic time plus the time that the machine was suspended")
     func sleep() {
         // A reading that is preempted halfway must not distort later readings.
         for _ in 0..<100_000 { _ = Instant.now }
