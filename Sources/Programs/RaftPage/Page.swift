@@ -7,7 +7,7 @@ internal import RaftJSON
 /// `raftctl serve` uses the page to show a live cluster. `raftsim` writes it to a file together
 /// with recorded runs, which a browser can play without a network or a server.
 ///
-/// The sources are the HTML, CSS and JavaScript files in `CRaftPage/PageSource`, which a browser can
+/// The sources are the HTML, CSS and JavaScript files in `CRaftPage/Source`, which a browser can
 /// also open directly. This type inlines them into one file, and adds the data to display and a
 /// content security policy.
 package struct Page: Sendable {

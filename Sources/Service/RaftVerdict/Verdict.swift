@@ -14,7 +14,7 @@ internal import RaftWire
 ///
 /// 1. The extensions of `ClusterView` in the `Detection` folder examine the reports. They produce a
 ///    ``Finding`` for every problem, and the result is ``allFindings``.
-/// 2. The rules in `RecordPrecedence.swift` hide each finding that is merely a consequence of another.
+/// 2. The rules in `Precedence.swift` hide each finding that is merely a consequence of another.
 ///    For example, an unreachable peer explains why the cluster cannot lose another peer. The
 ///    result is ``findings``.
 /// 3. ``sentence(for:)`` puts each finding into words, and suggests one next step.

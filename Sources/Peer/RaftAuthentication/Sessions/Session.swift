@@ -63,7 +63,7 @@ struct Session: Hashable, Sendable {
 ///
 /// Each end has its own id, and uses it for only one session with one other process. So a peer
 /// whose signature contains the id must have learned it from the current run of the process that
-/// chose it. The article "Wire protocol" also calls this id the *name* of the session.
+/// chose it.
 struct SessionID: Hashable, Sendable {
     let number: UInt64
 
