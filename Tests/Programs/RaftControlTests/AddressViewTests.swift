@@ -7,9 +7,12 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("What raftctl says of a floating address")
+@Suite("How raftctl reports floating IP addresses")
 struct AddressViewTests {
-    /// Three peers with these addresses; the first leads, and the last `unfit` have no carrier.
+    /// Returns a view of three peers that are configured with the given floating addresses.
+    ///
+    /// Peer 1 leads, the last `unfit` peers have no network carrier, and peer `stray` has an
+    /// address that another program added.
     private func view(_ addresses: [String?], unfit: Int = 0, stray: Int? = nil) throws
         -> ClusterView
     {
@@ -33,14 +36,16 @@ struct AddressViewTests {
 
     private let same: [String?] = ["10.0.1.99", "10.0.1.99", "10.0.1.99"]
 
-    @Test("the table shows the address only at the peer that has it")
+    @Test("the state table shows the floating address only in the row of the peer that holds it")
     func table() throws {
         let rows = try view(same).tableLines(TextPainter(isOn: false)).prefix(4)
         #expect(rows.map { $0.contains("10.0.1.99") } == [false, true, false, false])
         #expect(try view(same).verdict.passesCheck)
     }
 
-    @Test("different addresses fail the check, and hold up no rollout")
+    @Test(
+        "peers with different floating addresses fail raftctl check, but do not block a rolling restart"
+    )
     func different() throws {
         let view = try view(["10.0.1.99", nil, "10.0.1.99"])
         #expect(!view.verdict.passesCheck)
@@ -50,14 +55,16 @@ struct AddressViewTests {
         )
     }
 
-    @Test("an address that another program has added fails the check")
+    @Test("raftctl check fails if another program has assigned the floating address to a follower")
     func stray() throws {
         let verdict = try view(same, stray: 3).verdict
         #expect(!verdict.passesCheck)
         #expect(verdict.description.contains("has put a floating address (10.0.1.99) on peer 3"))
     }
 
-    @Test("a follower without a carrier is a warning, and a fault if no other peer could lead")
+    @Test(
+        "a follower without a network carrier causes a warning, which is a fault if no other follower can lead"
+    )
     func unfit() throws {
         let one = try view(same, unfit: 1)
         #expect(one.verdict.passesCheck)
@@ -66,7 +73,7 @@ struct AddressViewTests {
     }
 
     @Test(
-        "a spare that fails its check is named, and is a fault if no successor passes",
+        "a failing health check on followers fails raftctl check and blocks a drain only if it affects all of them",
         arguments: [1, 2])
     func deadSpares(count: Int) throws {
         let view = try view(same).changingReports {
@@ -79,7 +86,9 @@ struct AddressViewTests {
         #expect((view.drainBlocker(for: [NodeID(1)]) == nil) == (count == 1))
     }
 
-    @Test("a long list of addresses has a short summary that ignores their order")
+    @Test(
+        "a long list of floating addresses is shortened to a summary that does not depend on their order"
+    )
     func summary() {
         let many = (1...40).map { "10.0.1.\($0)" }
         let summary = CommandReport.summary(ofAddresses: many)

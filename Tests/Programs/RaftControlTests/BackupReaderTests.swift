@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("The files that raftctl import takes")
+@Suite("Parsing the input file of raftctl import")
 struct BackupReaderTests {
     private static let good = #"{"key":"a","value":"1"}"#
 
@@ -20,7 +20,7 @@ struct BackupReaderTests {
     }
 
     @Test(
-        "every encoding and line end gives the same keys, however the bytes arrive",
+        "a backup is parsed the same in UTF-8 and UTF-16, with any line ending, and in chunks of any size",
         arguments: ["\n", "\r\n", "\r", "\n \t\n"], ["", "\u{FEFF}"])
     func spellings(end: String, mark: String) throws {
         let text = mark + Self.good + end + mark + #"{"key":"ü","value":"😀","other":1}"# + end
@@ -38,7 +38,7 @@ struct BackupReaderTests {
     }
 
     @Test(
-        "a field flags is ignored unless the whole line is like Consul's",
+        "a \"flags\" field in a backup line is ignored unless the whole line looks like a Consul export",
         arguments: [
             (#"{"key":"c","flags":0,"value":"42"}"#, "42"),
             (#"{"key":"c","flags":"rw","value":"test"}"#, "test"),
@@ -50,7 +50,7 @@ struct BackupReaderTests {
     }
 
     @Test(
-        "an error names the line and the mistake",
+        "the error for a malformed backup line gives the line number and says what is wrong",
         arguments: [
             (#"{"key":"c","flags":0,"value":null}"#, ": flags shows that this is Consul's"),
             (#"{"key":"c","flags":0,"value":"NDI="}"#, ": flags shows that this is Consul's"),
@@ -78,7 +78,9 @@ struct BackupReaderTests {
         #expect(problem?.kind == .badRequest)
     }
 
-    @Test("a file that is not UTF-8 or UTF-16 is named as such")
+    @Test(
+        "a Latin-1, UTF-32 or compressed backup file is rejected with an error that explains the problem"
+    )
     func encodings() {
         let latin = Array(#"{"key":"a","value":"M"#.utf8) + [0xFC] + Array("ller\"}\n".utf8)
         #expect(
@@ -90,7 +92,7 @@ struct BackupReaderTests {
             problem([0x1F, 0x8B, 8, 0])?.message == "f: the file is compressed: unpack it first")
     }
 
-    @Test("a line, a value or a sum that is too large is refused as soon as it arrives")
+    @Test("a backup is rejected as soon as a line, a value or the total size exceeds its limit")
     func limits() throws {
         func line(_ number: Int, _ bytes: Int) -> [UInt8] {
             Array(
@@ -107,7 +109,9 @@ struct BackupReaderTests {
                 == .full)
     }
 
-    @Test("a file with a count is refused if it lacks any line, and may have further ones")
+    @Test(
+        "a backup that states its number of keys is rejected if a line is missing, but may have extra lines"
+    )
     func count() throws {
         let lines = ["x", "y", "z"].map { #"{"key":"\#($0)","value":"","exportedKeys":3}\#n"# }
         #expect(try read(Array((lines.joined() + Self.good).utf8)).count == 4)

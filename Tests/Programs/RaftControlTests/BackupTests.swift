@@ -6,6 +6,7 @@ import Testing
 
 @Suite("raftctl export --output")
 struct BackupTests {
+    /// Runs a test with fake peers whose store has one key, and with an empty folder for backups.
     private func with(_ body: (FakePeers, _ folder: String) throws -> Void) throws {
         let peers = try FakePeers()
         let folder = "\(peers.path).backups"
@@ -24,7 +25,9 @@ struct BackupTests {
 
     private let line = #"{"key":"a","value":"1","revision":1,"exportedKeys":1}"# + "\n"
 
-    @Test("the file has the count, and an export that fails leaves the old file")
+    @Test(
+        "export --output writes a file with the key count, and a failed export leaves the old file intact"
+    )
     func whole() throws {
         try with { peers, folder throws in
             let file = "\(folder)/store.jsonl"
@@ -40,7 +43,9 @@ struct BackupTests {
         }
     }
 
-    @Test("an old file keeps its permissions, and a symbolic link to it stays")
+    @Test(
+        "export --output through a symbolic link keeps the link and the permissions of the existing file"
+    )
     func link() throws {
         try with { peers, folder throws in
             let files = FileManager.default
@@ -55,7 +60,7 @@ struct BackupTests {
         }
     }
 
-    @Test("an import says how many keys it wrote, also of an empty file")
+    @Test("raftctl import reports how many keys it wrote, even if the file is empty")
     func said() throws {
         try with { peers, folder throws in
             for (content, words) in [
@@ -63,10 +68,10 @@ struct BackupTests {
                 (line + #"{"key":"b","value":""}"#, "wrote 1 key; 1 had the same value already"),
             ] {
                 try FileUtilities.write(content, to: "\(folder)/file")
-                let paper = Paper()
-                let context = try peers.context("import \(folder)/file", on: paper)
+                let output = Paper()
+                let context = try peers.context("import \(folder)/file", on: output)
                 #expect(try Command.import.run(context) == .done)
-                #expect(paper.notes == "raftctl: \(words)\n")
+                #expect(output.notes == "raftctl: \(words)\n")
             }
         }
     }

@@ -9,7 +9,7 @@ import Testing
 @Suite("raftctl check")
 struct CheckTests {
     @Test(
-        "round trips that do not fit the timing come with the values to configure",
+        "if a round trip is too slow for the election timeout, raftctl check suggests a timeout or says that none fits",
         arguments: [
             (170, []),
             (250, [#"in cluster.json, set "electionTimeoutMilliseconds": [1050, 2100]"#]),
@@ -22,7 +22,7 @@ struct CheckTests {
     }
 
     @Test(
-        "if any peer guards a command, the round trip must leave it the time to stop",
+        "if any peer runs a service, raftctl check requires round trips that leave the service time to stop",
         arguments: 0...2)
     func guardedCommand(of peer: Int) throws {
         let view = try changedView {

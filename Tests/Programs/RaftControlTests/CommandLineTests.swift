@@ -8,7 +8,7 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("Command lines of raftctl")
+@Suite("Parsing the command line of raftctl")
 struct CommandLineTests {
     private func refusal(of line: [String]) -> String? {
         do throws(UsageError) {
@@ -33,7 +33,7 @@ struct CommandLineTests {
         + "                     [--timeout TIME] [--json]"
 
     @Test(
-        "a usage error prints one line about the mistake, and then the usage",
+        "a usage error prints one line that describes the problem, followed by the usage",
         arguments: [
             ([], "a command is missing; \(list)", usage),
             (["stat"], "there is no command stat; did you mean state?", usage),
@@ -65,7 +65,9 @@ struct CommandLineTests {
         #expect(refusal(of: line) == "raftctl: \(reason)\n\(usage)\n")
     }
 
-    @Test("wait and metrics accept --here like leader", arguments: ["leader", "wait", "metrics"])
+    @Test(
+        "the leader, wait and metrics commands all accept --here with a peer id",
+        arguments: ["leader", "wait", "metrics"])
     func here(_ command: String) throws {
         guard case .run(let arguments) = try Raftctl.syntax.parse([command, "--here", "2"]) else {
             Issue.record("it is a command")
@@ -74,7 +76,7 @@ struct CommandLineTests {
         #expect(try arguments.number(Flag("--here", .optional("ID"), ""), in: 0...9) == 2)
     }
 
-    @Test("this machine's peers are found by their names as well")
+    @Test("a peer whose address is the host name localhost is recognized as a peer on this machine")
     func peersHere() throws {
         guard case .run(let arguments) = try Raftctl.syntax.parse(["drain", "--timeout", "5000"])
         else {
@@ -90,7 +92,7 @@ struct CommandLineTests {
     }
 
     @Test(
-        "a flag that several commands describe differently is accepted by all of them",
+        "metrics, wait and serve accept --here both before and after the command name",
         arguments: ["metrics", "wait", "serve"])
     func sharedFlag(command: String) throws {
         for line in [[command, "--here", "2"], ["--here", "2", command]] {
@@ -102,7 +104,7 @@ struct CommandLineTests {
         }
     }
 
-    @Test("omitted flags have their defaults")
+    @Test("without flags, raftctl state uses a timeout of 500 ms and does not print JSON")
     func defaults() throws {
         guard case .run(let arguments) = try Raftctl.syntax.parse(["state"]) else {
             Issue.record("state is a command")
@@ -115,7 +117,7 @@ struct CommandLineTests {
     }
 
     @Test(
-        "every command is explained with its usage line and an example",
+        "every command has help with a usage line and an example, and is listed in the general help",
         arguments: Raftctl.commands.map(\.syntax.name))
     func help(_ command: String) throws {
         guard case .print(let text) = try Raftctl.syntax.parse([command, "--help"]),
@@ -131,7 +133,7 @@ struct CommandLineTests {
     }
 
     @Test(
-        "serve --host takes one name, because no browser asks for a pattern or a list",
+        "serve --host rejects anything but one plain host name, such as a wildcard, a list or a port",
         arguments: ["*.example.com", "*", "a.example,b.example", "a.example:80", "a b", "münchen"])
     func host(name: String) throws {
         let error = #expect(throws: UsageError.self) { try run(["serve", "--host", name]) }
@@ -140,7 +142,7 @@ struct CommandLineTests {
                 + "name), not \(name)")
     }
 
-    /// Runs a command for a cluster of which no peer is on this machine.
+    /// Runs a command against a cluster that has no peer on this machine.
     private func run(_ line: [String]) throws {
         // An address for documentation (RFC 5737), which no machine has.
         let path =
@@ -161,7 +163,7 @@ struct CommandLineTests {
     }
 
     @Test(
-        "a command that finds no peer on this machine says how to specify one",
+        "a command that finds no peer on this machine says how to specify the peer's id",
         arguments: [
             (["drain"], "raftctl drain ID"), (["undrain"], "raftctl undrain ID"),
             (["wait", "--here"], "--here ID"), (["metrics", "--here"], "--here ID"),

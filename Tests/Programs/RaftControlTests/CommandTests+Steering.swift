@@ -6,9 +6,11 @@ import Testing
 
 @testable import RaftControl
 
-// The commands that change something.
+// Tests of the commands that change the state of a peer.
 extension CommandTests {
-    @Test("transfer asks the leader once, and prints the new leader")
+    @Test(
+        "raftctl transfer sends a single request to the leader, and prints the new leader or why the transfer failed"
+    )
     func transfer() throws {
         try with { peers in
             #expect(peers.run("transfer --to 1").text == "peer 1 leads term 4 already\n")
@@ -23,11 +25,15 @@ extension CommandTests {
                 refused
                     == Outcome(
                         text: "", status: .no, error: "peer 1 does not hand over: it is busy"))
-            peers.change { ($0.refusal, $0.handsOver) = (nil, false) }
-            let vain = peers.run("transfer --timeout 400")
-            #expect(vain.status == .no)
+            peers.change {
+                $0.refusal = nil
+                $0.handsOver = false
+            }
+            let timedOut = peers.run("transfer --timeout 400")
+            #expect(timedOut.status == .no)
             #expect(
-                vain.error.hasPrefix("peer 1 was asked to hand over term 6, but no later leader"))
+                timedOut.error.hasPrefix(
+                    "peer 1 was asked to hand over term 6, but no later leader"))
             peers.change { $0.leader = nil }
             #expect(
                 peers.run("transfer --timeout 20").error.hasPrefix(
@@ -35,7 +41,7 @@ extension CommandTests {
         }
     }
 
-    @Test("if a peer that is to be steered does not run, the error says so, not that it is slow")
+    @Test("draining a peer that is not running reports a refused connection instead of a timeout")
     func steeringNobody() throws {
         try with { peers in
             // The port is taken at 127.0.0.1, so no wildcard socket can answer at 127.0.0.2.
@@ -52,7 +58,7 @@ extension CommandTests {
     }
 
     @Test(
-        "if the file has swapped two addresses, no request changes the other peer",
+        "if two addresses are swapped in the cluster file, drain, undrain and vouch do not change the wrong peer",
         arguments: ["drain 3", "undrain 3", "vouch 3 --never-ran"])
     func swappedAddresses(_ line: String) throws {
         try with { peers in
@@ -67,7 +73,7 @@ extension CommandTests {
         }
     }
 
-    @Test("drain, undrain and vouch ask the given peer, and print the result")
+    @Test("drain, undrain and vouch send their request to the given peer, and print the result")
     func steering() throws {
         try with { peers in
             #expect(peers.run("drain 3").text == "peer 3 is drained; peer 1 leads term 4\n")
@@ -82,7 +88,10 @@ extension CommandTests {
                     "peers 1, 2 and 3 have an address of this machine"))
             peers.change { $0.refusal = "no" }
             #expect(peers.run("drain 3").error == "peer 3 refuses: no")
-            peers.change { ($0.refusal, $0.handsOver) = (nil, false) }
+            peers.change {
+                $0.refusal = nil
+                $0.handsOver = false
+            }
             #expect(
                 peers.run("drain 2 --timeout 400").error
                     .hasPrefix("peer 2 is drained, and leads on until it can hand over"))

@@ -6,19 +6,19 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("Commands of raftctl, and the peers that they ask")
+@Suite("raftctl commands against fake peers")
 struct CommandTests {
-    /// Runs a test with peers, and ends them.
+    /// Runs a test with fake peers, and stops them afterwards.
     func with(
-        _ world: FakePeers.World = .init(), _ body: (FakePeers) throws -> Void
+        _ state: FakePeers.World = .init(), _ body: (FakePeers) throws -> Void
     ) throws {
-        let peers = try FakePeers(world)
+        let peers = try FakePeers(state)
         defer { peers.end() }
         try body(peers)
     }
 
     @Test(
-        "the default timeout of wait grows with a longer timing, and a given one stays",
+        "the default timeout of raftctl wait grows with the election timeout, but an explicit --timeout does not",
         arguments: [
             ([200, 400], "wait", "500 ms"), ([300, 600], "wait", "500 ms"),
             ([400, 700], "wait", "700 ms"), ([3_000, 4_500], "wait --timeout 50", "50 ms"),
@@ -33,7 +33,8 @@ struct CommandTests {
         }
     }
 
-    @Test("state changes nothing, and asks for the lease only with --json")
+    @Test(
+        "raftctl state only reads from the peers, and queries the leader's lease only with --json")
     func state() throws {
         try with { peers in
             let table = peers.run("state")
@@ -52,7 +53,9 @@ struct CommandTests {
         }
     }
 
-    @Test("leader prints the leader; --here prints nothing, and succeeds only for the lease holder")
+    @Test(
+        "raftctl leader prints the leader, and with --here silently succeeds only if the local peer holds the lease"
+    )
     func leader() throws {
         try with { peers in
             let leader = peers.run("leader")
@@ -82,7 +85,9 @@ struct CommandTests {
         }
     }
 
-    @Test("wait prints the first matching leader, or says that there was none")
+    @Test(
+        "raftctl wait prints a leader that matches its flags, or fails if there is none before the timeout"
+    )
     func wait() throws {
         try with { peers in
             for line in [
@@ -104,7 +109,9 @@ struct CommandTests {
         }
     }
 
-    @Test("history and metrics show the data of the peers that answer")
+    @Test(
+        "raftctl history and raftctl metrics show the data of the reachable peers while one peer is down"
+    )
     func knowledge() throws {
         try with { peers in
             peers.change { $0.silent = [3] }
@@ -127,7 +134,9 @@ struct CommandTests {
         }
     }
 
-    @Test("the metrics of a dead peer say that it is not reachable, and the exit status is 1")
+    @Test(
+        "if no queried peer replies, raftctl metrics reports the peers as unreachable and exits with status 1"
+    )
     func deadPeer() throws {
         try with { peers in
             peers.change { $0.silent = [1, 2, 3] }
@@ -150,7 +159,9 @@ struct CommandTests {
         }
     }
 
-    @Test("check has a line for each peer, and its status says whether all is well")
+    @Test(
+        "raftctl check succeeds for a healthy cluster, and fails and names the peer if one does not reply"
+    )
     func check() throws {
         try with { peers in
             let good = peers.run("check")
@@ -164,7 +175,7 @@ struct CommandTests {
         }
     }
 
-    @Test("check names a path that loses long datagrams")
+    @Test("raftctl check names the peer whose network path drops large datagrams")
     func narrowPath() throws {
         try with { peers in
             peers.change { $0.narrow = [2] }
@@ -175,61 +186,73 @@ struct CommandTests {
         }
     }
 
-    @Test("watch dates each leader from its election")
+    @Test(
+        "raftctl watch stamps each leader with the time of its election, not the time when it was first seen"
+    )
     func watch() throws {
         try with { peers in
-            let paper = Paper()
-            var watch = try ClusterWatch(peers.context("watch", on: paper))
+            let output = Paper()
+            var watch = try ClusterWatch(peers.context("watch", on: output))
             let pipe = try SilentPipe()
             let before = WallClock.timestamp(millisecondsAgo: 61_000)
             let after = WallClock.timestamp(millisecondsAgo: 59_000)
             func lines(_ count: Int) throws -> [Substring] {
                 let end = Instant.now + .seconds(5)
-                while paper.text.split(separator: "\n").count < count, Instant.now < end {
+                while output.text.split(separator: "\n").count < count, Instant.now < end {
                     try watch.advance(interruptedBy: pipe.descriptor)
                 }
-                return paper.text.split(separator: "\n")
+                return output.text.split(separator: "\n")
             }
             let first = try #require(try lines(1).first)
             #expect(first.hasSuffix(" peer 1 leads term 4"))
             #expect(first > before, "\(first) is a minute ago")
             #expect(first < after, "\(first) is a minute ago")
-            peers.change { ($0.leader, $0.term, $0.age) = (2, 5, .zero) }
+            peers.change {
+                $0.leader = 2
+                $0.term = 5
+                $0.age = .zero
+            }
             let second = try #require(try lines(2).last)
             #expect(second.contains(" peer 2 leads term 5"), "\(second)")
             #expect(second > after, "\(second)")
         }
     }
 
-    @Test("On a terminal, watch shows the table at once, and each change of leader above it")
+    @Test(
+        "on a terminal, raftctl watch shows the state table immediately and prints each leader change"
+    )
     func watchOnTerminal() throws {
         try with { peers in
             peers.change { $0.leader = nil }
-            let paper = Paper(isTerminal: true)
-            let context = try peers.context("watch --timeout 60000", on: paper)
+            let output = Paper(isTerminal: true)
+            let context = try peers.context("watch --timeout 60000", on: output)
             var watch = try ClusterWatch(context)
             let pipe = try SilentPipe()
             func shows(_ text: String) throws -> Bool {
                 let end = Instant.now + .seconds(5)
-                while !paper.text.contains(text), Instant.now < end {
+                while !output.text.contains(text), Instant.now < end {
                     try watch.advance(interruptedBy: pipe.descriptor)
                 }
-                return paper.text.contains(text)
+                return output.text.contains(text)
             }
             #expect(try shows("no peer that answers knows a leader"))
-            peers.change { ($0.leader, $0.term) = (2, 5) }
+            peers.change {
+                $0.leader = 2
+                $0.term = 5
+            }
             #expect(try shows("Z peer 2 leads term 5"))
             #expect(try shows("peer 2 leads term 5; 3 of 3 peers agree"))
         }
     }
 
-    @Test("Without --timeout, transfer waits for as long as the leader's command is ending")
+    @Test(
+        "without --timeout, raftctl transfer keeps waiting while the old leader's service is stopping"
+    )
     func longEnd() throws {
         try with { peers in
             peers.change {
-                ($0.handsOver, $0.command) = (
-                    false, CommandReport(state: .stopping, timeInState: .seconds(1))
-                )
+                $0.handsOver = false
+                $0.command = CommandReport(state: .stopping, timeInState: .seconds(1))
             }
             Thread.detachNewThread {
                 // This takes longer than the timeout and its first extension together.
@@ -237,13 +260,16 @@ struct CommandTests {
                     Poll.sleep(for: .milliseconds(100))
                     peers.change { $0.command?.timeInState += .milliseconds(100) }
                 }
-                peers.change { ($0.leader, $0.term) = (3, 5) }
+                peers.change {
+                    $0.leader = 3
+                    $0.term = 5
+                }
             }
             #expect(peers.run("transfer").text.hasPrefix("peer 3 leads term 5; peer 1 handed over"))
         }
     }
 
-    @Test("A command that names an unknown peer only asks for the members")
+    @Test("a command that names an unknown peer fails without sending anything but state queries")
     func unknownPeer() throws {
         try with { peers in
             for line in ["transfer --to 9", "drain 9", "wait --not 9", "leader --here 9"] {

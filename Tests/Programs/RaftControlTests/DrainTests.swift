@@ -8,7 +8,7 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("A drain keeps the service running, or brings it back")
+@Suite("raftctl drain moves the service, or undoes the drain if the service fails elsewhere")
 struct DrainTests {
     private static let idle = CommandReport(state: .idle, timeInState: .seconds(60))
     private static let running = CommandReport(state: .running, timeInState: .seconds(60))
@@ -20,14 +20,16 @@ struct DrainTests {
         CommandReport(state: .backingOff, timeInState: ago, exits: count, lastStatus: 1)
     }
 
-    /// Peer 1 runs the service, and peer 2 is its only successor, where the service does this.
+    /// Runs a test in which peer 1 runs the service and peer 2 is its only possible successor.
+    ///
+    /// Once peer 2 leads, it reports `command` as the state of its service.
     private func with(successor command: CommandReport, _ body: (FakePeers) throws -> Void) throws {
-        var world = FakePeers.World()
-        world.drained = [3]
-        world.command = Self.running
-        world.commandOn[2] = command
-        world.standby = Self.idle
-        let peers = try FakePeers(world)
+        var state = FakePeers.World()
+        state.drained = [3]
+        state.command = Self.running
+        state.commandOn[2] = command
+        state.standby = Self.idle
+        let peers = try FakePeers(state)
         defer { peers.end() }
         try body(peers)
     }
@@ -42,7 +44,7 @@ struct DrainTests {
         }
     }
 
-    @Test("a service that fails on all other machines comes back", arguments: [false, true])
+    @Test("a drain is undone if the service fails on all other machines", arguments: [false, true])
     func undo(all: Bool) throws {
         try with(successor: Self.exited(1)) { peers in
             let text = drain(peers, all: all)
@@ -53,7 +55,9 @@ struct DrainTests {
         }
     }
 
-    @Test("an earlier drain is not lifted, and the error says how to get the service back")
+    @Test(
+        "a failed drain of an already drained peer is not undone, and the error says how to move the service back"
+    )
     func earlierDrain() throws {
         try with(successor: Self.exited(1)) { peers in
             peers.change { $0.drained = [1, 3] }
@@ -65,7 +69,9 @@ struct DrainTests {
         }
     }
 
-    @Test("only the leader refuses a drain while no successor can start the service")
+    @Test(
+        "if no follower can start the service, draining the leader is refused but draining a follower is allowed"
+    )
     func noSuccessor() throws {
         try with(successor: Self.broken) { peers in
             peers.change { $0.standby = Self.broken }
@@ -77,7 +83,9 @@ struct DrainTests {
         }
     }
 
-    @Test("a slow start is never undone, and only --all fails for it", arguments: [false, true])
+    @Test(
+        "a drain is not undone if the service starts slowly elsewhere, and only drain --all reports an error",
+        arguments: [false, true])
     func slowStart(all: Bool) throws {
         try with(successor: Self.starting) { peers in
             let text = drain(peers, all: all, timeout: "1s")
@@ -87,7 +95,9 @@ struct DrainTests {
         }
     }
 
-    @Test("the service has failed only when every machine that could run it has had its turn")
+    @Test(
+        "moving the service counts as failed once it has failed on every eligible peer, or three times on one"
+    )
     func status() throws {
         var failsCheck = Self.idle
         failsCheck.failing = .check
@@ -118,7 +128,9 @@ struct DrainTests {
         }
     }
 
-    @Test("a machine that is down does not hold up the undo, but one lost reply does")
+    @Test(
+        "a peer must miss two polls in a row before a drain stops counting on it to take over the service"
+    )
     func silentPeer() throws {
         var move = ServiceMoveTracker(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
         var view = try servingView { $0[0].command = Self.broken }

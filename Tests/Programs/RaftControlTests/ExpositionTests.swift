@@ -36,14 +36,14 @@ struct ExpositionTests {
                 """)
     }
 
-    @Test("a series that appears twice keeps its newest value")
+    @Test("a time series that appears twice in the metrics keeps only its last value")
     func repetition() {
         var exposition = PrometheusExposition()
         exposition.add("# TYPE a counter\na{peer=\"1\"} 1\na{peer=\"1\"} 2\n")
         #expect(exposition.text == "# TYPE a counter\na{peer=\"1\"} 2\n")
     }
 
-    @Test("the buckets of a histogram stay with it")
+    @Test("the bucket, sum and count samples of a histogram stay under the histogram's TYPE header")
     func histogram() {
         let text = "# TYPE a histogram\na_bucket{le=\"1\"} 1\na_sum 1\na_count 1\n"
         var exposition = PrometheusExposition()
@@ -51,18 +51,20 @@ struct ExpositionTests {
         #expect(exposition.text == text)
     }
 
-    @Test("a peer whose last page is missing counts as unreachable")
+    @Test(
+        "a peer whose last page of metrics is missing is reported as unreachable, and its samples are dropped"
+    )
     func missingPage() throws {
         let cluster = try cluster(of: 2)
         var query = PeerQuery(of: 2, .metrics(after: 0), .once, sequence: 1, at: .zero)
         _ = query.requests(at: .zero)
-        func tell(_ next: UInt64?, from index: Int) {
+        func receivePage(_ next: UInt64?, from index: Int) {
             let page = Reply.metrics(MetricsPage(text: "a{peer=\"\(index + 1)\"} 1\n", next: next))
             query.handle(.reply(page, from: index, sequence: UInt64(index) + 1), at: .zero)
         }
-        tell(1, from: 0)
+        receivePage(1, from: 0)
         #expect(!query.targets.containsCompleteMetrics)
-        tell(nil, from: 1)
+        receivePage(nil, from: 1)
         #expect(query.targets.containsCompleteMetrics)
         let text = cluster.metricsText(of: query.targets, at: [0, 1])
         #expect(text.contains("peer=\"1\"} 0\n"))
@@ -70,7 +72,7 @@ struct ExpositionTests {
         #expect(text.contains("a{peer=\"2\"} 1\n"))
     }
 
-    @Test("each peer is reported as reachable or unreachable")
+    @Test("the raft_peer_reachable metric is 1 for a reachable peer and 0 for an unreachable peer")
     func reachable() {
         var exposition = PrometheusExposition()
         exposition.add(reachable: [(NodeID(0), true), (NodeID(3), false)], of: "demo")

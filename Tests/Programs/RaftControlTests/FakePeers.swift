@@ -9,9 +9,12 @@ import Testing
 
 @testable import RaftControl
 
-/// Three peers on real sockets that answer clients and execute requests at once.
+/// Three fake peers on real loopback sockets, against which tests run `raftctl` commands.
+///
+/// The peers do not run Raft. They reply from a shared state that the test controls, and carry out
+/// every request immediately.
 final class FakePeers: Sendable {
-    /// The state of the peers; a test may change it at any time.
+    /// The shared state of the fake peers, which a test may change at any time.
     struct World: Sendable {
         var leader: UInt64? = 1
         var term: UInt64 = 4
@@ -19,19 +22,22 @@ final class FakePeers: Sendable {
         var age = Duration.seconds(60)
         /// The peers that do not answer.
         var silent: Set<UInt64> = []
-        /// Whether all queries are lost on their way.
+        /// Whether all queries are lost before they reach the peers.
         var isCutOff = false
         /// The peers whose path loses datagrams of more than 1,000 bytes.
         var narrow: Set<UInt64> = []
         var drained: Set<UInt64> = []
         /// Whether a leader that is asked to hand over does so.
         var handsOver = true
-        /// Why peers refuse to change anything; `nil` if they obey.
+        /// The reason that the peers give for refusing every control request.
+        ///
+        /// If it is `nil`, they accept the requests.
         var refusal: String?
+        /// What the leader reports about its service.
         var command: CommandReport?
-        /// What single peers report instead of ``command`` while they lead.
+        /// What individual peers report instead of `command` while they lead.
         var commandOn: [UInt64: CommandReport] = [:]
-        /// What the followers report of their commands.
+        /// What the followers report about their service.
         var standby: CommandReport?
         /// How far the followers are behind.
         var catchUp: CatchUpProgress?
@@ -42,8 +48,9 @@ final class FakePeers: Sendable {
         var isLibrary = false
         var fullDisks: Set<UInt64> = []
         var version: String?
-        /// The store, and its last entry in the log.
+        /// The key-value store of the cluster.
         var store = Store()
+        /// The log index of the last change to the store.
         var index = UInt64(0)
         /// How many of the next replies to changes are lost.
         var lostReplies = 0
@@ -63,16 +70,16 @@ final class FakePeers: Sendable {
         }
     }
 
-    /// The path of their `cluster.json`.
+    /// The path of the cluster file that lists the fake peers.
     let path: String
 
     private let world: Mutex<World>
     private let peers: [Peer]
     private let isOver = Mutex(false)
 
-    init(_ world: World = World()) throws {
+    init(_ initialState: World = World()) throws {
         peers = try (1...3).map { try Peer($0) }
-        self.world = Mutex(world)
+        self.world = Mutex(initialState)
         path = "\(NSTemporaryDirectory())raft-fake-peers-\(UUID()).json"
         let list = peers.map { #"{ "id": \#($0.id), "address": "\#($0.socket.localAddress)" }"# }
         try FileUtilities.write(
@@ -80,22 +87,23 @@ final class FakePeers: Sendable {
         Thread.detachNewThread { [self] in answerUntilOver() }
     }
 
-    /// Ends the peers, and removes their file.
+    /// Stops the peers, and removes their cluster file.
     func end() {
         isOver.withLock { $0 = true }
         try? FileManager.default.removeItem(atPath: path)
     }
 
+    /// Reads or changes the peers' state while holding its lock.
     func change<Result>(_ body: (inout sending World) -> sending Result) -> sending Result {
         world.withLock(body)
     }
 
     /// The queries that a peer has received so far.
     func asked(of peer: UInt64) -> [Query] {
-        change { world in world.asked.filter { $0.peer == peer }.map(\.query) }
+        change { state in state.asked.filter { $0.peer == peer }.map(\.query) }
     }
 
-    /// A question of a client, which sends it again if the answer takes long.
+    /// Identifies a client's request, so that a retransmission can be recognized.
     private struct Question: Hashable {
         let peer: UInt64
         let client: SocketAddress
@@ -105,8 +113,8 @@ final class FakePeers: Sendable {
 
     private func answerUntilOver() {
         let codec = DatagramCodec(cluster: "demo")
-        // A repeated question gets the same answer: nothing is done or counted twice.
-        var answers: [Question: [UInt8]] = [:]
+        // A retransmitted request gets the same reply, so that nothing is done or counted twice.
+        var sentReplies: [Question: [UInt8]] = [:]
         while !isOver.withLock({ $0 }) {
             _ = try? Poll.wait(
                 for: peers.map { $0.socket.descriptor }, until: .now + .milliseconds(50))
@@ -116,15 +124,15 @@ final class FakePeers: Sendable {
                     else { continue }
                     let isNarrow = change { $0.narrow.contains(peer.id) }
                     if isNarrow, datagram.bytes.count > 1_000 { continue }
-                    let question = Question(
+                    let request = Question(
                         peer: peer.id, client: datagram.source, query: query, sequence: sequence)
-                    if answers[question] == nil,
+                    if sentReplies[request] == nil,
                         let reply = change({ $0.reply(to: query, of: peer.id) })
                     {
-                        answers[question] = try? codec.encode(
+                        sentReplies[request] = try? codec.encode(
                             .reply(reply, from: NodeID(peer.id), sequence: sequence))
                     }
-                    guard let answer = answers[question] else { continue }
+                    guard let answer = sentReplies[request] else { continue }
                     _ = peer.socket.send(answer, to: datagram.source)
                 }
             }
@@ -142,9 +150,9 @@ extension FakePeers.World {
         case .transfer(let target): return .transfer(change { $0.elect(target) })
         case .drain:
             return .drain(
-                change { world in
-                    world.drained.insert(peer)
-                    if world.leader == peer { world.elect(nil) }
+                change { state in
+                    state.drained.insert(peer)
+                    if state.leader == peer { state.elect(nil) }
                 })
         case .pause: return .pause(change { _ in })
         case .undrain: return .undrain(change { $0.drained.remove(peer) })
@@ -155,22 +163,23 @@ extension FakePeers.World {
         case .metrics:
             let text = "raft_term{peer=\"\(peer)\"} \(term)\n"
             return .metrics(MetricsPage(text: text, next: nil))
-        case .store(let inquiry): return store(inquiry, at: peer)
+        case .store(let datagram): return store(datagram, at: peer)
         }
     }
 
-    /// Answers a single-datagram store request, as a lone leader does.
-    private mutating func store(_ inquiry: StoreDatagram, at peer: UInt64) -> Reply? {
+    /// Replies to a store request that fits into one datagram, as the leader of a single-peer
+    /// cluster would.
+    private mutating func store(_ datagram: StoreDatagram, at peer: UInt64) -> Reply? {
         guard hasStore else { return nil }
         guard !isLibrary else { return .store(.noStore) }
         guard leader == peer else { return .store(.notLeader(leader.map { NodeID($0) })) }
-        guard case .request(let piece) = inquiry.part, let question = StoreRequest(piece.data)
+        guard case .request(let piece) = datagram.part, let request = StoreRequest(piece.data)
         else { return .store(.unknownRequest) }
-        var answer = store.response(to: question)
-        if case .change(let request) = question {
+        var answer = store.response(to: request)
+        if case .change(let transaction) = request {
             index += 1
             let position = LogPosition(term: Term(term), index: LogIndex(index))
-            answer = .outcome(store.apply(request, at: position))
+            answer = .outcome(store.apply(transaction, at: position))
             lostReplies -= 1
             guard lostReplies < 0, !isMute else { return nil }
         }
@@ -214,35 +223,35 @@ extension FakePeers.World {
     }
 }
 
-/// The result of a command line.
+/// The output and the exit status of a `raftctl` command.
 struct Outcome: Equatable {
     /// The standard output.
     var text: String
 
     var status: RaftPOSIX.ExitStatus
 
-    /// The error message; empty if there was none.
+    /// The error message, which is empty if there was no error.
     var error = ""
 }
 
 extension FakePeers {
     /// Runs a space-separated `raftctl` command line against these peers.
     func run(_ line: String) -> Outcome {
-        let paper = Paper()
+        let output = Paper()
         do {
-            let status = try Raftctl.runCommand(words(line), on: paper.console)
-            return Outcome(text: paper.text, status: status)
+            let status = try Raftctl.runCommand(words(line), on: output.console)
+            return Outcome(text: output.text, status: status)
         } catch {
             let status = error is UsageError ? .usage : RaftPOSIX.ExitStatus(error)
-            return Outcome(text: paper.text, status: status, error: "\(error)")
+            return Outcome(text: output.text, status: status, error: "\(error)")
         }
     }
 
-    func context(_ line: String, on paper: Paper) throws -> CommandContext {
+    func context(_ line: String, on output: Paper) throws -> CommandContext {
         guard case .run(let arguments) = try Raftctl.syntax.parse(words(line)) else {
             throw UsageError("it only prints something")
         }
-        return try CommandContext(arguments, paper.console)
+        return try CommandContext(arguments, output.console)
     }
 
     private func words(_ line: String) -> [String] {
@@ -250,7 +259,7 @@ extension FakePeers {
     }
 }
 
-/// Captures the output of a command.
+/// Provides a console for a command, and captures what the command writes to it.
 final class Paper: Sendable {
     private let written = Mutex("")
     private let warned = Mutex("")
@@ -272,7 +281,7 @@ final class Paper: Sendable {
     }
 }
 
-/// A pipe that nobody writes to.
+/// A pipe that never becomes readable, for a loop that needs a descriptor to be interrupted by.
 struct SilentPipe: ~Copyable {
     private let reader: FileDescriptor
     private let writer: FileDescriptor

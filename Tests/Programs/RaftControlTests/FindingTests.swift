@@ -7,8 +7,8 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-/// This many members that have a record and a command, which runs on peer 1, after a change of
-/// their reports.
+/// Returns a view of a healthy cluster of `count` members whose service runs on peer 1, after
+/// `change` has modified their reports.
 func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { _ in }) throws
     -> ClusterView
 {
@@ -33,13 +33,15 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
 extension ClusterView {
     var codes: [Finding.Code] { verdict.findings.map(\.code) }
 
-    /// The lines of the findings.
+    /// The messages of the verdict's findings.
     var texts: [String] { verdict.findings.map(verdict.text) }
 }
 
-@Suite("The verdict says whether the service runs once, and can move")
+@Suite(
+    "The health verdict says whether the service runs on exactly one machine and can move to another"
+)
 struct FindingTests {
-    /// Whether `raftctl check` passes, and whether `raftctl wait --ready` does.
+    /// Returns whether `raftctl check` passes, followed by whether `raftctl wait --ready` succeeds.
     private func gates(_ view: ClusterView) -> [Bool] {
         [view.verdict.passesCheck, view.verdict.isReady]
     }
@@ -55,16 +57,22 @@ struct FindingTests {
         }
     }
 
-    @Test("a cluster without a fault has no finding, however small it is", arguments: 1...5)
+    @Test(
+        "the health verdict has no findings for a healthy cluster of one to five peers",
+        arguments: 1...5)
     func well(count: Int) throws { #expect(try servingView(of: count).codes == []) }
 
-    @Test("a service that is only starting, or a leader without its lease, passes neither gate")
+    @Test(
+        "raftctl check and wait --ready both fail while the service is starting or the leader has no lease"
+    )
     func notYet() throws {
         #expect(try gates(servingView { $0[0].command?.state = .starting }) == [false, false])
         #expect(try gates(servingView { $0[0].holdsLease = false }) == [false, false])
     }
 
-    @Test("a peer without the command fails the check, but a rollout goes on unless it leads")
+    @Test(
+        "a peer with no service configured fails raftctl check, but blocks a rolling restart only if it leads"
+    )
     func withoutCommand() throws {
         let view = try servingView { $0[2].command = nil }
         #expect(gates(view) == [false, true])
@@ -73,11 +81,16 @@ struct FindingTests {
                 "peer 3 has no command, and cannot run the service: give raftd the same command there, or priority 0"
             ])
         #expect(try gates(servingView { $0[0].command = nil }) == [false, false])
-        #expect(
-            try gates(servingView { ($0[2].command, $0[2].priority) = (nil, 0) }) == [true, true])
+        let withWitness = try servingView {
+            $0[2].command = nil
+            $0[2].priority = 0
+        }
+        #expect(gates(withWitness) == [true, true])
     }
 
-    @Test("a cut between two followers is named, and costs one spare peer")
+    @Test(
+        "a broken network path between two followers is reported, and reduces the tolerated failures by one"
+    )
     func cutPath() throws {
         let three = try servingView { $0[1].silentMembers = [NodeID(3)] }
         #expect(three.sparePeerCount == 0)
@@ -90,7 +103,9 @@ struct FindingTests {
         #expect(five.texts == three.texts)
     }
 
-    @Test("followers that could not elect a leader for their cut path are not ready")
+    @Test(
+        "two followers that cannot reach each other are not ready in a cluster of three, but are in one of five"
+    )
     func cutMajority() throws {
         let three = try servingView { $0[1].silentMembers = [NodeID(3)] }
         let reason = "its path to another follower is cut"
@@ -102,14 +117,21 @@ struct FindingTests {
         #expect(five.peers.compactMap(five.notReadyMessage) == [])
     }
 
-    @Test("peers without the command are no successors, but a rollout goes on")
+    @Test(
+        "if no follower has the service configured, the leader cannot be drained, but a rolling restart may go on"
+    )
     func onlyLeaderHasCommand() throws {
-        let view = try servingView { ($0[1].command, $0[2].command) = (nil, nil) }
+        let view = try servingView {
+            $0[1].command = nil
+            $0[2].command = nil
+        }
         #expect(view.drainBlocker(for: [NodeID(1)])?.code == .commandMissing)
         #expect(gates(view) == [false, true])
     }
 
-    @Test("a service that has failed on every follower is a fault for 10 s, and then a warning")
+    @Test(
+        "a service that has failed on every follower counts as a fault for 10 s, and as a warning after that"
+    )
     func failedFollowers() throws {
         func view(_ indices: Int..., status: UInt64 = 1, ago seconds: Int) throws -> ClusterView {
             let failed = CommandReport(
@@ -124,7 +146,9 @@ struct FindingTests {
         #expect(try view(1, ago: 0).codes + view(1, 2, status: 0, ago: 0).codes == [.failedBefore])
     }
 
-    @Test("a peer that hears no other is named once, and is not ready")
+    @Test(
+        "a follower that cannot reach any other peer is reported in a single finding, and is not ready"
+    )
     func shutOut() throws {
         let view = try servingView(of: 5) { $0[2].silentMembers = [1, 2, 4, 5].map(NodeID.init) }
         #expect(
@@ -136,12 +160,16 @@ struct FindingTests {
         #expect(view.notReadyMessage(for: view.peers[2]) == "its path to the leader is cut")
     }
 
-    @Test("a rollout waits for paths that are still being tried")
+    @Test(
+        "a rolling restart waits while a peer is still probing its network paths to the other members"
+    )
     func untriedPath() throws {
         #expect(try gates(servingView { $0[1].membersBeingProbed = [NodeID(3)] }) == [true, false])
     }
 
-    @Test("an unheard peer whose datagrams count as replayed may be reverted, and is no spare")
+    @Test(
+        "a peer whose datagrams are all dropped as replays is reported as possibly reverted to a VM snapshot"
+    )
     func revertedPeer() throws {
         func view(of count: Int, unheard silentMembers: [UInt64], replayed replayingPeers: [UInt64])
             throws -> ClusterView
@@ -167,7 +195,9 @@ struct FindingTests {
         #expect(both.map { $0.peers.contains(NodeID(3)) } == [true, false])
     }
 
-    @Test("the metrics name the outages that one peer knows of, without the other peers' states")
+    @Test(
+        "the raft_peer_outage metric reports the outages that a single peer can detect from its own state"
+    )
     func peerOutages() throws {
         let file = try cluster(of: 3)
         func outages(ofPeerAt index: Int, _ change: (inout StateReport) -> Void) throws -> [String]
@@ -205,7 +235,9 @@ struct FindingTests {
         #expect(uncheckedInPause == [])
     }
 
-    @Test("a peer of an earlier version counts for nothing among recorded members")
+    @Test(
+        "a peer whose release predates membership records is reported, and does not add to the fault tolerance"
+    )
     func earlierVersion() throws {
         let view = try servingView { reports in
             reports[2].version = "0.2.0"
@@ -219,7 +251,9 @@ struct FindingTests {
         )
     }
 
-    @Test("the upgrade of the last peer of a fixed cluster is only an advice", arguments: 1...2)
+    @Test(
+        "when only one peer still runs the old release, the health verdict advises that upgrading it is irreversible",
+        arguments: 1...2)
     func lastUpgrade(earlier: Int) throws {
         let view = try servingView { reports in
             for index in reports.indices {
@@ -234,14 +268,18 @@ struct FindingTests {
             view.texts.map { $0.contains("no way back") } == (earlier == 1 ? [true] : []))
     }
 
-    @Test("a cold peer does not make up for a standby that is warming")
+    @Test(
+        "raftctl check fails if one follower's standby is still warming up and the other follower has no standby"
+    )
     func warmingBesideCold() throws {
         let view = try servingView { $0[1].command?.standby = .warming }
         #expect(view.verdict.worstFinding(among: [.standbysWarming])?.peers == [NodeID(2)])
         #expect(!view.verdict.passesCheck)
     }
 
-    @Test("a removed peer, which has ended its standby, is not told to use --standby")
+    @Test(
+        "the health verdict does not advise --standby for a peer that has been removed from the cluster"
+    )
     func removedStandby() throws {
         let view = try servingView(of: 4) { reports in
             for index in 0...2 { reports[index].command?.standby = .ready }
@@ -250,7 +288,9 @@ struct FindingTests {
         #expect(!view.codes.contains(.mixedStandbys))
     }
 
-    @Test("the check needs one ready standby, and a rollout all of them")
+    @Test(
+        "raftctl check needs one follower with a ready standby, but a rolling restart needs all standbys ready"
+    )
     func warming() throws {
         #expect(try gates(standbys(.ready, .ready)) == [true, true])
         #expect(try gates(standbys(.ready, .warming)) == [true, false])
@@ -261,7 +301,9 @@ struct FindingTests {
         #expect(broken.notReadyMessage(for: broken.peers[1]) == "its standby keeps failing")
     }
 
-    @Test("a drain is a warning, and holds up a rollout only if no other peer would lead")
+    @Test(
+        "drained followers pass raftctl check, and block a rolling restart only if all followers are drained"
+    )
     func drained() throws {
         func view(draining indices: Int...) throws -> ClusterView {
             try servingView { reports in
@@ -275,18 +317,22 @@ struct FindingTests {
         #expect(try gates(view(draining: 1, 2)) == [true, false])
     }
 
-    @Test("a peer without a vote fails the check only if no other one can be lost")
+    @Test(
+        "a peer that may not vote yet fails raftctl check only if the cluster cannot lose another peer"
+    )
     func withoutVote() throws {
         #expect(try gates(servingView { $0[2].mayVote = false }) == [false, false])
         #expect(try gates(servingView(of: 5) { $0[2].mayVote = false }) == [true, false])
     }
 
-    @Test("a rollout waits until the service has passed its health check")
+    @Test("a rolling restart waits until the service has passed its health check")
     func unchecked() throws {
         #expect(try gates(servingView { $0[0].command?.isUnchecked = true }) == [true, false])
     }
 
-    @Test("new disks that answer beside a leader are no reason to recover")
+    @Test(
+        "peers with new, empty disks are not reported as needing a recovery while the cluster has a leader"
+    )
     func newDisksBesideLeader() throws {
         let view = try servingView { reports in
             for index in 1...2 {
@@ -298,26 +344,31 @@ struct FindingTests {
         #expect(!view.codes.contains(.disksMissing))
     }
 
-    @Test("a peer that is catching up is no successor")
+    @Test("raftctl check fails if the only follower that could take over is still catching up")
     func catchingUp() throws {
         let behind = CatchUpProgress.entries(missing: 600)
         #expect(try servingView { $0[1].catchUp = behind }.verdict.passesCheck)
-        #expect(
-            try !servingView { ($0[1].catchUp, $0[2].priority) = (behind, 0) }.verdict.passesCheck)
+        let withoutSuccessor = try servingView {
+            $0[1].catchUp = behind
+            $0[2].priority = 0
+        }
+        #expect(!withoutSuccessor.verdict.passesCheck)
     }
 
-    @Test("a peer that cannot write is not ready")
+    @Test("a peer whose disk is full is reported as not ready")
     func cannotWrite() throws {
         let view = try servingView { $0[1].isDiskFull = true }
         #expect(view.notReadyMessage(for: view.peers[1]) == "its disk takes no writes")
     }
 
-    @Test("a change of the members holds up a rollout")
+    @Test("a membership change in progress blocks a rolling restart, but passes raftctl check")
     func changing() throws {
         #expect(try gates(servingView { $0[0].isChangingMembers = true }) == [true, false])
     }
 
-    @Test("a refused reload is a fault with its reason, and one that needs a restart a warning")
+    @Test(
+        "a rejected configuration reload is a fault, while a reload that needs a restart is only a warning"
+    )
     func reloads() throws {
         let refused = try servingView {
             for index in 0...1 { $0[index].reloadError = "line 2: bad" }
@@ -335,7 +386,7 @@ struct FindingTests {
             ])
     }
 
-    @Test("after a lost majority, the verdict names recover")
+    @Test("the health verdict suggests raftctl recover when a majority of the peers is unreachable")
     func lostMajority() throws {
         var view = try servingView()
         for index in 1...2 { view.peers[index].status = .unreachable(.refused) }
@@ -344,7 +395,9 @@ struct FindingTests {
         )
     }
 
-    @Test("a second cluster at an unknown address fails both gates, but leaves the agreed leader")
+    @Test(
+        "hearing from a second cluster fails raftctl check and wait --ready, although the leader is still agreed"
+    )
     func secondCluster() throws {
         let view = try servingView {
             $0[1].foreignPeer = ForeignPeer(.foreign, id: NodeID(1), at: "10.0.0.9:7001")
@@ -356,7 +409,9 @@ struct FindingTests {
                 "peer 2 hears peer 1 at 10.0.0.9:7001, which has another history"))
     }
 
-    @Test("files that differ in bootstrap work together, with an advice")
+    @Test(
+        "cluster files that differ in the \"bootstrap\" setting cause only a piece of advice, not a fault"
+    )
     func mixedBootstrap() throws {
         let view = try servingView { $0[0].mayBootstrap = false }
         #expect(gates(view) == [true, true])
@@ -366,7 +421,9 @@ struct FindingTests {
             ])
     }
 
-    @Test("peers that may not bootstrap say what they wait for", arguments: [false, true])
+    @Test(
+        "if peers have no leader and may not bootstrap a cluster, the health verdict tells the operator what to do",
+        arguments: [false, true])
     func restrained(hasRecord: Bool) throws {
         let view = try servingView { reports in
             for index in reports.indices {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("What init concludes from its arguments and from the other machines")
+@Suite("How raftctl init interprets its arguments and the replies of the other machines")
 struct FoundingTests {
     private func founding(_ line: String) throws -> InitRequest {
         let words = ["init"] + line.split(separator: " ").map(String.init)
@@ -22,7 +22,7 @@ struct FoundingTests {
     }
 
     @Test(
-        "the machines get ids in their order, and the file forbids a founding",
+        "raftctl init numbers the machines in the given order, and writes a cluster file that forbids bootstrapping",
         arguments: ["web db1 fd00::2 db3 --witness DB3", "web --witness db3 db1 [fd00::2]"])
     func configuration(_ line: String) throws {
         let file = try file(founding(line).clusterFileText)
@@ -34,21 +34,21 @@ struct FoundingTests {
     }
 
     @Test(
-        "the file has the timing of --election-timeout, by default 3 s",
+        "raftctl init writes the election timeout from --election-timeout to the cluster file, with a default of 3 s",
         arguments: [
             ("", 3_000, 4_500), ("200", 200, 400), ("300ms", 300, 600), ("2.5s", 2_500, 4_500),
             ("3333ms", 3_333, 5_000),
         ])
     func timing(_ time: String, _ shortest: Int, _ longest: Int) throws {
         let flag = time.isEmpty ? "" : "--election-timeout \(time)"
-        let founding = try founding("web db1 \(flag)")
+        let request = try founding("web db1 \(flag)")
         let wanted = Timing(electionTimeout: .milliseconds(shortest) ... .milliseconds(longest))
-        #expect(try file(founding.clusterFileText).timing == wanted)
-        #expect(founding.service.raftdArguments == [])
+        #expect(try file(request.clusterFileText).timing == wanted)
+        #expect(request.service.raftdArguments == [])
     }
 
     @Test(
-        "init says which pause the service survives, and how long a power cut takes",
+        "raftctl init says how long a freeze the service survives, and how long a failover takes after a power cut",
         arguments: [
             ("db3", "The service survives a pause of 2.0 s; it moves about 3.0 s"),
             (
@@ -61,35 +61,39 @@ struct FoundingTests {
             ),
         ])
     func timingInWords(_ words: String, _ sentence: String) throws {
-        let founding = try founding("web db1 db2 \(words)")
-        #expect(founding.timingSummary == "\(sentence) after a power cut.")
+        let request = try founding("web db1 db2 \(words)")
+        #expect(request.timingSummary == "\(sentence) after a power cut.")
     }
 
-    @Test("init says when the service moves to the preferred machine")
+    @Test(
+        "with --prefer, raftctl init raises that machine's priority and says when the service will move there"
+    )
     func prefer() throws {
-        let founding = try founding("web db1 db2 db3 --prefer db2")
-        #expect(founding.file.isPreempting)
-        #expect(founding.file.peers.map(\.priority) == [1, 2, 1])
+        let request = try founding("web db1 db2 db3 --prefer db2")
+        #expect(request.file.isPreempting)
+        #expect(request.file.peers.map(\.priority) == [1, 2, 1])
         #expect(
-            founding.preferredMachineNotice(ownID: NodeID(1))?.contains("to db2 about 30 s") == true
+            request.preferredMachineNotice(ownID: NodeID(1))?.contains("to db2 about 30 s") == true
         )
-        #expect(founding.preferredMachineNotice(ownID: NodeID(2)) == nil)
+        #expect(request.preferredMachineNotice(ownID: NodeID(2)) == nil)
     }
 
-    @Test("the founder is alone in its file, and invites all others")
+    @Test(
+        "the first machine bootstraps from a file that lists only itself, and init prints commands to invite the rest"
+    )
     func founder() throws {
-        let founding = try founding("web db1 db2 db3 --port 7005")
-        let file = try file(founding.bootstrapFileText(for: NodeID(2)))
+        let request = try founding("web db1 db2 db3 --port 7005")
+        let file = try file(request.bootstrapFileText(for: NodeID(2)))
         #expect(file.peers.map { "\($0.id) \($0.address)" } == ["2 db2:7005"])
         #expect(
-            founding.nextCommands(ownID: NodeID(2)) == [
+            request.nextCommands(ownID: NodeID(2)) == [
                 "raftctl invite web | ssh db1 raftctl join",
                 "raftctl invite web | ssh db3 raftctl join", "raftctl --cluster web wait --ready",
             ])
     }
 
     @Test(
-        "a service that exits moves, unless --on-exit says otherwise",
+        "raftctl init gives a service the option --on-exit resign unless another --on-exit is specified",
         arguments: [
             ("-- app --port 1", "--on-exit resign -- app --port 1"),
             ("--on-exit restart -- app", "--on-exit restart -- app"), ("", ""),
@@ -102,7 +106,7 @@ struct FoundingTests {
     }
 
     @Test(
-        "every machine checks an address alone, unless the check names that address",
+        "if the service is only a floating address, all machines run its health check unless the check uses the address",
         arguments: [
             ("localhost", "all"), ("10.0.1.99", "all"), ("110.0.1.9", "all"), ("[fd00::99]", "all"),
             ("http://10.0.1.9:80/", "leader"), ("http://[FD00:0::9]:80/", "leader"),
@@ -121,7 +125,7 @@ struct FoundingTests {
     }
 
     @Test(
-        "a bad name, machine or flag is a usage error of init",
+        "raftctl init rejects an invalid cluster name, machine or flag with a usage error",
         arguments: [
             "web", "../web db1", ".. db1", "web.json db1", "web db1 DB1", "web db1:7001",
             "web root@db1", "web db1 --port 0", "web db1 --unit a -- app", "web db1 --grace soon",
@@ -133,19 +137,21 @@ struct FoundingTests {
     }
 
     @Test(
-        "only refusals let init go on; --force overrides silence, but no peer that answers",
+        "raftctl init proceeds only if the other machines refuse connections, or stay silent and --force is given",
         arguments: [
             (Saying.refuses, true, true), (.nothing, false, true), (.follows(nil, 0), false, false),
         ])
-    func others(_ saying: Saying, _ goesOn: Bool, _ goesOnIfForced: Bool) throws {
-        let others = try view([.refuses, saying]).peers
+    func others(_ response: Saying, _ goesOn: Bool, _ goesOnIfForced: Bool) throws {
+        let others = try view([.refuses, response]).peers
         #expect((InitRequest.existingClusterError(among: others, isForced: false) == nil) == goesOn)
         #expect(
             (InitRequest.existingClusterError(among: others, isForced: true) == nil)
                 == goesOnIfForced)
     }
 
-    @Test("init returns when the service has run for a moment and passed its check, or has failed")
+    @Test(
+        "raftctl init waits until the service has either failed, or run for 500 ms and passed its health check"
+    )
     func firstStart() {
         func start(_ command: CommandReport?) -> FirstStartStatus {
             var report = report(NodeID(1), .leader, 1, leader: NodeID(1))

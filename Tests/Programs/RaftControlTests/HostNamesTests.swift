@@ -7,7 +7,7 @@ struct HostNamesTests {
     private let names = AllowedHostNames(["localhost", "DB1", "raft.example.com."])
 
     @Test(
-        "it accepts an address, a known name in any letter case, and a missing host",
+        "raftctl serve accepts a Host header that is missing, an IP address, or an allowed name in any letter case",
         arguments: [
             "10.0.0.1", "127.0.0.1", "[::1]", "[fe80::1%25eth0]", "[::ffff:10.0.0.1]", "localhost",
             "LOCALHOST", "db1", "db1.", "raft.example.com", "Raft.Example.COM.", "", nil,
@@ -15,7 +15,7 @@ struct HostNamesTests {
     func known(host: String?) { #expect(names.allows(host)) }
 
     @Test(
-        "it rejects every other name, however similar",
+        "raftctl serve rejects a host name that only resembles an allowed name or an IP address",
         arguments: [
             "evil.example", "evil-localhost", "localhost.evil.example", "db1.evil.example", "db",
             "127.0.0.1.evil.example", "10.0.0.256", "10.0.1", "2130706433", "0x7f.0.0.1",

@@ -4,17 +4,18 @@ import Testing
 
 @testable import RaftControl
 
-/// A store in this process.
+/// An in-memory store that can simulate a concurrent client, and a cluster that stops accepting
+/// changes.
 private final class LocalStore: StoreAccess {
     var store = Store()
 
-    /// The changes of another client, which come just before the next request.
+    /// The changes of another client, which are applied just before the next change request.
     var intrusion: [StoreChange] = []
 
-    /// How many further changes get an answer.
+    /// How many more change requests are handled before the store reports that it is busy.
     var requestsLeft = Int.max
 
-    func read(_ question: StoreRequest) -> StoreResponse { store.response(to: question) }
+    func read(_ request: StoreRequest) -> StoreResponse { store.response(to: request) }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
         requestsLeft -= 1
@@ -41,7 +42,9 @@ struct ImportTests {
         }
     }
 
-    @Test("a batch of an import is within the limits of a request")
+    @Test(
+        "raftctl import splits the keys into batches that each stay within the limits of one request"
+    )
     func batches() throws {
         let entries = try (0..<300).map { index in
             BackupLine(
@@ -74,7 +77,7 @@ struct ImportTests {
         }
     }
 
-    @Test("keys that do not fit beside the present ones are refused before the first write")
+    @Test("an import that would overflow the store is rejected before it writes any key")
     func room() throws {
         let local = LocalStore()
         #expect(try StoreImport(lines: entries(0..<60)).write(to: local) == 60)
@@ -83,13 +86,16 @@ struct ImportTests {
         }
         #expect(problem?.kind == .full)
         #expect(local.store.entries.count == 60)
-        // The same keys fit if the file empties others, wherever those stand.
+        // Even more keys fit if the file also empties existing values, although those lines come
+        // last.
         let emptied = try entries(0..<5).map { BackupLine(key: $0.key, value: []) }
         let lines = try entries(50..<73) + emptied
         #expect(try StoreImport(lines: lines, overwrites: true).write(to: local) == 18)
     }
 
-    @Test("delete --prefix takes several requests for many keys, and says how far it came")
+    @Test(
+        "delete --prefix deletes many keys in several requests, and reports its progress if a request fails"
+    )
     func prefix() throws {
         let local = LocalStore()
         let lines = try (0..<600).map {
@@ -104,7 +110,9 @@ struct ImportTests {
         #expect(local.store.entries.isEmpty)
     }
 
-    @Test("an import goes on if another client writes one of its keys with the same value")
+    @Test(
+        "an import succeeds if another client concurrently writes one of its keys with the same value"
+    )
     func intrusion() throws {
         let local = LocalStore()
         let entries = try entries(0..<5)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("Invitations, and what a machine concludes from its traces of a cluster")
+@Suite("Invitations, and what the setup commands conclude from a machine's installed state")
 struct InvitationTests {
     private let paths = SetupPaths(name: "web")
     private let invitation: Invitation
@@ -19,7 +19,8 @@ struct InvitationTests {
             version: .init(changedAt: 100, issuedAt: 200))
     }
 
-    /// A machine that has taken the invitation, as peer 1 of so many.
+    /// Returns the installed state of a machine that has accepted the invitation and is peer 1 of
+    /// `count` members.
     private func member(of count: UInt64 = 3, histories: [UInt64] = [5, 7]) -> InstalledState {
         var record = MembershipRecord(
             clusterID: histories.last ?? 0, version: .init(Term(1), 1),
@@ -33,14 +34,14 @@ struct InvitationTests {
             owner: NodeID(1), record: record)
     }
 
-    @Test("an invitation and a note are read as they were written")
+    @Test("an invitation and a setup note are unchanged after being encoded and parsed again")
     func roundTrip() throws {
         #expect(try Invitation(Array(invitation.text.utf8)) == invitation)
         let note = SetupNote(accepting: invitation)
         #expect(SetupNote(Array(note.text.utf8)) == note)
     }
 
-    @Test("an invitation that is cut or has any other byte is refused, and never quoted")
+    @Test("a truncated or corrupted invitation is rejected, and the error does not reveal the key")
     func damaged() {
         let bytes = Array(invitation.text.utf8.dropLast())
         for index in bytes.indices {
@@ -54,7 +55,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "an invitation is taken among other lines, and as Windows saves it",
+        "an invitation is parsed even if other output surrounds it, or it has a byte order mark or is in UTF-16",
         arguments: ["", "\u{feff}", "Welcome {db1}\r\n"], ["", "\r\nConnection {1} closed.\r\n"])
     func noise(_ before: String, _ after: String) throws {
         let text = before + invitation.text.dropLast() + after
@@ -67,7 +68,9 @@ struct InvitationTests {
         }
     }
 
-    @Test("two invitations are refused, and so is one with too many values for the memory")
+    @Test(
+        "input that contains two invitations, or an invitation with too many JSON values, is rejected"
+    )
     func tooMuch() {
         let padded =
             invitation.text.dropLast(2) + #","a":[\#(String(repeating: "0,", count: 1 << 18))0]}"#
@@ -77,21 +80,21 @@ struct InvitationTests {
     }
 
     @Test(
-        "only a removed peer and the only member can undo, after a recovery only by force",
+        "leave --undo is allowed only on a removed peer or the sole member, and after a recovery only with --force",
         arguments: [
             (.voter, false, false), (.joining, false, false), (.leaving, false, false),
             (.removed, true, true), (.lost, false, true),
         ] as [(MembershipRecord.Member.Status, Bool, Bool)])
     func undoing(_ other: MembershipRecord.Member.Status, _ may: Bool, _ mayByForce: Bool) {
-        var traces = member(of: 2)
-        traces.record?.members[1].status = other
-        #expect((traces.reasonToRefuseUndo(nil, isForced: false) == nil) == may)
-        #expect((traces.reasonToRefuseUndo(nil, isForced: true) == nil) == mayByForce)
-        traces.record?.members[0].status = .removed
-        #expect(traces.reasonToRefuseUndo(nil, isForced: false) == nil)
+        var installed = member(of: 2)
+        installed.record?.members[1].status = other
+        #expect((installed.reasonToRefuseUndo(nil, isForced: false) == nil) == may)
+        #expect((installed.reasonToRefuseUndo(nil, isForced: true) == nil) == mayByForce)
+        installed.record?.members[0].status = .removed
+        #expect(installed.reasonToRefuseUndo(nil, isForced: false) == nil)
     }
 
-    @Test("a name cannot lead out of /etc/raft")
+    @Test("an invitation is rejected if its cluster name would form a path outside /etc/raft")
     func name() {
         var other = invitation
         other.name = "../web"
@@ -99,36 +102,40 @@ struct InvitationTests {
     }
 
     @Test(
-        "a machine takes its own history and one that continues it, and no other",
+        "a machine accepts an invitation only from its own cluster, or from a cluster that continues its own",
         arguments: [
             ([5, 7], true), ([5], true), ([5, 7, 8], false), ([5, 6], false), ([9], false),
         ])
-    func histories(_ own: [UInt64], _ isTaken: Bool) {
-        #expect((member(histories: own).reasonToReject(invitation) == nil) == isTaken)
-    }
-
-    @Test("a machine that has not heard the cluster is bound to its invitation until it leaves")
-    func withoutRecord() {
-        var traces = member()
-        var other = invitation
-        traces.record = nil
-        other.clusterIDs = [9]
-        other.version = .init()
-        #expect(traces.reasonToReject(other)?.contains("another history") == true)
-        traces.hasDropIn = false
-        #expect(traces.reasonToReject(other) == nil)
+    func histories(_ own: [UInt64], _ isAccepted: Bool) {
+        #expect((member(histories: own).reasonToReject(invitation) == nil) == isAccepted)
     }
 
     @Test(
-        "an invitation with older files is refused, and so is an older one with the same files",
-        arguments: [(100, 200, true), (100, 199, false), (99, 300, false), (101, 150, true)])
-    func age(_ changed: UInt64, _ issued: UInt64, _ isTaken: Bool) {
+        "a machine that has joined but has no membership record yet rejects other clusters' invitations until it leaves"
+    )
+    func withoutRecord() {
+        var installed = member()
         var other = invitation
-        other.version = .init(changedAt: changed, issuedAt: issued)
-        #expect((member().reasonToReject(other) == nil) == isTaken)
+        installed.record = nil
+        other.clusterIDs = [9]
+        other.version = .init()
+        #expect(installed.reasonToReject(other)?.contains("another history") == true)
+        installed.hasDropIn = false
+        #expect(installed.reasonToReject(other) == nil)
     }
 
-    @Test("files keep their age until they change, even back, and whatever the clock says")
+    @Test(
+        "an invitation is rejected if its files are older than the installed ones, or equally old but issued earlier",
+        arguments: [(100, 200, true), (100, 199, false), (99, 300, false), (101, 150, true)])
+    func age(_ changed: UInt64, _ issued: UInt64, _ isAccepted: Bool) {
+        var other = invitation
+        other.version = .init(changedAt: changed, issuedAt: issued)
+        #expect((member().reasonToReject(other) == nil) == isAccepted)
+    }
+
+    @Test(
+        "an invitation's change time advances only when its files change, and does so even if the clock is behind"
+    )
     func issuing() {
         var note = SetupNote(accepting: invitation)
         var edited = invitation.files
@@ -143,33 +150,35 @@ struct InvitationTests {
                 == .init(changedAt: 500, issuedAt: 500))
     }
 
-    @Test("init runs only on a machine without a trace")
+    @Test("raftctl init refuses to run on a machine that already has files or data of the cluster")
     func initializing() {
         #expect(InstalledState(paths: paths).reasonToRefuseInit == nil)
         #expect(InstalledState(paths: paths, hasConfiguration: true).reasonToRefuseInit != nil)
         #expect(InstalledState(paths: paths, hasDefaultKeyFile: true).reasonToRefuseInit != nil)
         #expect(InstalledState(paths: paths, owner: NodeID(1)).reasonToRefuseInit != nil)
-        var traces = member()
+        var installed = member()
         for unfinished in [nil, SetupNote.UnfinishedCommand.joining, .founding] {
-            traces.note?.unfinishedCommand = unfinished
-            #expect(traces.reasonToRefuseInit != nil)
-            #expect((traces.reasonToRefuseInvite == nil) == (unfinished == nil))
+            installed.note?.unfinishedCommand = unfinished
+            #expect(installed.reasonToRefuseInit != nil)
+            #expect((installed.reasonToRefuseInvite == nil) == (unfinished == nil))
         }
     }
 
     @Test(
-        "leave says what the other machines need",
+        "raftctl leave tells the operator what to do on the remaining machines, depending on the cluster's size",
         arguments: [
             (1, "the only member"), (2, "recover --gone 1"), (3, "invite the others again"),
         ])
     func leaving(_ count: UInt64, _ words: String) {
-        var traces = member(of: count)
-        #expect(traces.adviceAfterLeaving(nil).contains(words))
-        traces.record?.members[0].status = .removed
-        #expect(traces.adviceAfterLeaving(nil).contains("need nothing"))
+        var installed = member(of: count)
+        #expect(installed.adviceAfterLeaving(nil).contains(words))
+        installed.record?.members[0].status = .removed
+        #expect(installed.adviceAfterLeaving(nil).contains("need nothing"))
     }
 
-    @Test("join asks for a restart only if the peer ran before, and a restart would help")
+    @Test(
+        "raftctl join asks for a restart only if the peer was already running and a restart would apply the change"
+    )
     func restart() {
         var outcome = SetupOutcome(
             paths: paths, id: NodeID(2), machineName: "db2", restartKeys: ["keyFile"],

@@ -11,7 +11,9 @@ import Testing
 struct JoinProgressTests {
     private let invitation = "Still to invite: db3. Next: raftctl invite web | ssh db3 raftctl join"
 
-    /// What db2 learns from the peers that answer, in a file of three machines of which db1 leads.
+    /// Returns the progress that db2 sees after it has joined.
+    ///
+    /// The cluster file lists three machines, db1 leads, and only the peers in `answering` reply.
     private func progress(
         members: [UInt64], answering: [UInt64], outdated: UInt64? = nil, leaderSays: String? = nil
     ) throws -> JoinProgress {
@@ -35,20 +37,24 @@ struct JoinProgressTests {
     }
 
     @Test(
-        "a machine that has not joined yet is the next step, not an obstacle",
+        "raftctl join reports a machine that has not joined yet as the next one to invite, not as a problem",
         arguments: ["peer 3 does not answer", "peer 2 is getting the log"])
     func newMachine(leaderSays: String) throws {
         let progress = try progress(members: [1], answering: [1, 2], leaderSays: leaderSays)
         #expect(progress.linesAboutMembers == [invitation])
     }
 
-    @Test("a machine that still has the old file is the next step, not an obstacle")
+    @Test(
+        "raftctl join reports a machine that still has the old cluster file as the next one to invite"
+    )
     func oldFile() throws {
         let progress = try progress(members: [1, 2, 3, 4], answering: [1, 2, 3], outdated: 3)
         #expect(progress.linesAboutMembers == [invitation])
     }
 
-    @Test("a real obstacle keeps its reason, with the name of the machine")
+    @Test(
+        "if an unreachable machine blocks the membership change, raftctl join reports it by its host name"
+    )
     func stuck() throws {
         let unheard = try progress(
             members: [1], answering: [1, 2], leaderSays: "peer 2 does not answer")
@@ -58,14 +64,18 @@ struct JoinProgressTests {
         #expect(alone.linesAboutMembers.first?.contains("db1 does not answer") == true)
     }
 
-    @Test("a machine that is still getting the log after the last join is no obstacle")
+    @Test(
+        "after the last join, a machine that is still receiving the log is reported as progress, not as a problem"
+    )
     func catchingUp() throws {
         let slow = try progress(
             members: [1], answering: [1, 2, 3], leaderSays: "peer 2 is getting the log")
         #expect(slow.linesAboutMembers == ["The cluster is getting ready: db2 is getting the log."])
     }
 
-    @Test("a service that is starting is no obstacle, but one that fails is")
+    @Test(
+        "raftctl join reports a starting service as progress, and a service that fails its health check as a problem"
+    )
     func service() throws {
         let progress = try progress(members: [1, 2, 3], answering: [1, 2, 3])
         func lines(_ state: CommandReport.State) throws -> [String] {
@@ -76,7 +86,7 @@ struct JoinProgressTests {
         #expect(try lines(.failingCheck).map { $0.hasPrefix("The cluster waits: ") } == [true])
     }
 
-    @Test("members names the machines and the file")
+    @Test("raftctl members lists the members by host name, and gives the path of the cluster file")
     func members() throws {
         let status = try progress(members: [1, 2, 3], answering: [1, 2, 3]).members
         #expect(
@@ -84,7 +94,9 @@ struct JoinProgressTests {
                 == "the members are db1, db2 and db3, as in /etc/raft/web.json")
     }
 
-    @Test("an error that a peer quotes keeps its ids")
+    @Test(
+        "peer ids in a message are replaced by host names, except inside an error quoted from a peer"
+    )
     func quotedError() throws {
         let machines = MachineNames(try cluster(of: 3) { "db\($0)" })
         #expect(

@@ -4,15 +4,18 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("raftctl history claims no more about a gap than the peers know")
+@Suite("How precisely raftctl history reports the gap between two leaders")
 struct LeaderGapTests {
     private let machines: MachineNames
 
     init() throws { machines = MachineNames(try cluster(of: 3)) }
 
-    /// Peer 1 leads term 1; this peer loses it at `end` for a reason, and hears of peer 2 at `next`.
+    /// Returns the leader changes that one peer remembers.
     ///
-    /// After an order to take over, the loss is recorded in term 2.
+    /// Peer 1 leads term 1, the peer loses that leader at `end` because of `cause`, and it learns
+    /// at `next` that peer 2 leads.
+    ///
+    /// If the election was ordered (`isOrdered`), the loss is recorded in term 2.
     private func history(
         of peer: UInt64, end: UInt64, _ cause: String?, isOrdered: Bool = false, next: UInt64
     ) -> RememberedChanges {
@@ -29,7 +32,7 @@ struct LeaderGapTests {
             ])
     }
 
-    /// The cells of the last row, from the length of the leadership on.
+    /// Returns the cells of the history table's last row, starting with the column LED FOR.
     private func cells(_ histories: RememberedChanges...) -> [String] {
         let line = LeaderTimeline(histories).lines(
             TextPainter(isOn: false), machines, at: instant(9_000)
@@ -41,7 +44,9 @@ struct LeaderGapTests {
         }
     }
 
-    @Test("after a hang, the gaps are upper bounds")
+    @Test(
+        "after a leader hangs, the times without a leader and without the service are shown as upper bounds"
+    )
     func hang() throws {
         let follower = history(of: 2, end: 1_000, "silent", next: 1_200)
         let woken = history(of: 1, end: 5_000, "higherTerm", next: 5_000)
@@ -53,7 +58,9 @@ struct LeaderGapTests {
         #expect(json.contains(#""noServiceBeforeIs":"atMost""#))
     }
 
-    @Test("after a crash, the gaps are exact only if the guard ordered the election")
+    @Test(
+        "after a leader crashes, the gap until the next leader is exact only if its guard process ordered the election"
+    )
     func crash() {
         let ordered = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_200)
         #expect(cells(ordered) == ["7.8 s", "200 ms", "350 ms"])
@@ -61,7 +68,8 @@ struct LeaderGapTests {
         #expect(cells(refused) == ["7.8 s", "at most 200 ms", "at most 350 ms"])
     }
 
-    /// The gap before the second leader, which must be the same in either order of the peers.
+    /// Returns the gap before the second leader, and checks that it does not depend on the order of
+    /// the peers.
     private func gap(_ histories: RememberedChanges...) -> String {
         let figures = [histories, histories.reversed()].map { histories in
             let tenure = LeaderTimeline(histories).tenures[1]
@@ -72,7 +80,9 @@ struct LeaderGapTests {
         return figures[0]
     }
 
-    @Test("an exact gap wins over a bound")
+    @Test(
+        "one peer's exact measurement of a leaderless gap is preferred to another peer's upper bound"
+    )
     func exactBeforeBound() {
         let successor = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_036)
         let voter = history(of: 3, end: 890, "refused", next: 1_037)
@@ -80,7 +90,9 @@ struct LeaderGapTests {
         #expect(gap(voter) == "147 atMost")
     }
 
-    @Test("a gap stays the same when the new leader restarts, or a reply is slow")
+    @Test(
+        "the reported leaderless gap stays the same if the new leader restarts or a peer's reply is slow"
+    )
     func stableFigure() {
         let successor = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_036)
         let voter = history(of: 3, end: 1_002, "refused", isOrdered: true, next: 1_037)
@@ -92,7 +104,9 @@ struct LeaderGapTests {
         #expect(gap(successor, slowVoter) == "35")
     }
 
-    @Test("the longest gap of the voters wins, unless that voter missed the result")
+    @Test(
+        "the longest leaderless gap that a follower measured is reported, unless it learned of the new leader late"
+    )
     func severalVoters() {
         let busy = history(of: 3, end: 1_030, "handover", isOrdered: true, next: 1_037)
         let prompt = history(of: 4, end: 1_001, "handover", isOrdered: true, next: 1_037)
@@ -100,7 +114,9 @@ struct LeaderGapTests {
         #expect(gap(busy, prompt, absent) == "36")
     }
 
-    @Test("a gap is unknown if only a follower that was paused remembers the old leader")
+    @Test(
+        "the leaderless gap is unknown if the only peer that remembers the old leader is a follower that was frozen"
+    )
     func pausedFollower() {
         let successor = RememberedChanges(
             peer: NodeID(2),
@@ -108,7 +124,9 @@ struct LeaderGapTests {
         #expect(gap(successor, history(of: 3, end: 6_000, nil, next: 6_050)) == "unknown")
     }
 
-    @Test("the outage on the page has the length and the bound of the gap")
+    @Test(
+        "the outage shown on the web page has the same length as the leaderless gap, and is also an upper bound"
+    )
     func outage() {
         let timeline = LeaderTimeline([
             history(of: 3, end: 890, "silent", next: 1_040),
@@ -121,7 +139,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "a gap is unknown if only the leader that hung remembers it",
+        "the leaderless gap is unknown if the only peer that remembers it is the leader that hung",
         arguments: [5_000, 5_003] as [UInt64])
     func woken(next: UInt64) {
         let cells = cells(history(of: 1, end: 5_000, "lostQuorum", next: next))
@@ -129,7 +147,9 @@ struct LeaderGapTests {
         #expect(cells.last == "-", "\(cells)")
     }
 
-    @Test("a leader that lost its majority knows a lower bound, and a follower confirms it")
+    @Test(
+        "a leader that lost its majority gives a lower bound for the leaderless gap, and a follower makes it exact"
+    )
     func alone() {
         let leader = history(of: 1, end: 1_000, "lostQuorum", next: 5_000)
         #expect(cells(leader) == ["4.0 s", "at least 4.0 s"])

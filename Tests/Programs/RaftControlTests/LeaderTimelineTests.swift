@@ -31,7 +31,9 @@ struct LeaderTimelineTests {
         }.joined(separator: "\n")
     }
 
-    @Test("each row shows the leader, its start and duration, the gap before it, and the cause")
+    @Test(
+        "each row of the history shows a leader, when and how long it led, the preceding gap, and the election's cause"
+    )
     func merged() {
         let story = story(
             [
@@ -46,7 +48,8 @@ struct LeaderTimelineTests {
                 """)
     }
 
-    @Test("while there is no leader, the last row says since when")
+    @Test(
+        "while there is no leader, the last row of the history shows when the last leader was lost")
     func leaderless() {
         let story = story([history(of: 1, [(100, 1, 1), (5_000, 1, nil)])], at: 7_500)
         #expect(
@@ -57,7 +60,8 @@ struct LeaderTimelineTests {
                 """)
     }
 
-    /// Three leaders, each of whom remembers when its command was first started.
+    /// Returns a timeline of three leaders, of which the first two remember when they started the
+    /// service.
     private func services() -> LeaderTimeline {
         func change(_ time: UInt64, _ term: UInt64, _ leader: UInt64?, _ command: UInt64? = nil)
             -> RememberedChanges.Change
@@ -78,14 +82,17 @@ struct LeaderTimelineTests {
         ])
     }
 
-    @Test("the service gap is known for every leader that remembers its command's start")
+    @Test(
+        "the service's downtime at a leader change lasts until the new leader starts the service, or until now"
+    )
     func service() {
         #expect(services().tenures.map(\.gap) == [nil, .milliseconds(55), .milliseconds(10)])
         let gaps = services().tenures.map { $0.serviceGap(at: instant(2_000)) }
         #expect(gaps == [nil, .milliseconds(400), .milliseconds(500)])
     }
 
-    /// A timeline in which each leader remembers only its own tenure and its command's first start.
+    /// Returns a timeline in which each leader remembers only its own tenure and when it first
+    /// started the service.
     private func alone(
         _ leaders: [(peer: UInt64, from: UInt64, to: UInt64?, command: UInt64?)]
     ) -> LeaderTimeline {
@@ -105,7 +112,9 @@ struct LeaderTimelineTests {
             })
     }
 
-    @Test("the service gap counts from the last leader that ran the service")
+    @Test(
+        "the service's downtime is measured from the end of the last leader that actually ran the service"
+    )
     func leaderWithoutService() {
         let timeline = alone([
             (1, 100, 1_000, 200), (2, 1_050, 61_000, nil), (3, 61_040, nil, 61_100),
@@ -116,7 +125,9 @@ struct LeaderTimelineTests {
         #expect(timeline.tenures.map(\.gap) == [nil, .milliseconds(50), .milliseconds(40)])
     }
 
-    @Test("the service gap grows while no service runs, with or without a leader")
+    @Test(
+        "the service's downtime keeps growing while the service is down, whether or not there is a leader"
+    )
     func growingGap() {
         func last(_ timeline: LeaderTimeline) -> String? {
             timeline.lines(TextPainter(isOn: false), machines, at: instant(5_000)) { _ in "x" }.last
@@ -129,7 +140,7 @@ struct LeaderTimelineTests {
         #expect(known == "x         -  nobody    3.5 s           -        3.5 s  no leader now")
     }
 
-    @Test("without a known command, there is no service gap")
+    @Test("the history reports no service downtime if no leader is known to have started a service")
     func noService() {
         let timeline = LeaderTimeline([
             history(of: 2, [(100, 1, 1), (500, 1, nil), (600, 2, 2), (900, 2, nil)])
@@ -138,7 +149,9 @@ struct LeaderTimelineTests {
         #expect(timeline.serviceGap(at: instant(2_000)) == nil)
     }
 
-    @Test("the table has a column for the service gap if any gap is known")
+    @Test(
+        "the history table has a SERVICE GAP column if the service's downtime is known for any leader"
+    )
     func serviceColumn() {
         #expect(
             services().lines(TextPainter(isOn: false), machines, at: instant(2_000)) { _ in "x" }
@@ -150,14 +163,14 @@ struct LeaderTimelineTests {
                 ])
     }
 
-    @Test("the gap is unknown if no peer remembers losing the old leader")
+    @Test("the gap between two leaders is unknown if no peer remembers losing the old leader")
     func forgotten() {
         let timeline = LeaderTimeline([history(of: 2, [(100, 1, 1), (500, 2, 2)])])
         #expect(timeline.tenures.map(\.gap) == [nil, nil])
         #expect(timeline.tenures.map(\.until) == [instant(500), nil])
     }
 
-    /// A peer that started while another one led.
+    /// The changes that peer 3 remembers, which was started when peer 2 was already the leader.
     private let newcomer = RememberedChanges(
         peer: NodeID(3),
         changes: [
@@ -168,7 +181,9 @@ struct LeaderTimelineTests {
             .init(term: Term(2), leader: NodeID(2), cause: nil, at: instant(960)),
         ])
 
-    @Test("a tenure is a lower bound if only peers that started after the election remember it")
+    @Test(
+        "a leader's time in office is shown as a lower bound if only peers that started after its election remember it"
+    )
     func beganEarlier() throws {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (500, 1, nil)]), newcomer])
         #expect(timeline.tenures.map(\.beganEarlier) == [false, true])
@@ -185,7 +200,9 @@ struct LeaderTimelineTests {
             ])
     }
 
-    @Test("one peer that saw the election is enough to date it", arguments: [false, true])
+    @Test(
+        "a leader's start time is exact if at least one peer saw its election",
+        arguments: [false, true])
     func exactBeginning(isFirst: Bool) {
         let witness = history(of: 2, [(500, 1, nil), (600, 2, 2)])
         let timeline = LeaderTimeline(isFirst ? [witness, newcomer] : [newcomer, witness])
@@ -193,7 +210,9 @@ struct LeaderTimelineTests {
         #expect(timeline.tenures.map(\.beganEarlier) == [false])
     }
 
-    @Test("a peer's incomplete history does not end a leadership")
+    @Test(
+        "a leader is not shown as lost on the basis of a peer's history whose later pages are missing"
+    )
     func missingPage() {
         func timeline(hasMore: Bool) -> LeaderTimeline {
             let changes = [NodeID(1), nil].map { leader in
@@ -212,7 +231,9 @@ struct LeaderTimelineTests {
         #expect(timeline(hasMore: true).tenures.count == 1)
     }
 
-    @Test("a tenure ends when the successor's begins, even if the old leader learns of it late")
+    @Test(
+        "a leader's tenure ends when its successor's begins, even if the old leader notices only later"
+    )
     func overlap() {
         let timeline = LeaderTimeline([
             history(of: 1, [(100, 1, 1), (700, 1, nil), (701, 2, 2)]),
@@ -222,7 +243,7 @@ struct LeaderTimelineTests {
         #expect(timeline.tenures.map(\.gap) == [nil, .zero])
     }
 
-    @Test("A leadership ended when the first peer lost its leader")
+    @Test("the leaderless period starts at the earliest time at which any peer lost the leader")
     func firstLoss() {
         for ends in [[500, 700], [700, 500]] as [[UInt64]] {
             let timeline = LeaderTimeline(
@@ -231,19 +252,21 @@ struct LeaderTimelineTests {
         }
     }
 
-    @Test("a tenure continues if one peer loses the leader only temporarily")
+    @Test("a leader's tenure continues if a follower loses contact with it only temporarily")
     func interruption() {
         let timeline = LeaderTimeline([history(of: 2, [(100, 1, 1), (200, 1, nil), (300, 1, 1)])])
         #expect(timeline.tenures.map(\.until) == [nil])
     }
 
-    @Test("the last leadership is over if its leader said so")
+    @Test("the last leader's tenure ends when that leader itself reports that it has stepped down")
     func over() {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (200, 1, nil)])])
         #expect(timeline.tenures.map(\.until) == [instant(200)])
     }
 
-    @Test("ages become times on this machine's clock")
+    @Test(
+        "the ages of the leader changes that a peer reports are converted to times on the local clock"
+    )
     func ages() {
         let change = LeaderChange(
             number: 1, term: Term(1), leader: NodeID(1), text: "", age: .milliseconds(900),
@@ -256,7 +279,7 @@ struct LeaderTimelineTests {
         #expect(history.changes.map(\.serviceStartTime) == [instant(700)])
     }
 
-    @Test("the JSON has one object per leadership")
+    @Test("raftctl history --json prints one object for each leader's tenure")
     func json() throws {
         let timeline = LeaderTimeline([
             history(of: 1, [(100, 1, 1), (200, 1, nil)]),

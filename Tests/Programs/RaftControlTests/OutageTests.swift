@@ -6,7 +6,7 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("raftctl history and the page show when the service was away")
+@Suite("raftctl history and the web page show when the service was down")
 struct OutageTests {
     private let configuration: ClusterConfiguration
 
@@ -16,7 +16,8 @@ struct OutageTests {
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
     }
 
-    /// A peer that leads the term of its id, and starts its command after 10 ms.
+    /// Returns the changes of a peer that leads the term with the same number as its id, and starts
+    /// its service after 10 ms.
     private func leader(
         _ id: UInt64, from: UInt64, to: UInt64? = nil, starts: Bool = true,
         _ gaps: [ServiceGap] = []
@@ -42,7 +43,9 @@ struct OutageTests {
         timeline.json(of: configuration, at: instant(20_000)) { _ in "x" }
     }
 
-    @Test("a hand-over after a failure names the machine, and the gap counts from the failure")
+    @Test(
+        "after a hand-over caused by a service failure, the history names the machine and counts from the failure"
+    )
     func failure() {
         func timeline(_ cause: ServiceGap.Cause) -> LeaderTimeline {
             LeaderTimeline([
@@ -58,7 +61,7 @@ struct OutageTests {
         #expect(json(timeline(.failed)).contains(fields))
     }
 
-    @Test("each gap under one leader has a line")
+    @Test("each service outage during one leader's tenure gets its own row in the history")
     func oneLeader() {
         let lapse = ServiceGap(.lease, from: .seconds(2), until: .seconds(3))
         let timeline = LeaderTimeline([
@@ -74,7 +77,9 @@ struct OutageTests {
         #expect(json(timeline).contains(fields))
     }
 
-    @Test("an outage lasts through a leader whose service fails at once", arguments: [false, true])
+    @Test(
+        "a single outage continues through the tenure of a leader whose service fails immediately",
+        arguments: [false, true])
     func severalLeaders(starts: Bool) {
         let timeline = LeaderTimeline([
             leader(1, from: 0, to: 2_000),
@@ -86,7 +91,7 @@ struct OutageTests {
         #expect(timeline.outages == [Outage(since: instant(2_000), until: instant(15_700))])
     }
 
-    @Test("without a command, the leader is the service")
+    @Test("in a cluster without a service, the periods without a leader count as outages")
     func noCommand() {
         let timeline = LeaderTimeline([
             leader(1, from: 0, to: 2_000, starts: false),

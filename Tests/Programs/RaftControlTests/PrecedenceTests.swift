@@ -7,7 +7,7 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("One cause is one finding, with one next step")
+@Suite("The health verdict reports each root cause as one finding with one remedy")
 struct PrecedenceTests {
     private func digest(_ count: UInt64, timeout: Duration = .milliseconds(300))
         -> ConfigurationDigest
@@ -20,7 +20,9 @@ struct PrecedenceTests {
         ClusterView(of: view.reports, in: try cluster(of: view.peers.count, on: host))
     }
 
-    @Test("no finding is its own cause", arguments: Finding.Code.allCases)
+    @Test(
+        "the rules that say which finding causes which contain no cycle",
+        arguments: Finding.Code.allCases)
     func noCircle(code: Finding.Code) {
         let clusterWideCauses = Finding.Code.clusterWideCauses.merging(
             Finding.Code.samePeerCauses, uniquingKeysWith: +)
@@ -31,7 +33,9 @@ struct PrecedenceTests {
         #expect(reached == [])
     }
 
-    @Test("the first line is as severe as all that it hides, and every line has a next step")
+    @Test(
+        "the first finding shown is as severe as the worst hidden finding, and every finding has a remedy"
+    )
     func severity() throws {
         for verdict in try faultyViews().prefix(300).map(\.verdict) {
             #expect(verdict.findings.first?.severity ?? .advice == verdict.severity)
@@ -40,7 +44,7 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "halfway through a change of the timing, it says who still needs a restart",
+        "halfway through a change of the election timeout, the health verdict names the peers that still need a restart",
         arguments: [
             (
                 3,
@@ -70,7 +74,9 @@ struct PrecedenceTests {
         #expect(view.texts[0].hasSuffix("new timing: first bring back peer 2"))
     }
 
-    @Test("a newcomer that starts before the reload is one finding")
+    @Test(
+        "a new peer that starts before the members have reloaded their cluster file causes only one finding"
+    )
     func newcomer() throws {
         let view = try servingView(of: 4) { reports in
             for index in 0...2 {
@@ -86,10 +92,13 @@ struct PrecedenceTests {
         #expect(view.verdict.cell(of: view.peers[3]).text == "no member")
     }
 
-    @Test("a follower that is too far away is no spare, and holds up a rollout")
+    @Test(
+        "a follower whose round trip is too slow blocks a rolling restart in a cluster of three, but not of five"
+    )
     func tooFar() throws {
         let view = try servingView {
-            ($0[0].distantFollowers, $0[0].suggestedElectionTimeout) = ([NodeID(3)], .seconds(1))
+            $0[0].distantFollowers = [NodeID(3)]
+            $0[0].suggestedElectionTimeout = .seconds(1)
         }
         #expect(view.sparePeerCount == 0)
         #expect(view.verdict.rolloutBlockers.map(\.code) == [.tooFar])
@@ -100,7 +109,9 @@ struct PrecedenceTests {
         #expect(five.verdict.isReady)
     }
 
-    @Test("lapsed leases are a warning that names the machine and a timing")
+    @Test(
+        "service interruptions by expired leases cause a warning that names the machine and suggests a timeout"
+    )
     func interrupted() throws {
         let view = try servingView {
             $0[0].command?.interruptions = 4
@@ -116,15 +127,22 @@ struct PrecedenceTests {
             ])
     }
 
-    @Test("if the only successor is drained, the metrics have the finding for the alert")
+    @Test(
+        "if the only possible successor is drained, the metrics contain the warning successorsDrained"
+    )
     func drained() throws {
-        let view = try servingView { ($0[1].isDrained, $0[2].priority) = (true, 0) }
+        let view = try servingView {
+            $0[1].isDrained = true
+            $0[2].priority = 0
+        }
         let line = #"raft_finding{cluster="demo",code="successorsDrained",severity="warning"} 1"#
         #expect(view.codes == [.successorsDrained])
         #expect(try cluster(of: 3).metricsText(of: [], at: [], fullView: view).contains(line))
     }
 
-    @Test("a majority on one host is a warning, except on loopback")
+    @Test(
+        "the health verdict warns if a majority of the peers share one host, unless they use a loopback address"
+    )
     func sharedHost() throws {
         let view = try placed(servingView()) { $0 == 2 ? "db2" : "db1" }
         #expect(
@@ -133,14 +151,21 @@ struct PrecedenceTests {
         for host in ["localhost", "[::1]"] { #expect(try placed(view) { _ in host }.codes == []) }
     }
 
-    @Test("a shortened reply is not taken for a peer without a command, nor for a good one")
+    @Test(
+        "a truncated state reply blocks a rolling restart, and is not mistaken for a peer without a service"
+    )
     func shortened() throws {
-        let view = try servingView { ($0[0].isShortened, $0[0].command) = (true, nil) }
+        let view = try servingView {
+            $0[0].isShortened = true
+            $0[0].command = nil
+        }
         #expect(view.codes == [.replyShortened])
         #expect(!view.verdict.isReady)
     }
 
-    @Test("a failed check has no exit status, and its machine is not called idle")
+    @Test(
+        "a service stopped by its health check is shown as failed instead of idle, and without an exit status"
+    )
     func failedCheck() throws {
         var command = CommandReport(state: .backingOff, timeInState: .zero, lastStatus: 0)
         command.failedCheck = true

@@ -5,7 +5,7 @@ import Testing
 @testable import RaftClient
 @testable import RaftControl
 
-@Suite("What raftctl serve asks the peers")
+@Suite("When raftctl serve queries the peers")
 struct QuestionsTests {
     private func query(
         _ policy: RetryPolicy = .once, at time: UInt64 = 0
@@ -21,7 +21,7 @@ struct QuestionsTests {
         return query
     }
 
-    /// The questions of a service, and when their answers were handed out.
+    /// Wraps a `QueryScheduler`, so that a test can check at which times it delivers a result.
     private struct Desk {
         var questions = QueryScheduler(
             maximumResultAge: .milliseconds(100), timeout: .milliseconds(500))
@@ -31,117 +31,126 @@ struct QuestionsTests {
         }
     }
 
-    @Test("the peers are queried only on demand, and once for all clients")
+    @Test(
+        "raftctl serve queries the peers only on demand, and all HTTP clients share a query in progress"
+    )
     func once() {
-        var desk = Desk()
-        #expect(desk.questions.activeKinds == [])
-        #expect(desk.questions.isNeeded(.state, at: instant(0)))
-        desk.questions.begin(.state, query(), at: instant(0))
-        #expect(!desk.questions.isNeeded(.state, at: instant(400)))
-        #expect(desk.questions.isNeeded(.localState, at: instant(400)))
-        #expect(desk.questions.activeKinds == [.state])
+        var harness = Desk()
+        #expect(harness.questions.activeKinds == [])
+        #expect(harness.questions.isNeeded(.state, at: instant(0)))
+        harness.questions.begin(.state, query(), at: instant(0))
+        #expect(!harness.questions.isNeeded(.state, at: instant(400)))
+        #expect(harness.questions.isNeeded(.localState, at: instant(400)))
+        #expect(harness.questions.activeKinds == [.state])
     }
 
-    @Test("the result is returned when all peers have answered, or at the timeout")
+    @Test("a query's result is delivered when all peers have replied, or else at the timeout")
     func outcome() {
-        var desk = Desk()
-        desk.questions.begin(.state, query(), at: instant(0))
-        #expect(desk.questions.deadline == instant(500))
-        let atTheEnd = desk.answers(.state, at: 499, 500)
+        var harness = Desk()
+        harness.questions.begin(.state, query(), at: instant(0))
+        #expect(harness.questions.deadline == instant(500))
+        let atTheEnd = harness.answers(.state, at: 499, 500)
         #expect(atTheEnd == [false, true])
-        #expect(desk.questions.deadline == nil)
+        #expect(harness.questions.deadline == nil)
 
-        desk.questions.begin(.localState, query(), at: instant(0))
-        desk.questions.update(.localState, answered(query(), at: 3))
-        let atOnce = desk.answers(.localState, at: 3)
+        harness.questions.begin(.localState, query(), at: instant(0))
+        harness.questions.update(.localState, answered(query(), at: 3))
+        let atOnce = harness.answers(.localState, at: 3)
         #expect(atOnce == [true])
     }
 
-    @Test("a result that is known early is returned at once, and cached for one heartbeat")
+    @Test(
+        "a result that does not depend on the missing replies is delivered at once, and cached for one heartbeat"
+    )
     func known() {
-        var questions = QueryScheduler(
+        var scheduler = QueryScheduler(
             maximumResultAge: .milliseconds(100), timeout: .milliseconds(500))
-        questions.begin(.localState, query(.slowPolling), at: instant(0))
+        scheduler.begin(.localState, query(.slowPolling), at: instant(0))
         let answers = [(2, false), (3, true), (50, true), (101, true)].map { time, isKnown in
-            questions.deliverResult(of: .localState, isKnown: isKnown, at: instant(time)) != nil
+            scheduler.deliverResult(of: .localState, isKnown: isKnown, at: instant(time)) != nil
         }
         #expect(answers == [false, true, true, false])
-        #expect(questions.activeKinds == [])
-        #expect(questions.isNeeded(.localState, at: instant(101)))
+        #expect(scheduler.activeKinds == [])
+        #expect(scheduler.isNeeded(.localState, at: instant(101)))
     }
 
-    @Test("a result is cached for one heartbeat, and then the peers are queried again")
+    @Test(
+        "a query's result is cached for one heartbeat interval, after which the peers are queried again"
+    )
     func freshness() {
-        var desk = Desk()
-        desk.questions.begin(.state, query(), at: instant(0))
-        desk.questions.update(.state, answered(query(), at: 3))
-        let answers = desk.answers(.state, at: 3, 50, 100, 101)
+        var harness = Desk()
+        harness.questions.begin(.state, query(), at: instant(0))
+        harness.questions.update(.state, answered(query(), at: 3))
+        let answers = harness.answers(.state, at: 3, 50, 100, 101)
         #expect(answers == [true, true, true, false])
-        #expect(!desk.questions.isNeeded(.state, at: instant(100)))
-        #expect(desk.questions.isNeeded(.state, at: instant(101)))
+        #expect(!harness.questions.isNeeded(.state, at: instant(100)))
+        #expect(harness.questions.isNeeded(.state, at: instant(101)))
     }
 
-    @Test("a one-time query is no longer retried once its result is returned")
+    @Test("a one-time query stops once its result is delivered, while a repeating query continues")
     func silence() {
-        var desk = Desk()
-        desk.questions.begin(.localState, query(), at: instant(0))
-        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
-        #expect(desk.questions.activeKinds == [.localState, .state])
-        let answers = desk.answers(.localState, at: 500) + desk.answers(.state, at: 500)
+        var harness = Desk()
+        harness.questions.begin(.localState, query(), at: instant(0))
+        harness.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        #expect(harness.questions.activeKinds == [.localState, .state])
+        let answers = harness.answers(.localState, at: 500) + harness.answers(.state, at: 500)
         #expect(answers == [true, true])
-        #expect(desk.questions.activeKinds == [.state])
+        #expect(harness.questions.activeKinds == [.state])
     }
 
     @Test("a repeating query has no deadline after its first result is delivered")
     func noDeadline() {
-        var desk = Desk()
-        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
-        #expect(desk.questions.deadline == instant(500))
-        desk.questions.markDelivered(.state)
-        #expect(desk.questions.deadline == nil)
-        #expect(desk.questions.activeKinds == [.state])
-        #expect(!desk.questions.isNeeded(.state, at: instant(9_000)))
+        var harness = Desk()
+        harness.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        #expect(harness.questions.deadline == instant(500))
+        harness.questions.markDelivered(.state)
+        #expect(harness.questions.deadline == nil)
+        #expect(harness.questions.activeKinds == [.state])
+        #expect(!harness.questions.isNeeded(.state, at: instant(9_000)))
     }
 
-    @Test("while a query repeats for watchers, no second query is needed")
+    @Test("no new state query is needed while a repeating query runs for the event stream")
     func repetition() {
-        var desk = Desk()
-        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
-        desk.questions.update(.state, answered(query(.slowPolling), at: 3))
-        let answers = desk.answers(.state, at: 900, 900)
+        var harness = Desk()
+        harness.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        harness.questions.update(.state, answered(query(.slowPolling), at: 3))
+        let answers = harness.answers(.state, at: 900, 900)
         #expect(answers == [true, true])
-        #expect(!desk.questions.isNeeded(.state, at: instant(9_000)))
-        desk.questions.end(.state)
-        #expect(desk.questions.isNeeded(.state, at: instant(9_000)))
+        #expect(!harness.questions.isNeeded(.state, at: instant(9_000)))
+        harness.questions.end(.state)
+        #expect(harness.questions.isNeeded(.state, at: instant(9_000)))
     }
 
-    @Test("any number of watchers share one query")
+    @Test("all clients of the event stream share one repeating state query")
     func viewers() {
-        var desk = Desk()
-        desk.questions.begin(.state, query(), at: instant(0))
-        desk.questions.beginWatching()
-        #expect(desk.questions.isNeeded(.state, at: instant(1)), "what is asked once is not enough")
-        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(1))
+        var harness = Desk()
+        harness.questions.begin(.state, query(), at: instant(0))
+        harness.questions.beginWatching()
+        #expect(
+            harness.questions.isNeeded(.state, at: instant(1)), "a one-time query is not enough")
+        harness.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(1))
         for time in 2..<100 {
-            desk.questions.beginWatching()
-            #expect(!desk.questions.isNeeded(.state, at: instant(UInt64(time))))
+            harness.questions.beginWatching()
+            #expect(!harness.questions.isNeeded(.state, at: instant(UInt64(time))))
         }
         #expect(
-            desk.questions.queriesByKind[.state]?.startedAt == instant(1),
-            "nobody waits anew for others")
+            harness.questions.queriesByKind[.state]?.startedAt == instant(1),
+            "a new client does not restart the query")
     }
 
-    @Test("polling stops when the last watcher leaves, but waiting clients are still answered")
+    @Test(
+        "polling stops when the last event stream closes, but not before waiting clients have their result"
+    )
     func noViewers() {
-        var desk = Desk()
-        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
-        desk.questions.endWatching()
-        #expect(desk.questions.activeKinds == [.state])
-        desk.questions.markDelivered(.state)
-        desk.questions.endWatching()
-        #expect(desk.questions.activeKinds == [])
-        desk.questions.begin(.state, query(), at: instant(200))
-        desk.questions.endWatching()
-        #expect(desk.questions.activeKinds == [.state], "nor is it ended for those who ask once")
+        var harness = Desk()
+        harness.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        harness.questions.endWatching()
+        #expect(harness.questions.activeKinds == [.state])
+        harness.questions.markDelivered(.state)
+        harness.questions.endWatching()
+        #expect(harness.questions.activeKinds == [])
+        harness.questions.begin(.state, query(), at: instant(200))
+        harness.questions.endWatching()
+        #expect(harness.questions.activeKinds == [.state], "a one-time query is not ended")
     }
 }

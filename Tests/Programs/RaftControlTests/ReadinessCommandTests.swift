@@ -8,7 +8,7 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("The commands that a rollout relies on")
+@Suite("The raftctl commands that a rolling restart relies on")
 struct ReadinessCommandTests {
     private func with(_ body: (FakePeers) throws -> Void) throws {
         let peers = try FakePeers()
@@ -17,7 +17,7 @@ struct ReadinessCommandTests {
     }
 
     @Test(
-        "wait --ready prints the leader if the cluster can lose a peer, and otherwise what is missing"
+        "wait --ready prints the leader if the cluster can lose a peer, and otherwise fails with the reason"
     )
     func waitUntilReady() throws {
         try with { peers in
@@ -33,16 +33,16 @@ struct ReadinessCommandTests {
     }
 
     @Test(
-        "drain --all stops nothing while no other standby is warm",
+        "drain --all drains nothing while no follower has a standby that is ready to take over",
         arguments: [nil, CatchUpProgress.entries(missing: 600)])
     func drainWithoutWarmSuccessor(_ catchUp: CatchUpProgress?) throws {
         try with { peers in
             var standby = CommandReport(state: .running, timeInState: .zero)
             standby.standby = .warming
-            peers.change { [standby] world in
-                world.catchUp = catchUp
-                world.command = CommandReport(state: .running, timeInState: .zero)
-                world.standby = standby
+            peers.change { [standby] state in
+                state.catchUp = catchUp
+                state.command = CommandReport(state: .running, timeInState: .zero)
+                state.standby = standby
             }
             let context = try peers.context("drain 1 --timeout 2s", on: Paper())
             let error = #expect(throws: CommandError.self) {
@@ -56,7 +56,7 @@ struct ReadinessCommandTests {
     }
 
     @Test(
-        "a machine may go when the service has run elsewhere for 2 s, and has passed its check",
+        "a drained machine may be stopped once the service has run elsewhere for 2 s and passed its health check",
         arguments: [(1, false, false), (2, true, false), (2, false, true)])
     func served(seconds: Int, isUnchecked: Bool, mayGo: Bool) throws {
         let view = try servingView {
@@ -66,7 +66,9 @@ struct ReadinessCommandTests {
         #expect((view.reasonServiceIsUnproven(without: [NodeID(2)]) == nil) == mayGo)
     }
 
-    @Test("drain --all does not rely on a peer that still counts as failing")
+    @Test(
+        "drain --all does not rely on a peer whose service or health check is still marked as failing"
+    )
     func failing() throws {
         let view = try servingView {
             $0[0].command?.timeInState = .seconds(3)
@@ -77,16 +79,16 @@ struct ReadinessCommandTests {
         #expect(view.drainBlocker(for: [NodeID(1)])?.code == .checkFails)
     }
 
-    @Test("wait --ready tells people on standard error what is ready")
+    @Test("wait --ready prints a summary of the ready cluster on standard error")
     func sentence() throws {
         try with { peers in
-            let paper = Paper()
-            _ = try Command.wait.run(peers.context("wait --ready", on: paper))
-            #expect(paper.notes.hasPrefix("raftctl: demo is ready: peer 1 leads term 4; 3 of 3"))
+            let output = Paper()
+            _ = try Command.wait.run(peers.context("wait --ready", on: output))
+            #expect(output.notes.hasPrefix("raftctl: demo is ready: peer 1 leads term 4; 3 of 3"))
         }
     }
 
-    @Test("check --json has the findings, and the status of check")
+    @Test("check --json prints the findings as JSON, and exits with status 1 if there is a fault")
     func json() throws {
         try with { peers in
             peers.change { $0.fullDisks = [3] }
@@ -101,7 +103,9 @@ struct ReadinessCommandTests {
         }
     }
 
-    @Test("a host stands for its peer, unless it has several")
+    @Test(
+        "a peer can be specified by its host instead of its id, unless several peers share that host"
+    )
     func hosts() throws {
         try with { peers in
             let client = try ClusterClient(
@@ -115,7 +119,7 @@ struct ReadinessCommandTests {
         }
     }
 
-    @Test("check marks its verdict as a warning if a peer is drained")
+    @Test("raftctl check marks its summary line as a warning if a peer is drained")
     func checkWarns() throws {
         try with { peers in
             peers.change { $0.drained = [3] }
@@ -124,7 +128,7 @@ struct ReadinessCommandTests {
         }
     }
 
-    @Test("check fails, and says why, while the service does not run")
+    @Test("raftctl check fails and gives the reason while the service is not running on the leader")
     func check() throws {
         try with { peers in
             peers.change { $0.command = CommandReport(state: .idle, timeInState: .zero) }

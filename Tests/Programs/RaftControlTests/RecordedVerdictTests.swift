@@ -7,7 +7,9 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-/// Clusters of one to five peers with up to three faults each; always the same ones.
+/// Returns 900 pseudo-random views of clusters of one to five peers with up to three faults each.
+///
+/// The seed is fixed, so the views are the same in every run.
 func faultyViews() throws -> [ClusterView] {
     var seed: UInt64 = 59
     func below(_ limit: Int) -> Int {
@@ -32,7 +34,14 @@ func faultyViews() throws -> [ClusterView] {
         {
             $0.foreignPeer = ForeignPeer([.elder, .member, .foreign][below(3)], id: two, at: "a:1")
         },
-        { ($0.role, $0.leader) = (.follower, nil) }, { ($0.role, $0.leader) = (.leader, $0.id) },
+        {
+            $0.role = .follower
+            $0.leader = nil
+        },
+        {
+            $0.role = .leader
+            $0.leader = $0.id
+        },
         { $0.members = [one, two] }, { give(&$0, ids: [one, two], Timing()) },
         { give(&$0, ids: $0.members, Timing()) },
         { give(&$0, ids: $0.members, Timing(shortestTimeout: .seconds(1))) },
@@ -75,9 +84,11 @@ func faultyViews() throws -> [ClusterView] {
     }
 }
 
-@Suite("Programs get the results that version 0.3.0 gave them")
+@Suite("The results that scripts rely on are the same as in version 0.3.0")
 struct RecordedVerdictTests {
-    /// For each view, a digit of base 32 with the five results of the test.
+    /// The results of version 0.3.0, with one base-32 digit for each view.
+    ///
+    /// The five bits of a digit are the five results that `statuses()` computes.
     private let recorded = """
         uvuj0uvvhh0jniv0vougvvi0jghuvg03gjqjgujihviivr3jjjnqjvrhvrj0ijjg3rvgmj0rgjjvi1v0jjgijor00g
         vhjvhuvgjvhiihuiinnj3jh0vnivhvgjgmjjjhn0ijivuvvvivjg0vj0jgivv0hh0vi0ju0gjrihjvrrun2hhiuuir
@@ -91,7 +102,9 @@ struct RecordedVerdictTests {
         juhiovvhijj3ir0ji0h0uijiivjim0iigiv0i0qjvgiv0j00nv0iiinigjhj0jiqivjviv0iui00vuvrhjvijm0ijv
         """.filter { !$0.isNewline }
 
-    @Test("state, check and its metric, wait --ready, /ready and drain --all keep their results")
+    @Test(
+        "state, check, wait --ready, /ready and drain --all judge 900 faulty clusters as version 0.3.0 did"
+    )
     func statuses() throws {
         let views = try faultyViews()
         var all = ""
@@ -109,7 +122,7 @@ struct RecordedVerdictTests {
         #expect(zip(all, recorded).enumerated().filter { $1.0 != $1.1 }.map(\.offset) == [])
     }
 
-    @Test("state --json keeps its fields")
+    @Test("raftctl state --json still has every field that it had in version 0.3.0")
     func fields() throws {
         let parts = try faultyViews().prefix(200).flatMap { $0.json.split(separator: ":") }
         let names = Set(parts.compactMap { $0.last == "\"" ? $0.split(separator: "\"").last : nil })

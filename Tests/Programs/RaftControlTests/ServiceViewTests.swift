@@ -7,11 +7,13 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("What raftctl state says of the guarded command")
+@Suite("How raftctl state reports the service")
 struct ServiceViewTests {
-    @Test("a service that does not run on the leader gives a bad verdict with the reason")
+    @Test(
+        "if the service is not running on the leader, the health verdict says that it is down and gives the reason"
+    )
     func service() throws {
-        let troubles = [
+        let cases = [
             (
                 CommandReport(
                     state: .backingOff, timeInState: .zero, exits: 1, lastStatus: 3,
@@ -32,8 +34,11 @@ struct ServiceViewTests {
             ),
             (CommandReport(state: .running, processID: 8, timeInState: .zero), ""),
         ]
-        for (report, words) in troubles {
-            let view = try changedView { ($0[0].command, $0[0].holdsLease) = (report, true) }
+        for (report, words) in cases {
+            let view = try changedView {
+                $0[0].command = report
+                $0[0].holdsLease = true
+            }
             let summary =
                 words.isEmpty
                 ? "demo runs on peer 1; 3 of 3 peers agree; the cluster can lose 1 more peer"
@@ -49,7 +54,7 @@ struct ServiceViewTests {
         }
     }
 
-    @Test("a service that keeps failing is not healthy while it runs again")
+    @Test("a service that keeps failing is reported as unstable even while it is running again")
     func keepsFailing() throws {
         var command = CommandReport(
             state: .running, timeInState: .seconds(2), exits: 9, lastStatus: 1)
@@ -63,7 +68,9 @@ struct ServiceViewTests {
         #expect(view.json.contains(#""failures":4"#))
     }
 
-    @Test("a failed clean-up is in the table, the verdict and the JSON, and fails the check")
+    @Test(
+        "a failed cleanup command is a fault that appears in the health verdict and in the JSON output"
+    )
     func failedCleanup() throws {
         var command = CommandReport(state: .idle, timeInState: .zero)
         command.cleanupFailure = "took too long"
@@ -76,11 +83,11 @@ struct ServiceViewTests {
         #expect(view.verdict.severity == .fault)
     }
 
-    @Test("followers that could not start the service are named")
+    @Test("the health verdict names the followers that cannot start the service")
     func serviceElsewhere() throws {
         let view = try changedView { reports in
-            for place in 1...2 {
-                reports[place].command = CommandReport(
+            for index in 1...2 {
+                reports[index].command = CommandReport(
                     state: .cannotStart, timeInState: .zero, reason: "not found")
             }
         }
@@ -92,7 +99,7 @@ struct ServiceViewTests {
         #expect(view.verdict.colour == .doubtful)
     }
 
-    @Test("a guarded command has a column, and an object in the JSON")
+    @Test("the state of each peer's service appears in a COMMAND column and in a JSON object")
     func command() throws {
         let view = try changedView { reports in
             reports[0].command = CommandReport(
@@ -113,7 +120,9 @@ struct ServiceViewTests {
                     + #""nextTry":null,"reason":null}"#))
     }
 
-    @Test("a process that cannot be killed gives a bad verdict")
+    @Test(
+        "a service process that cannot be killed is reported as a failure, together with the reason"
+    )
     func survivor() throws {
         let words = "process 815 cannot be ended: it has other rights than raftd"
         for state in [CommandReport.State.idle, .stopping] {
@@ -129,7 +138,7 @@ struct ServiceViewTests {
         }
     }
 
-    @Test("a command that awaits a retry shows when it is due, and how the last run ended")
+    @Test("the state table shows when a failed service will be retried, and how its last run ended")
     func nextTry() throws {
         let view = try changedView { reports in
             reports[0].command = CommandReport(
@@ -149,7 +158,7 @@ struct ServiceViewTests {
         #expect(view.json.contains(#""lastStatus":137,"nextTry":6400,"reason":null}"#))
     }
 
-    @Test("a command that exited on a former leader shows no retry")
+    @Test("the state table shows no retry time for a service that exited on a former leader")
     func noNextTry() throws {
         let view = try changedView { reports in
             reports[1].command = CommandReport(

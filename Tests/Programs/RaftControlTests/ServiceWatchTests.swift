@@ -7,36 +7,38 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("The first line of the live page")
+@Suite("The headline of the live web page")
 struct ServiceWatchTests {
-    @Test("it says where the service runs, on which machine, and what the cluster can lose")
+    @Test(
+        "the headline says on which machine the service runs, and how many peers the cluster can lose"
+    )
     func runs() throws {
-        var desk = try Desk()
-        let headline = desk.look([.leads(.running, for: 7), .follows, .follows], at: 10)
+        var harness = try Desk()
+        let headline = harness.look([.leads(.running, for: 7), .follows, .follows], at: 10)
         #expect(headline.text == "billing runs on db-1 (10.0.1.11) since {since}")
         #expect(headline.tone == .good)
         #expect(headline.since == instant(3_000))
         #expect(headline.advice == ["the cluster can lose 1 more peer"])
 
-        let lonely = desk.look([.leads(.running, for: 8), .refuses, .follows], at: 11)
-        #expect(lonely.text == headline.text)
-        #expect(lonely.tone == .warning)
-        #expect(lonely.facts == ["the cluster cannot lose another peer"])
+        let degraded = harness.look([.leads(.running, for: 8), .refuses, .follows], at: 11)
+        #expect(degraded.text == headline.text)
+        #expect(degraded.tone == .warning)
+        #expect(degraded.facts == ["the cluster cannot lose another peer"])
         #expect(
-            lonely.findings.map(\.text) == [
+            degraded.findings.map(\.text) == [
                 "db-2 does not answer (connection refused): start raftd there, or open its port in the firewall"
             ])
         #expect(
-            lonely.machineStatuses.map { "\($0.machine) \($0.text) \($0.tone)" } == [
+            degraded.machineStatuses.map { "\($0.machine) \($0.text) \($0.tone)" } == [
                 "db-1 running good", "db-2 unreachable warning", "db-3 follower unknown",
             ])
     }
 
-    @Test("it names the floating address, and the machine that has it")
+    @Test("the headline shows the floating address and the machine that holds it")
     func address() throws {
-        var desk = try Desk()
-        desk.addresses = "10.0.1.99/24"
-        let headline = desk.look([.follows, .leads(.running), .silent], at: 1)
+        var harness = try Desk()
+        harness.addresses = "10.0.1.99/24"
+        let headline = harness.look([.follows, .leads(.running), .silent], at: 1)
         #expect(headline.facts.first == "clients reach it at 10.0.1.99/24")
         #expect(
             headline.machineStatuses.map(\.text) == [
@@ -44,61 +46,66 @@ struct ServiceWatchTests {
             ])
     }
 
-    @Test("without a guarded command, it says who leads")
+    @Test(
+        "in a cluster without a service, the headline names the leader or says that there is none")
     func leads() throws {
-        var desk = try Desk()
-        #expect(desk.look([.follows, .leads(nil), .follows], at: 1).text == "db-2 leads")
+        var harness = try Desk()
+        #expect(harness.look([.follows, .leads(nil), .follows], at: 1).text == "db-2 leads")
         #expect(
-            desk.look([.refuses, .refuses, .follows], at: 13).text
+            harness.look([.refuses, .refuses, .follows], at: 13).text
                 == "billing has had no leader for {for}: start raftd on db-1 or db-2")
     }
 
-    @Test("a normal failover is neither red nor orange")
+    @Test(
+        "the headline stays neutral during a normal failover, and turns red if the service stays down"
+    )
     func failover() throws {
-        var desk = try Desk()
-        _ = desk.look([.leads(.running, for: 9), .follows, .follows], at: 10)
+        var harness = try Desk()
+        _ = harness.look([.leads(.running, for: 9), .follows, .follows], at: 10)
         let steps: [[Answer]] = [
             [.refuses, .follows, .follows], [.refuses, .stands, .follows],
             [.refuses, .leads(.idle), .follows], [.refuses, .leads(.starting), .follows],
         ]
-        for (place, answers) in steps.enumerated() {
-            let headline = desk.look(answers, at: 10.1 + Double(place) / 10)
+        for (index, answers) in steps.enumerated() {
+            let headline = harness.look(answers, at: 10.1 + Double(index) / 10)
             #expect(headline.tone == .unknown, "\(headline.text)")
         }
-        let end = desk.look([.refuses, .leads(.running, for: 0), .follows], at: 11)
+        let end = harness.look([.refuses, .leads(.running, for: 0), .follows], at: 11)
         #expect(end.text == "billing runs on db-2 (10.0.1.12) since {since}")
-        let late = desk.look([.refuses, .leads(.idle), .follows], at: 17)
+        let late = harness.look([.refuses, .leads(.idle), .follows], at: 17)
         #expect(
             late.text == "billing has been down for {for}: db-2 leads, and does not run it")
         #expect(late.tone == .bad)
     }
 
-    @Test("a service that keeps crashing is shown as failing between crashes too")
+    @Test("the headline shows a repeatedly crashing service as failing, even between its crashes")
     func crashes() throws {
-        var desk = try Desk()
-        let first = desk.look([.leads(.backingOff, exits: 1), .follows, .follows], at: 1)
+        var harness = try Desk()
+        let first = harness.look([.leads(.backingOff, exits: 1), .follows, .follows], at: 1)
         #expect(first.text == "billing on db-1 exited with status 3")
         #expect(first.tone == .bad)
-        #expect(desk.look([.leads(.running, exits: 1), .follows, .follows], at: 2).tone == .good)
+        #expect(
+            harness.look([.leads(.running, exits: 1), .follows, .follows], at: 2).tone == .good)
         for state in [CommandReport.State.running, .starting] {
-            let headline = desk.look([.leads(state, exits: 8), .follows, .follows], at: 3)
+            let headline = harness.look([.leads(state, exits: 8), .follows, .follows], at: 3)
             #expect(
                 headline.text == "billing on db-1 keeps failing with status 3, 8 times in a row")
             #expect(headline.tone == .bad)
         }
     }
 
-    @Test("without a majority it says what to do, and is red")
+    @Test(
+        "if a majority of the peers is down, the headline is red and tells the operator what to do")
     func down() throws {
-        var desk = try Desk()
-        _ = desk.look([.follows, .leads(.running, for: 1), .follows], at: 10)
-        let refused = desk.look([.refuses, .follows, .refuses], at: 22)
+        var harness = try Desk()
+        _ = harness.look([.follows, .leads(.running, for: 1), .follows], at: 10)
+        let refused = harness.look([.refuses, .follows, .refuses], at: 22)
         #expect(
             refused.text == "billing has been down for {for}: start raftd on db-1 or db-3")
         #expect(refused.tone == .bad)
         #expect(refused.since == instant(10_000))
         #expect(
-            desk.look([.refuses, .refuses, .refuses], at: 23).text.hasSuffix(
+            harness.look([.refuses, .refuses, .refuses], at: 23).text.hasSuffix(
                 "start raftd on 2 of db-1, db-2 and db-3"))
         for (answers, text) in [
             (
@@ -114,23 +121,23 @@ struct ServiceWatchTests {
                 "No peer of billing answers: check the network of this machine"
             ),
         ] {
-            let headline = desk.look(answers, at: 40)
+            let headline = harness.look(answers, at: 40)
             #expect(headline.text == text)
             #expect(headline.tone == .bad)
         }
     }
 
-    @Test("it is red if the peers cannot agree on a leader for a long time")
+    @Test("the headline turns red if the peers fail to elect a leader for several seconds")
     func noLeader() throws {
-        var desk = try Desk()
-        #expect(desk.look([.stands, .follows, .follows], at: 1).tone == .unknown)
-        let headline = desk.look([.stands, .follows, .follows], at: 8)
+        var harness = try Desk()
+        #expect(harness.look([.stands, .follows, .follows], at: 1).tone == .unknown)
+        let headline = harness.look([.stands, .follows, .follows], at: 8)
         #expect(headline.text == "billing has no leader: no peer wins an election")
         #expect(headline.tone == .bad)
     }
 
     @Test(
-        "Each state of a command that is not running normally has its own headline",
+        "the headline says whether a service that is not running is failing its check, unable to start, or moving",
         arguments: [
             (
                 CommandReport.State.failingCheck,
@@ -141,21 +148,23 @@ struct ServiceWatchTests {
             (.stopping, "billing moves to db-1", .unknown),
         ])
     func troubles(_ state: CommandReport.State, _ text: String, _ tone: Tone) throws {
-        var desk = try Desk()
-        let headline = desk.look([.leads(state), .follows, .follows], at: 1)
+        var harness = try Desk()
+        let headline = harness.look([.leads(state), .follows, .follows], at: 1)
         #expect(headline.text == text)
         #expect(headline.tone == tone)
     }
 
-    @Test("The advice distinguishes a silent peer from one whose raftd does not run")
+    @Test(
+        "the page advises checking the power, the network and the firewall of a peer that does not reply at all"
+    )
     func silent() throws {
-        var desk = try Desk()
+        var harness = try Desk()
         #expect(
-            desk.look([.leads(.running), .silent, .follows], at: 1).advice.last
+            harness.look([.leads(.running), .silent, .follows], at: 1).advice.last
                 == "db-2 does not answer: check the power, the network and the firewall there")
     }
 
-    @Test("peers on one host are told apart by number and port")
+    @Test("peers that share a host are named by their id and port instead of the host name")
     func oneHost() throws {
         let machines = MachineNames(try cluster(of: 3))
         #expect(machines.nameWithAddress(of: NodeID(2)) == "peer 2 (127.0.0.1:7002)")
@@ -174,13 +183,13 @@ struct ServiceWatchTests {
     }
 }
 
-/// The answer of one of three peers.
+/// How one of the three peers responds to a state query.
 private enum Answer {
     case leads(CommandReport.State?, for: Int64 = 0, exits: UInt64 = 0)
     case follows, stands, silent, refuses
 }
 
-/// A watcher of the service "billing" on three machines.
+/// Feeds views of the three-machine cluster "billing" to a `HeadlineBuilder`.
 private struct Desk {
     private let configuration: ClusterConfiguration
     private var watch: HeadlineBuilder

@@ -11,9 +11,9 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("Several services")
+@Suite("Several clusters on the same machines")
 struct ServicesTests {
-    /// Runs a test with a directory that has these files.
+    /// Runs a test with a temporary directory that contains the given files.
     private func with<Value>(_ files: [String: String], _ body: (String) throws -> Value) throws
         -> Value
     {
@@ -24,7 +24,9 @@ struct ServicesTests {
         return try body(path)
     }
 
-    /// A cluster on the machines db1 to db3, with a digit for each priority.
+    /// Returns a cluster file for the machines db1 to db3.
+    ///
+    /// Each digit of `priorities` is the priority of one machine.
     private func file(_ name: String, port: Int, _ priorities: String = "111") -> String {
         let peers = priorities.enumerated().map {
             #"{"id":\#($0 + 1),"address":"db\#($0 + 1):\#(port)","priority":\#($1)}"#
@@ -47,7 +49,9 @@ struct ServicesTests {
         try findings(priorities.enumerated().map { file("s\($0)", port: 7_001 + $0, $1) })
     }
 
-    @Test("a bad file is named and hides no other, and a link is not another cluster")
+    @Test(
+        "reading a directory of cluster files reports an invalid file, loads the rest, and skips a link to a loaded file"
+    )
     func files() throws {
         try with(["a.json": "{", "b.json": file("mail", port: 1), "key": "x"]) { path in
             try FileManager.default.createSymbolicLink(
@@ -58,7 +62,9 @@ struct ServicesTests {
         }
     }
 
-    @Test("a directory without a cluster is an error, and so is a file in its place")
+    @Test(
+        "reading a directory of cluster files fails if it has no clusters, is missing, or is not a directory"
+    )
     func noCluster() throws {
         try with(["key": "x"]) { path in
             for given in [path, "\(path)/key", "\(path)/missing"] {
@@ -74,7 +80,9 @@ struct ServicesTests {
         return try arguments.configurationPath(in: directory) { $0 }
     }
 
-    @Test("--cluster names a file of /etc/raft, and the only one there needs no name")
+    @Test(
+        "--cluster selects a file in /etc/raft, and can be omitted if there is only one cluster file"
+    )
     func namedCluster() throws {
         #expect(try path("--cluster web state", in: "/etc/raft") == "/etc/raft/web.json")
         try with(["web.json": "", "web.key": ""]) { directory in
@@ -86,7 +94,7 @@ struct ServicesTests {
     }
 
     @Test(
-        "--cluster takes only a name, and neither --config nor --all",
+        "--cluster accepts only a plain name, and cannot be combined with --config or --all",
         arguments: [
             ("../web", "such as web"), ("web.json", "such as web"),
             ("web --all", "--cluster and --all exclude each other"),
@@ -99,7 +107,7 @@ struct ServicesTests {
         #expect(error.map { "\($0)" }?.contains(reason) == true)
     }
 
-    @Test("with --all, a flag with two values is an error")
+    @Test("giving --config two different values is a usage error even with --all")
     func twice() {
         let error = #expect(throws: UsageError.self) {
             try Raftctl.runCommand(["state", "--all", "--config", "/a", "--config", "/b"])
@@ -107,7 +115,7 @@ struct ServicesTests {
         #expect(error?.description == "--config has several values: /a and /b")
     }
 
-    @Test("two clusters with one name or one port are found")
+    @Test("the placement check reports two clusters that have the same name or use the same port")
     func clashes() throws {
         let files = [
             file("a", port: 1, "100"), file("a", port: 2, "010"), file("b", port: 2, "001"),
@@ -118,7 +126,9 @@ struct ServicesTests {
             ])
     }
 
-    @Test("priorities that pile services on one machine are found, unless no order can avoid that")
+    @Test(
+        "the placement check reports priorities that put too many services on one machine, if that is avoidable"
+    )
     func piles() throws {
         let fine = ["✓ names, ports and priorities fit together"]
         #expect(try findings(priorities: "321", "132", "213", "312", "231") == fine)
@@ -132,7 +142,9 @@ struct ServicesTests {
                 == ["! without priorities, all services may run on one machine"])
     }
 
-    @Test("the table has a column for each machine, and a verdict only for trouble that it hides")
+    @Test(
+        "the overview of all clusters has a column for each machine, and adds a verdict only if there is a problem"
+    )
     func table() throws {
         let service = try with(["a.json": file("mail", port: 1)]) {
             try ClusterDirectory(in: $0).clusters[0]
@@ -157,36 +169,38 @@ struct ServicesTests {
                 == true)
     }
 
-    @Test("a machine can go only if it does not lead, and the others are a majority that votes")
+    @Test(
+        "a machine may be stopped only if it does not lead and the other peers form a voting majority"
+    )
     func losing() throws {
         let configuration = try cluster(of: 3)
-        func obstacle(_ third: StateReport?, without id: UInt64 = 1) -> String? {
+        func reasonNotToStop(_ third: StateReport?, without id: UInt64 = 1) -> String? {
             heard([follower(1, of: 2), leader(2), third]).view(of: configuration, at: .zero)
                 .reasonNotToStop([NodeID(id)])
         }
         var third = follower(3, of: 2)
-        #expect(obstacle(third) == nil)
-        #expect(obstacle(third, without: 2) == "this machine still leads; see raftctl state")
+        #expect(reasonNotToStop(third) == nil)
+        #expect(reasonNotToStop(third, without: 2) == "this machine still leads; see raftctl state")
         let words = "the cluster has no majority without this machine"
-        #expect(obstacle(nil) == "\(words) (peer 3: it does not answer)")
+        #expect(reasonNotToStop(nil) == "\(words) (peer 3: it does not answer)")
         third.mayVote = false
-        #expect(obstacle(third) == "\(words) (peer 3: it may not vote yet)")
+        #expect(reasonNotToStop(third) == "\(words) (peer 3: it may not vote yet)")
     }
 
     @Test(
-        "a server for several clusters sends a client only the events of the cluster that it watches"
+        "when raftctl serve covers several clusters, a client gets only the events of the cluster that it watches"
     )
     func events() throws {
-        var desk = try WebDesk()
+        var harness = try WebDesk()
         let hosts = AllowedHostNames(["a"])
-        desk.service = ClusterRequestHandler(desk.configuration, named: "mail", hosts: hosts)
-        let mail = desk.ask("/cluster/mail/events")
-        let beat = desk.ask("/cluster/beat/events")
-        _ = desk.service.answerImmediateRequests(at: .zero)
-        desk.service.server.beginStream(to: beat, at: .zero)
-        let view = heard([leader(1), nil, nil]).view(of: desk.configuration, at: .zero)
-        _ = desk.service.answer(view: view, at: .zero)
-        #expect(desk.text(mail).contains("event: state"))
-        #expect(!desk.text(beat).contains("event: "))
+        harness.service = ClusterRequestHandler(harness.configuration, named: "mail", hosts: hosts)
+        let mail = harness.ask("/cluster/mail/events")
+        let beat = harness.ask("/cluster/beat/events")
+        _ = harness.service.answerImmediateRequests(at: .zero)
+        harness.service.server.beginStream(to: beat, at: .zero)
+        let view = heard([leader(1), nil, nil]).view(of: harness.configuration, at: .zero)
+        _ = harness.service.answer(view: view, at: .zero)
+        #expect(harness.text(mail).contains("event: state"))
+        #expect(!harness.text(beat).contains("event: "))
     }
 }

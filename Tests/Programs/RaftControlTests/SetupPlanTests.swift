@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("The plans of init, join, update and leave")
+@Suite("The steps that raftctl init, join, update and leave plan")
 struct SetupPlanTests {
     private let paths = SetupPaths(name: "web")
     private let gate = "/etc/systemd/system/app.service.d/raft-web.conf"
@@ -28,11 +28,11 @@ struct SetupPlanTests {
     }
 
     private func setup(_ options: String = "") throws -> ValidatedSetup {
-        let founding = try Self.founding(options)
+        let request = try Self.founding(options)
         let files = SharedFiles(
-            configuration: founding.clusterFileText, keys: "secret", service: founding.service)
+            configuration: request.clusterFileText, keys: "secret", service: request.service)
         return ValidatedSetup(
-            files: files, configuration: founding.file, id: NodeID(1), service: founding.service,
+            files: files, configuration: request.file, id: NodeID(1), service: request.service,
             gates: [.init(unit: app, text: "gate")],
             execStart: try #require(ExecStartLine(arguments: ["/usr/bin/raftd"])))
     }
@@ -41,7 +41,8 @@ struct SetupPlanTests {
         Invitation(name: "web", files: setup.files, clusterIDs: [7], version: .init())
     }
 
-    /// A machine on which the unit is enabled and runs, without a cluster.
+    /// A machine that belongs to no cluster, and on which the service's unit is enabled and
+    /// running.
     private var plainMachine: MachineFacts {
         var facts = MachineFacts(installedState: InstalledState(paths: paths), cluster: "web")
         facts.bootLinks["app.service"] = [.init(path: bootLink, target: "/lib/app.service")]
@@ -49,7 +50,7 @@ struct SetupPlanTests {
         return facts
     }
 
-    /// A machine that has installed `setup()`, and whose peer runs.
+    /// Returns a machine on which `setup()` is installed and whose peer is running.
     private func member(among count: UInt64 = 3) throws -> MachineFacts {
         var facts = MachineFacts(installedState: InstalledState(paths: paths), cluster: "web")
         for case .write(let path, let text, _, _) in SetupPlan.writeFileSteps(
@@ -76,7 +77,9 @@ struct SetupPlanTests {
         plan.steps.filter(steps.contains) == steps
     }
 
-    @Test("init saves its undo first, and writes the gate before it starts the peer")
+    @Test(
+        "raftctl init first saves its undo commands, and restricts the unit to the leader before it starts the peer"
+    )
     func initializing() throws {
         let plan = SetupPlan.initializing(founding, try setup(), on: plainMachine)
         guard case .writeNote(let note) = plan.steps[0] else { throw UsageError("no note") }
@@ -90,7 +93,9 @@ struct SetupPlanTests {
         #expect(plan.undo == .undoInit(keepingData: []))
     }
 
-    @Test("the undo of init deletes only its own data, and nothing once others have joined")
+    @Test(
+        "undoing init deletes only the data that init created, and deletes nothing once another machine has joined"
+    )
     func undoingInit() throws {
         let note = SetupNote(unfinishedCommand: .founding, undoCommands: ["start app"])
         var alone = try member(among: 1)
@@ -110,7 +115,9 @@ struct SetupPlanTests {
         #expect(SetupPlan.undoingInit(on: try member(among: 1), data: .setAside).steps.isEmpty)
     }
 
-    @Test("a failed join or update restores files, and never removes a gate or starts a unit")
+    @Test(
+        "rolling back a failed join or update only restores files, and never lets the unit start without the lease"
+    )
     func undoingChanges() throws {
         let new = try setup("--port 7002 --check-command true")
         var stopped = try member()
@@ -138,7 +145,9 @@ struct SetupPlanTests {
         }
     }
 
-    @Test("a first join keeps its files once the peer is enabled, and a later one only reloads")
+    @Test(
+        "the first raftctl join makes its files permanent and starts the peer, while a later join only reloads the peer"
+    )
     func joining() throws {
         let new = try setup()
         let first = SetupPlan.joining(invitation(to: new), new, on: plainMachine)
@@ -148,7 +157,9 @@ struct SetupPlanTests {
         #expect(!later.steps.contains(.restartPeer))
     }
 
-    @Test("changed and needsRestart are known before any step, and a preview has no key")
+    @Test(
+        "a dry run of update determines whether anything changes or needs a restart, and does not reveal the key"
+    )
     func outcomes() throws {
         let cases = [
             ("", false, false), ("--prefer db2", true, false), ("--port 7002", true, true),
@@ -166,7 +177,9 @@ struct SetupPlanTests {
         }
     }
 
-    @Test("leave stops a unit before it removes the gate, and is never undone")
+    @Test(
+        "raftctl leave stops the service's unit before it removes the unit's lease check, and has no rollback"
+    )
     func leaving() throws {
         let facts = try member()
         for plan in [SetupPlan.leaving(on: facts), .leavingAndRestoringUnits([], on: facts)] {
@@ -179,7 +192,8 @@ struct SetupPlanTests {
         }
     }
 
-    @Test("leave --undo starts a generated unit without trying to enable it")
+    @Test(
+        "leave --undo starts a unit that a systemd generator created, without trying to enable it")
     func generatedUnit() throws {
         var facts = try member(among: 1)
         let steps: [SetupStep] = [.enable("app.service"), .start("app.service")]
@@ -189,7 +203,9 @@ struct SetupPlanTests {
         #expect(plan.steps.filter(steps.contains) == [.start("app.service")])
     }
 
-    @Test("a new check is tried only if its failure would prove something")
+    @Test(
+        "a new health check gets a trial run only if a correct check would be able to pass on this machine"
+    )
     func trials() throws {
         func isTried(_ check: String, _ change: (inout HealthCheckTrial) -> Void = { _ in }) throws
             -> Bool
@@ -215,7 +231,7 @@ struct SetupPlanTests {
         #expect(!results.contains(false), "\(results)")
     }
 
-    @Test("init refuses a timeout that cannot suffice")
+    @Test("raftctl init rejects a --timeout that is too short for the service to start")
     func shortTimeout() throws {
         #expect(throws: UsageError.self) { try Self.founding("--grace 120 --timeout 120") }
         _ = try Self.founding("--grace 120 --timeout 120s")

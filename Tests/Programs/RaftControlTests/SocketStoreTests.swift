@@ -7,7 +7,9 @@ import Testing
 
 @testable import RaftControl
 
-/// A socket of `raftd` that gives prepared answers, one for each connection.
+/// A fake of the Unix socket on which `raftd` offers the store to the service.
+///
+/// It sends one prepared response on each connection.
 private final class FakeSocket: Sendable {
     let path = "\(NSTemporaryDirectory())raft-socket-\(UInt32.random(in: 0 ... .max))"
     private let asked = Mutex<[String]>([])
@@ -50,7 +52,7 @@ private final class FakeSocket: Sendable {
     }
 }
 
-@Suite("The store as the guarded command reaches it")
+@Suite("Access to the store through the Unix socket that raftd gives the service")
 struct SocketStoreTests {
     private let key: StoreKey
 
@@ -70,7 +72,7 @@ struct SocketStoreTests {
         try with(answer) { store in #expect(throws: StoreProblem.self) { try body(store) } }.0
     }
 
-    @Test("A socket whose directory this process cannot see has its own message")
+    @Test("the error message says so if the directory of RAFT_SOCKET is not visible to the process")
     func hidden() {
         let store = SocketStore(path: "/no/such/7", timeout: .zero)
         let problem = #expect(throws: StoreProblem.self) {
@@ -80,7 +82,9 @@ struct SocketStoreTests {
         #expect(problem?.message.hasPrefix("/no/such/, the directory of RAFT_SOCKET,") == true)
     }
 
-    @Test("A value comes with its revision, and only if it has changed since the known one")
+    @Test(
+        "a read returns the value with its revision, or \"unchanged\" if the caller already has that revision"
+    )
     func value() throws {
         let (answers, requests) = try with(
             FakeSocket.answer(200, "one\r\n\r\ntwo", revision: 7), FakeSocket.answer(304),
@@ -95,7 +99,7 @@ struct SocketStoreTests {
         #expect(requests[1].hasPrefix("\(target)?after=7&wait=0 HTTP/1.1\r\n"))
     }
 
-    @Test("A busy leader is asked again")
+    @Test("a read is retried while the leader replies that it is busy")
     func busy() throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
         let (answer, requests) = try with(busy, busy, FakeSocket.answer(200, "1", revision: 3)) {
@@ -106,7 +110,7 @@ struct SocketStoreTests {
     }
 
     @Test(
-        "A change is not sent again if there is no time left to hear its outcome",
+        "a write is not retried if too little time would remain to receive its outcome",
         arguments: [11, 21])
     func busyUntilTheEnd(pause: Int) throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
@@ -120,7 +124,9 @@ struct SocketStoreTests {
         #expect(socket.requests.count == 1)
     }
 
-    @Test("A listing has the keys with their revisions, and their values if they are wanted")
+    @Test(
+        "listing keys with their values returns each key's revision, and decodes both text and Base64 values"
+    )
     func listing() throws {
         let json = """
             {"revision":9,"keys":[{"key":"a","revision":2,"bytes":1,"value":"x"},\
@@ -135,7 +141,8 @@ struct SocketStoreTests {
         #expect(requests[0].hasPrefix("GET /store?prefix=&values=1 "))
     }
 
-    @Test("A change is sent with its conditions, and gives the new revision or the reason")
+    @Test(
+        "a write is sent with its conditions, and returns the new revision or throws the conflict")
     func change() throws {
         let other = try #require(StoreKey("b"))
         func change(_ store: SocketStore) throws -> LogIndex {
@@ -157,7 +164,9 @@ struct SocketStoreTests {
         #expect(try problem(answer) { _ = try change($0) } == conflict)
     }
 
-    @Test("Without an answer, a read may be repeated, and the outcome of a change is unknown")
+    @Test(
+        "if the response is lost, a read fails as retryable and a write fails with an unknown outcome"
+    )
     func silence() throws {
         #expect(try problem("") { _ = try $0.read(.value(key, unless: nil)) }?.kind == .busy)
         #expect(try problem("") { _ = try $0.change(if: [], [.delete(key)]) }?.kind == .unknown)
@@ -165,7 +174,7 @@ struct SocketStoreTests {
         #expect(try problem(part) { _ = try $0.read(.value(key, unless: nil)) }?.kind == .busy)
     }
 
-    @Test("After the end of its leadership, the command reads and changes nothing")
+    @Test("a write fails as fenced if the socket is gone, as it is once the leadership has ended")
     func fenced() throws {
         let store = SocketStore(path: "/no/such/socket", timeout: .seconds(20))
         let problem = #expect(throws: StoreProblem.self) {

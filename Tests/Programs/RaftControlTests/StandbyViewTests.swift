@@ -6,7 +6,7 @@ import Testing
 @testable import RaftClient
 @testable import RaftControl
 
-@Suite("What raftctl says about standbys")
+@Suite("How raftctl reports standbys, which are services started ahead of time on followers")
 struct StandbyViewTests {
     private func view(_ standbys: [CommandReport.Standby?]) throws -> ClusterView {
         try changedView { reports in
@@ -18,13 +18,17 @@ struct StandbyViewTests {
         }
     }
 
-    @Test("the JSON has warming or ready before the answer, and nothing after it")
+    @Test(
+        "the JSON shows a standby as warming or ready, and omits the field once the standby has taken over"
+    )
     func json() throws {
         let fields = try view([.answered, .ready, .warming]).json.split(separator: "\"standby\":")
         #expect(fields.dropFirst().map { $0.split(separator: "\"")[0] } == ["ready", "warming"])
     }
 
-    @Test("the verdict warns if the leader is warming, or if no other peer is ready")
+    @Test(
+        "the health verdict reports a standby that is still warming up on the leader, or on every follower"
+    )
     func warnings() throws {
         #expect(try view([.answered, .ready, .warming]).texts == [])
         #expect(
@@ -36,7 +40,7 @@ struct StandbyViewTests {
         )
     }
 
-    @Test("check names the peers without --standby, if others have it")
+    @Test("the health verdict names the peers that run without --standby if other peers use it")
     func mixed() throws {
         #expect(try view([nil, nil, nil]).codes == [.serviceNotRunning])
         #expect(try view([.answered, .ready, .warming]).codes == [])

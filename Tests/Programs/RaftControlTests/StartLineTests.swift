@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("The drop-in that init and join write, and that invite reads")
+@Suite("The systemd drop-in that raftctl init and join write, and that raftctl invite reads")
 struct StartLineTests {
     private static let template = """
         # /usr/lib/systemd/system/raftd@.service
@@ -27,7 +27,7 @@ struct StartLineTests {
     }
 
     @Test(
-        "systemd replaces nothing in an argument",
+        "an argument in ExecStart is escaped so that systemd passes it on unchanged",
         arguments: [
             ("/bin/app", "/bin/app"), ("", #""""#), ("a b", #""a b""#), (";", #"";""#),
             ("10.0.1.9%eth0", "10.0.1.9%%eth0"), ("${HOME}", #""$${HOME}""#),
@@ -37,14 +37,18 @@ struct StartLineTests {
         #expect(argument.escapedForSystemd == spelling)
     }
 
-    @Test("a shell gets a word unchanged, even if an accent or a prefix hides its apostrophe")
+    @Test(
+        "a quoted word reaches the shell unchanged, even if its apostrophe is part of a larger Unicode character"
+    )
     func shellWords() throws {
         for word in ["it's", "a'\u{301} b", "\u{600}' b", "'\u{200d}$HOME'\u{200d}"] {
             #expect(try Array(shell("printf %s \(word.shellQuoted)").utf8) == Array(word.utf8))
         }
     }
 
-    @Test("every pair of bytes comes back from a drop-in as it went in")
+    @Test(
+        "arguments that combine any byte with a special character survive a round trip through the drop-in"
+    )
     func roundTrip() throws {
         let partners = Array("%$\\\"'{ x".utf8)
         let command = (1...UInt8.max).flatMap { byte in
@@ -57,7 +61,9 @@ struct StartLineTests {
         #expect(read.map(\.systemBytes) == words.map(\.systemBytes))
     }
 
-    @Test("a drop-in that a person wrote is read as systemd reads it")
+    @Test(
+        "a hand-written drop-in is parsed with systemd's rules for quotes, escapes and continuation lines"
+    )
     func handWritten() throws {
         let text = #"""
             [Service]
@@ -77,18 +83,21 @@ struct StartLineTests {
     }
 
     @Test(
-        "a word in which systemd inserts something is no value", arguments: ["%i", "$A", "a${A}"])
+        "a service argument is rejected if it contains a specifier or variable that systemd would expand",
+        arguments: ["%i", "$A", "a${A}"])
     func inserted(_ word: String) {
         #expect(throws: UsageError.self) { try service(in: "ExecStart=raftd -- app \(word)") }
     }
 
-    @Test("a unit that starts another program has no start line")
+    @Test("parsing ExecStart returns nil if the line is empty or starts a program other than raftd")
     func otherProgram() {
         #expect(ExecStartLine(unit: Self.template + "ExecStart=/bin/sh -c raftd") == nil)
         #expect(ExecStartLine(unit: Self.template + "ExecStart=") == nil)
     }
 
-    @Test("a command gets no rights, an address two capabilities, and only a unit gets root")
+    @Test(
+        "the drop-in grants no privileges for a command, two capabilities for a floating IP, and root for a unit"
+    )
     func rights() throws {
         let start = "ExecStart=/usr/bin/raftd --data-dir %S/raft/%i"
         #expect(try dropIn(["--", "app"]) == ["\(start) -- app"])
@@ -105,13 +114,13 @@ struct StartLineTests {
                 + ["TimeoutStopSec=86450", "TimeoutStartSec=86480"])
     }
 
-    @Test("systemd waits for a long grace")
+    @Test("the drop-in raises TimeoutStopSec if the service has a long --grace period")
     func grace() throws {
         #expect(try dropIn(["--grace", "10s", "--", "app"]).count == 1)
         #expect(try dropIn(["--grace", "2m", "--", "app"]).last == "TimeoutStopSec=170")
     }
 
-    @Test("a witness runs nothing of the service")
+    @Test("a witness, which is a peer with priority 0, is set up without the service's arguments")
     func witness() throws {
         let service = try ServiceDefinition(["--unit", "nginx"])
         #expect(try service.forPeer(withPriority: 0).raftdArguments == [])

@@ -28,7 +28,7 @@ struct StateTests {
             peers: zip(cluster.peers, statuses).map { PeerView(peer: $0, status: $1) })
     }
 
-    @Test("the table is aligned, and its last line is a summary")
+    @Test("the state table has aligned columns, and ends with a summary line")
     func table() throws {
         let expected = """
             ID  ADDRESS         ROLE      TERM  LEADER  VOTE  LEASE   LOG  COMMIT
@@ -44,7 +44,7 @@ struct StateTests {
         #expect(lines.joined(separator: "\n") == expected)
     }
 
-    @Test("the table of a cluster without entries fits 80 columns, and says nothing of its log")
+    @Test("the state table omits the log columns if the cluster has no log entries")
     func narrow() throws {
         let lines = try view([.leads(4), .follows(1, 4), .nothing]).tableLines(
             TextPainter(isOn: false))
@@ -60,7 +60,7 @@ struct StateTests {
                 """)
     }
 
-    @Test("a peer that has data shows its log, its snapshot and its store")
+    @Test("raftctl state shows the snapshot and the store size of each peer that has data")
     func store() throws {
         let view = try changedView {
             $0[0].store = StoreReport(revision: LogIndex(9), keys: 1, bytes: 67, logBytes: 60)
@@ -80,11 +80,11 @@ struct StateTests {
                 #","logBytes":0,"snapshot":{"index":7,"bytes":50},"store":{"revision":9,"#))
     }
 
-    @Test("drained peers and priorities are shown if there are any")
+    @Test("raftctl state marks drained peers, and shows the priorities if they are set")
     func drained() throws {
         var peers = try view([.leads(4), .follows(1, 4), .follows(1, 4)]).reports
         peers[1].isDrained = true
-        for (place, priority) in [5, 1, 0].enumerated() { peers[place].priority = priority }
+        for (index, priority) in [5, 1, 0].enumerated() { peers[index].priority = priority }
         let view = ClusterView(
             cluster: "demo",
             peers: zip(try cluster(of: 3).peers, peers).map {
@@ -106,7 +106,7 @@ struct StateTests {
         #expect(view.json.split(separator: "\n").count { $0.contains("drained") } == 1)
     }
 
-    @Test("a full disk is named, with what to do")
+    @Test("raftctl state reports a peer whose disk is full, and says what to do")
     func fullDisk() throws {
         let view = try changedView { $0[1].isDiskFull = true }
         let lines = view.tableLines(TextPainter(isOn: false))
@@ -116,7 +116,9 @@ struct StateTests {
         #expect(view.verdict.colour == .doubtful)
     }
 
-    @Test("a hung disk is named, fails the check, and its peer is not one to spare")
+    @Test(
+        "raftctl state reports a hung disk as a fault, and says that the cluster cannot lose another peer"
+    )
     func hungDisk() throws {
         let view = try changedView { $0[1].isDiskHung = true }
         let lines = view.tableLines(TextPainter(isOn: false))
@@ -128,7 +130,8 @@ struct StateTests {
     }
 
     @Test(
-        "every fault of a peer's files is named, and fails the check", arguments: DiskFault.allCases
+        "raftctl state reports each kind of disk problem as a fault, in the table and in the JSON",
+        arguments: DiskFault.allCases
     )
     func diskFault(_ fault: DiskFault) throws {
         let view = try changedView { $0[1].diskFault = fault }
@@ -148,7 +151,7 @@ struct StateTests {
     }
 
     @Test(
-        "a peer that catches up is named, with how far it is",
+        "raftctl state reports a peer that is catching up, and how much it still has to receive",
         arguments: [
             (CatchUpProgress.entries(missing: 900), "900 entries", #"{"entries":900}"#),
             (
@@ -166,7 +169,9 @@ struct StateTests {
         #expect(view.verdict.colour == .doubtful)
     }
 
-    @Test("peers that give different reasons have a column for them")
+    @Test(
+        "if the peers report different causes for the last election, the table shows each peer's cause"
+    )
     func reasons() throws {
         var peers = try view([.leads(4), .follows(1, 4)]).reports
         peers[0].cause = "timeout"
@@ -181,7 +186,7 @@ struct StateTests {
         #expect(lines[2].hasSuffix("  \(ElectionCause.silent)"))
     }
 
-    @Test("colours do not move the columns")
+    @Test("colour codes do not change the alignment of the state table")
     func colours() throws {
         let plain = try example().tableLines(TextPainter(isOn: false)).joined(separator: "\n")
         let painted = try example().tableLines(TextPainter(isOn: true)).joined(separator: "\n")
@@ -190,7 +195,8 @@ struct StateTests {
         #expect(painted.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)
     }
 
-    @Test("the JSON has one object per peer, with its fields in the documented order")
+    @Test(
+        "raftctl state --json prints one object per peer, with the fields in the documented order")
     func json() throws {
         #expect(
             try example().json == #"""
@@ -203,7 +209,7 @@ struct StateTests {
                 """#)
     }
 
-    @Test("the JSON omits the duration of a held lease if it was not requested")
+    @Test("the JSON omits the remaining time of the leader's lease if raftctl did not query it")
     func leaseNotAsked() throws {
         let json = try changedView { $0[0].holdsLease = true }.json
         #expect(
@@ -212,7 +218,7 @@ struct StateTests {
             ])
     }
 
-    @Test("a peer's signing key is shown if the cluster has keys")
+    @Test("raftctl state shows a peer's signing key only if the cluster uses keys")
     func keys() throws {
         var report = try #require(try example().reports.first)
         report.key = "ebae9045"
@@ -226,7 +232,9 @@ struct StateTests {
         #expect(try !example().tableLines(TextPainter(isOn: false))[0].contains("KEY"))
     }
 
-    @Test("the JSON shows how a peer's cluster.json differs from the majority's and the local one")
+    @Test(
+        "the JSON shows how a peer's cluster file differs from the majority's file and from the local file"
+    )
     func otherFiles() throws {
         func digest(_ ids: ClosedRange<UInt64>, _ layout: [String] = []) -> ConfigurationDigest {
             ConfigurationDigest(Membership(ids.map { NodeID($0) }), Timing(), layout: layout)
@@ -258,7 +266,7 @@ struct StateTests {
             ])
     }
 
-    @Test("text of other programs is escaped in JSON and harmless on a terminal")
+    @Test("control characters in text from a peer are escaped in JSON and in terminal output")
     func hostileText() {
         #expect("a\"\\\n\u{1B}é".quoted == #""a\"\\\n\u001bé""#)
         #expect("x\u{1B}[2J\n\u{9B}y".leaderChangeCauseDescription == #"x\u001b[2J\n\u009by"#)

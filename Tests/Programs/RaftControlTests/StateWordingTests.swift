@@ -11,7 +11,8 @@ import Testing
 struct StateWordingTests {
     private let plain = TextPainter(isOn: false)
 
-    /// A cluster whose service runs on peer 1, without its last peers, which are lost for these reasons.
+    /// Returns a view of a cluster whose service runs on peer 1, and whose last peers are
+    /// unreachable for the given reasons.
     private func serving(_ count: Int, losing reasons: [UnreachableReason]) throws -> ClusterView {
         var view = try servingView(of: count) { $0[0].command?.timeInState = .seconds(3_599) }
         for (index, reason) in zip((count - reasons.count)..., reasons) {
@@ -20,7 +21,7 @@ struct StateWordingTests {
         return view
     }
 
-    /// The same cluster on the machines db1, db2 and so on.
+    /// Returns the same view with the peers on the machines db1, db2 and so on.
     private func named(_ view: ClusterView) throws -> ClusterView {
         let file = try cluster(of: view.peers.count) { "db\($0)" }
         var view = view
@@ -34,7 +35,7 @@ struct StateWordingTests {
     }
 
     @Test(
-        "each lost peer has a short row, and its reason appears once below",
+        "each unreachable peer has a short row in the table, and the reason is printed only once",
         arguments: [
             (3, [.refused]), (3, [.noAnswer]), (3, [.refused, .refused]),
             (3, [.refused, .noAnswer]),
@@ -49,7 +50,7 @@ struct StateWordingTests {
         #expect(["firewall", "power", "network"].allSatisfy { count($0, in: lines) == 0 })
     }
 
-    @Test("a machine on the network still gets advice about its firewall")
+    @Test("the advice for an unreachable peer on another machine mentions its firewall")
     func remoteAdvice() throws {
         #expect(
             try named(serving(5, losing: [.noRoute, .refused])).texts == [
@@ -58,7 +59,9 @@ struct StateWordingTests {
             ])
     }
 
-    @Test("no line is wider than the terminal, and no word is lost", arguments: [60, 80])
+    @Test(
+        "the state output is wrapped to the terminal's width without losing any word",
+        arguments: [60, 80])
     func width(_ width: Int) throws {
         func words(_ lines: [String]) -> Set<Substring> {
             Set(lines.flatMap { $0.split(separator: " ") })
@@ -72,7 +75,7 @@ struct StateWordingTests {
         }
     }
 
-    @Test("columns that do not fit continue below the table, in their order")
+    @Test("columns that do not fit the terminal continue in a second table below the first")
     func continuedTable() throws {
         var view = try servingView { reports in
             for index in reports.indices {
@@ -95,7 +98,9 @@ struct StateWordingTests {
                 """)
     }
 
-    @Test("the summary repeats no finding, but the last line of check names the worst")
+    @Test(
+        "the summary does not repeat any finding, but the last line of raftctl check adds the worst one"
+    )
     func summaries() throws {
         for verdict in try faultyViews().map(\.verdict) {
             let causes = verdict.problems.map { verdict.sentence(for: $0).cause }
@@ -104,7 +109,9 @@ struct StateWordingTests {
         }
     }
 
-    @Test("the summary starts with the unit, and says where it runs or that it is down")
+    @Test(
+        "the summary starts with the name of the service's unit, and says where it runs or that it is down"
+    )
     func service() throws {
         func summary(_ view: ClusterView) throws -> String {
             try named(view.changingReports { $0.command?.unit = "nginx" }).verdict.summary
@@ -131,14 +138,18 @@ struct StateWordingTests {
         #expect(try summary(alone(.noAnswer)).hasPrefix("nginx is down, or runs on a machine "))
     }
 
-    @Test("the service is not called down if the leader's firewall rejects only this machine")
+    @Test(
+        "the summary says only that the service may be down if the leader refuses raftctl but still has followers"
+    )
     func rejectedByLeader() throws {
         var view = try named(servingView())
         view.peers[0] = PeerView(peer: view.peers[0].peer, status: .unreachable(.refused))
         #expect(view.verdict.summary.hasPrefix("demo may be down; "))
     }
 
-    @Test("the cluster can lose a peer only if another one could run the service")
+    @Test(
+        "the summary says that the cluster can lose a peer only if another peer could run the service"
+    )
     func redundancy() throws {
         let faults: [(inout StateReport) -> Void] = [
             { $0.command = nil }, { $0.command?.state = .cannotStart },
@@ -163,13 +174,15 @@ struct StateWordingTests {
         }
     }
 
-    @Test("named machines are never called by their ids, and the file has its real name")
+    @Test(
+        "the state output uses host names instead of peer ids, and the real name of the cluster file"
+    )
     func names() throws {
         for var view in try faultyViews().map(named) {
             view.waitingFor = "peer 1 is getting the log"
             // A peer of another cluster has no name in this file.
             guard view.reports.allSatisfy({ $0.foreignPeer == nil }) else { continue }
-            // So has a member that the file omits.
+            // A member that the cluster file omits has no name either.
             guard view.peers.count > 1 else { continue }
             let text = view.tableLines(plain).joined(separator: "\n")
             #expect(!text.contains(/peers? \d/), "\(text)")
@@ -177,7 +190,9 @@ struct StateWordingTests {
         }
     }
 
-    @Test("a reason that all peers share is given once, and only while it is current")
+    @Test(
+        "an election cause that all peers share is printed once, and not while they name an unreachable leader"
+    )
     func sharedReason() throws {
         func lines(naming leader: UInt64?) throws -> [String] {
             try view([.follows(leader, 4), .follows(leader, 4), .refuses, .refuses, .refuses])

@@ -47,7 +47,7 @@ struct StoreCommandTests {
     }
 
     @Test(
-        "with --json, every error of a command about the store is a JSON object",
+        "with --json, the store commands print their errors as JSON objects",
         arguments: [
             ("put a --json", #"{"error":"badRequest","#, RaftPOSIX.ExitStatus.usage),
             ("--json import /no/such/file", #"{"error":"badRequest","#, .usage),
@@ -63,7 +63,7 @@ struct StoreCommandTests {
         #expect(RaftPOSIX.ExitStatus(error) == status)
     }
 
-    @Test("a value that begins with a hyphen comes after --")
+    @Test("raftctl put accepts a value that begins with a hyphen only after --")
     func hyphen() throws {
         try with { peers in
             #expect(
@@ -78,7 +78,9 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("conditions and terms are enforced, and each kind of rejection has its own status")
+    @Test(
+        "a write that fails its condition, has an old term or overflows the store exits with a distinct status"
+    )
     func refusals() throws {
         try with { peers in
             #expect(peers.run("put a 1 --create") == outcome())
@@ -93,24 +95,25 @@ struct StoreCommandTests {
             #expect(peers.run("put a 2 --create --if-revision 0").status == .usage)
             #expect(peers.run("put \(String(repeating: "k", count: 257)) 1").status == .usage)
             let value = [UInt8](repeating: 0, count: 65_536)
-            peers.change { world in
+            peers.change { state in
                 for index in 0..<63 {
                     let change = StoreChange.put(StoreKey("full/\(index)")!, value: value)
                     let position = LogPosition(term: Term(4), index: LogIndex(UInt64(100 + index)))
-                    _ = world.store.apply(
+                    _ = state.store.apply(
                         StoreTransaction(term: nil, changes: [change]), at: position)
                 }
-                let rest = StoreLimits.storeBytes - world.store.size - 64 - 4
+                let rest = StoreLimits.storeBytes - state.store.size - 64 - 4
                 let last = StoreChange.put(StoreKey("last")!, value: Array(value.prefix(rest)))
                 let position = LogPosition(term: Term(4), index: LogIndex(200))
-                _ = world.store.apply(StoreTransaction(term: nil, changes: [last]), at: position)
+                _ = state.store.apply(StoreTransaction(term: nil, changes: [last]), at: position)
             }
             #expect(peers.run("put b 1").status == .full)
         }
     }
 
     @Test(
-        "if only the reply is lost, asking again gives the true outcome, and nothing is done twice")
+        "if the replies to a conditional write are lost, raftctl retries and reports the true outcome"
+    )
     func lostReplies() throws {
         try with { peers in
             peers.change { $0.lostReplies = 3 }
@@ -123,7 +126,7 @@ struct StoreCommandTests {
     }
 
     @Test(
-        "without an answer the status is 75, and the message says whether anything may have changed"
+        "a store command that gets no reply exits with status 75, and says whether anything may have changed"
     )
     func silence() throws {
         try with { peers in
@@ -138,11 +141,17 @@ struct StoreCommandTests {
             let slow = peers.run("get a --default 0 --timeout 100")
             #expect(slow.status == .tryAgain)
             #expect(!slow.error.contains("upgrade"))
-            peers.change { ($0.hasStore, $0.leader) = (true, nil) }
+            peers.change {
+                $0.hasStore = true
+                $0.leader = nil
+            }
             #expect(
                 peers.run("put a 1 --timeout 100").error.hasPrefix(
                     "nothing was changed within 100 ms: "))
-            peers.change { ($0.leader, $0.isMute) = (1, true) }
+            peers.change {
+                $0.leader = 1
+                $0.isMute = true
+            }
             let unknown = peers.run("put a 1 --timeout 1000")
             #expect(unknown.status == .tryAgain)
             #expect(unknown.error.hasPrefix("the outcome is unknown: "))
@@ -150,7 +159,7 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("peers without a store are not told to install another version")
+    @Test("if the peers run the RaftPeer library, raftctl get explains that they have no store")
     func library() throws {
         try with { peers in
             peers.change { $0.isLibrary = true }
@@ -161,7 +170,9 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("importing an export restores it, is idempotent, and stops at a conflicting value")
+    @Test(
+        "importing an export restores the keys, can be repeated, and refuses to overwrite a different value"
+    )
     func importing() throws {
         try with { peers in
             _ = peers.run("put a 1")
@@ -200,7 +211,9 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("The guarded command changes something only in its term, unless told otherwise")
+    @Test(
+        "a write by the service is fenced with the term in RAFT_TERM, unless --term or --unfenced overrides it"
+    )
     func inheritedTerm() throws {
         try with { peers in
             func put(_ flags: String, _ variables: [String: String]) throws -> StoreProblem.Kind? {
@@ -242,17 +255,18 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("get --watch prints the value, and again after each change, until it is interrupted")
+    @Test(
+        "get --watch prints the value at the start and after each change, until it is interrupted")
     func watch() async {
         await #expect(processExitsWith: .success) {
             let peers = try FakePeers()
             defer { peers.end() }
             _ = peers.run("put a 1")
-            let paper = Paper()
+            let output = Paper()
             Thread.detachNewThread {
                 let end = Instant.now + .seconds(20)
                 func waits(for text: String) {
-                    while paper.text != text, Instant.now < end {
+                    while output.text != text, Instant.now < end {
                         Poll.sleep(for: .milliseconds(1))
                     }
                 }
@@ -266,12 +280,12 @@ struct StoreCommandTests {
                 kill(getpid(), SIGTERM)
             }
             let line = ["get", "a", "--watch", "--config", peers.path]
-            #expect(try Raftctl.runCommand(line, on: paper.console) == .done)
-            #expect(paper.text == "1\n2\n3\n")
+            #expect(try Raftctl.runCommand(line, on: output.console) == .done)
+            #expect(output.text == "1\n2\n3\n")
         }
     }
 
-    @Test("A hyphen stands for standard input, which is never truncated")
+    @Test("put and import read standard input when given a hyphen, and put rejects oversized input")
     func standardInput() async {
         await #expect(processExitsWith: .success) {
             let peers = try FakePeers()
@@ -280,7 +294,7 @@ struct StoreCommandTests {
                 let path = "\(peers.path).input"
                 try FileUtilities.write(String(decoding: bytes, as: UTF8.self), to: path)
                 defer { try? FileManager.default.removeItem(atPath: path) }
-                // The previous command closed standard input, so the file takes its place.
+                // The previous command closed standard input, so the file gets that descriptor.
                 close(STDIN_FILENO)
                 guard unsafe open(path, O_RDONLY) == STDIN_FILENO else { exit(1) }
                 return peers.run(line)

@@ -9,10 +9,10 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("raftctl says what is wrong with the store, and with its text")
+@Suite("How raftctl reports problems with the store, and displays keys and values")
 struct StoreTroubleTests {
     @Test(
-        "check warns of a store with little room, and fails if it is full",
+        "raftctl check warns if the store is nearly full, and fails if it is full",
         arguments: [
             (3_700_000, nil), (3_800_000, "! the store has little room left (3800000 of 4194304"),
             (4_190_000, "✗ the store is full (4190000 of 4194304 bytes are used by 7 keys): make"),
@@ -34,23 +34,32 @@ struct StoreTroubleTests {
         #expect(view.verdictEventJSON.contains(#""tone":"\#(colour.tone)""#))
     }
 
-    @Test("if the disks of a majority are full, check and the errors name them")
+    @Test(
+        "if a majority of the peers have full disks, raftctl check and the store commands report that as the cause"
+    )
     func disks() throws {
         #expect(try changedView { $0[1].isDiskFull = true }.verdict.storeStallExplanation == nil)
         let peers = try FakePeers()
         defer { peers.end() }
-        peers.change { ($0.hasStore, $0.fullDisks) = (false, [1, 3]) }
+        peers.change {
+            $0.hasStore = false
+            $0.fullDisks = [1, 3]
+        }
         let cause =
             "the store waits until a majority can save entries, and the disks of peers 1 and 3 are "
             + "full: make some room"
         #expect(peers.run("get a --timeout 100").error == "no answer within 100 ms: \(cause)")
         #expect(
             peers.run("check --timeout 20s").text.contains("✗ the store waits until a majority"))
-        peers.change { ($0.hasStore, $0.isMute) = (true, true) }
+        peers.change {
+            $0.hasStore = true
+            $0.isMute = true
+        }
         #expect(peers.run("put a 1 --timeout 1000").error.hasSuffix(cause))
     }
 
-    @Test("delete --prefix removes the keys with that beginning, and refuses an empty one")
+    @Test(
+        "delete --prefix removes the keys that start with the prefix, and rejects an empty prefix")
     func prefix() throws {
         let peers = try FakePeers()
         defer { peers.end() }
@@ -64,7 +73,9 @@ struct StoreTroubleTests {
         #expect(peers.run("keys").text == "job\n")
     }
 
-    @Test("a watch says once that the store is silent, and says when a key is deleted")
+    @Test(
+        "get --watch warns only once that the store does not reply, and reports when the key is deleted"
+    )
     func watch() throws {
         var watch = KeyWatch(try #require(StoreKey("a")), silenceTimeout: .seconds(5))
         let entry = Store.Entry(value: [1], revision: LogIndex(3))
@@ -83,16 +94,18 @@ struct StoreTroubleTests {
             ])
     }
 
-    @Test("keys and values have escapes on a terminal, and are exact in a pipe")
+    @Test(
+        "special characters in keys and values are escaped on a terminal, but written unchanged to a pipe"
+    )
     func escapes() throws {
         let peers = try FakePeers()
         defer { peers.end() }
         let value = "\u{1B}[2Jü\r\n\t\\"
         for key in ["a", "a\u{200B}", #"a\u200b"#] { _ = peers.run("put \(key) \(value)") }
         func text(_ line: String, _ command: Command, isTerminal: Bool) throws -> String {
-            let paper = Paper(isTerminal: isTerminal)
-            _ = try command.run(peers.context(line, on: paper))
-            return paper.text
+            let output = Paper(isTerminal: isTerminal)
+            _ = try command.run(peers.context(line, on: output))
+            return output.text
         }
         #expect(try text("get a", .get, isTerminal: false) == value)
         #expect(try text("get a", .get, isTerminal: true) == "\\u001b[2Jü\\r\n\t\\")

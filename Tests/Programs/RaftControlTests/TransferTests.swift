@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("raftctl transfer: what counts as done")
+@Suite("How raftctl transfer waits for the new leader and reports the result")
 struct TransferTests {
     private let old = Self.leadership(of: 1, in: 4)
 
@@ -15,7 +15,8 @@ struct TransferTests {
         LeaderAndTerm(leader: NodeID(leader), term: Term(term))
     }
 
-    @Test("the new leader must be the named peer, or any other peer if none was named")
+    @Test(
+        "a transfer succeeds if the requested peer leads, or any other peer if none was requested")
     func done() {
         let new = Self.leadership(of: 2, in: 5)
         #expect(new.transferFailureMessage(after: old, target: nil) == nil)
@@ -25,7 +26,7 @@ struct TransferTests {
                 == "peer 2 leads term 5, and not peer 3; try raftctl transfer again")
     }
 
-    @Test("the transfer has failed if the same peer leads a later term")
+    @Test("a transfer counts as failed if the old leader is elected again in a later term")
     func again() {
         let new = Self.leadership(of: 1, in: 5)
         for target in [nil, NodeID(1), NodeID(2)] {
@@ -35,9 +36,11 @@ struct TransferTests {
         }
     }
 
-    /// For how many seconds a command waits while the service goes through these phases.
+    /// Returns the timeout in seconds that a command ends up with while the service goes through
+    /// the given phases.
     ///
-    /// Each phase is on the next machine, and after the last one the service backs off for good.
+    /// Each phase takes place on the next machine. After the last phase, the service is never
+    /// started again.
     private func secondsWaited(_ phases: [(CommandReport.State, Int)], _ flags: [String] = [])
         throws -> Int64
     {
@@ -45,10 +48,10 @@ struct TransferTests {
             throw CommandError("no command")
         }
         let context = try CommandContext(arguments, .standard).withDefaultTimeout(.seconds(60))
-        var patience = ExtendableDeadline(context)
+        var timeLimit = ExtendableDeadline(context)
         var now = context.deadline - context.timeout
         for (index, (state, seconds)) in phases.enumerated() {
-            for second in 1...seconds where now < patience.deadline {
+            for second in 1...seconds where now < timeLimit.deadline {
                 now = now + .seconds(1)
                 let view = try servingView { reports in
                     for peer in reports.indices {
@@ -57,13 +60,15 @@ struct TransferTests {
                     }
                     reports[index % 3].command = .init(state: state, timeInState: .seconds(second))
                 }
-                patience.extendIfNeeded(for: view, at: now)
+                timeLimit.extendIfNeeded(for: view, at: now)
             }
         }
-        return patience.extendedTimeout.components.seconds
+        return timeLimit.extendedTimeout.components.seconds
     }
 
-    @Test("the default timeout grows by one stop and one start, but not by their repeats")
+    @Test(
+        "the default timeout is extended by the service's longest stop and longest start, but not by repeated starts"
+    )
     func patience() throws {
         #expect(try secondsWaited([(.running, 5)]) == 60)
         #expect(try secondsWaited([(.stopping, 70), (.starting, 80)]) == 210)
@@ -76,7 +81,9 @@ struct TransferTests {
         #expect(try secondsWaited(failing) == 67)
     }
 
-    @Test("transfer names a preferred peer that will take over, unless that peer cannot")
+    @Test(
+        "raftctl transfer warns that a preferred peer will take over again, unless that peer is unable to"
+    )
     func preemption() throws {
         let json = """
             {"cluster": "demo", "preempt": true, "peers": [{"id": 1, "address": "db1:7001"},
@@ -99,7 +106,9 @@ struct TransferTests {
         #expect(try warning { $0[0].isPaused = true } == nil)
     }
 
-    @Test("a refusal names the machine to use only if the request was not local")
+    @Test(
+        "if a peer refuses a request because it came from another machine, the error says where to run the command"
+    )
     func place() {
         func words(_ reason: String?) -> String {
             ControlReport(isAccepted: false, leader: nil, term: Term(4), reason: reason)

@@ -3,8 +3,11 @@ import RaftVerdict
 import RaftWire
 import Testing
 
-@Suite struct UnitVerdictTests {
-    @Test(arguments: [CommandReport.State.running, .idle])
+@Suite("The health verdict for paused peers and for services that are systemd units")
+struct UnitVerdictTests {
+    @Test(
+        "a paused leader blocks a rolling restart, and fails raftctl check only if the service is not running",
+        arguments: [CommandReport.State.running, .idle])
     func aPauseHoldsARolloutAndFailsTheCheckOnlyWithoutTheService(state: CommandReport.State) throws
     {
         let verdict = try servingView {
@@ -17,12 +20,14 @@ import Testing
         #expect(verdict.passesCheck == (state == .running))
     }
 
-    @Test func aPlannedStopIsCalledAStop() throws {
+    @Test("the health verdict says that the service is stopping while the leader stops it")
+    func aPlannedStopIsCalledAStop() throws {
         let verdict = try servingView { $0[0].command?.state = .stopping }.verdict
         #expect("\(verdict)".contains("the service is stopping on"))
     }
 
-    @Test func aFollowerThatStillStopsItsUnitFailsTheCheck() throws {
+    @Test("raftctl check fails if the service's unit is stuck stopping on a follower")
+    func aFollowerThatStillStopsItsUnitFailsTheCheck() throws {
         let verdict = try servingView {
             $0[1].command?.state = .stopping
             $0[1].command?.failing = .stuck
@@ -31,7 +36,10 @@ import Testing
         #expect(!verdict.passesCheck)
     }
 
-    @Test func aGateThatRunsAsRootIsAWarningThatLetsItsRemedyRollOut() throws {
+    @Test(
+        "an outdated or insecure lease check in a unit's drop-in is reported, but does not block a rolling restart"
+    )
+    func aGateThatRunsAsRootIsAWarningThatLetsItsRemedyRollOut() throws {
         let verdict = try servingView {
             $0[1].command?.hasOutdatedGate = true
             $0[2].command?.pathThatExposesRoot = "/home/app/.env"
@@ -41,7 +49,10 @@ import Testing
         #expect(verdict.passesCheck)
     }
 
-    @Test func anUmbrellaUnitFailsTheCheckButLetsItsRemedyRollOut() throws {
+    @Test(
+        "a unit that can start without the leader lease fails raftctl check, but does not block a rolling restart"
+    )
+    func anUmbrellaUnitFailsTheCheckButLetsItsRemedyRollOut() throws {
         let verdict = try servingView { $0[1].command?.ungatedUnit = "work.service" }.verdict
         #expect(verdict.isReady)
         #expect(!verdict.passesCheck)

@@ -7,7 +7,7 @@ import Testing
 @testable import RaftClient
 @testable import RaftControl
 
-@Suite("What update makes of its words, and which commands it prints")
+@Suite("How raftctl update applies its arguments, and which follow-up commands it prints")
 struct UpdateTests {
     private func arguments(_ line: String) throws -> ParsedArguments {
         guard
@@ -18,9 +18,12 @@ struct UpdateTests {
         return arguments
     }
 
-    /// The files after `init` on three machines with the first words, and an `update` after each `;`.
-    private func files(_ life: String) throws -> SharedFiles {
-        let lines = life.split(separator: ";", omittingEmptySubsequences: false)
+    /// Returns the shared files after `init` on three machines and a series of updates.
+    ///
+    /// The argument is split at semicolons. Its first part holds the options of `init`, and each
+    /// further part holds the arguments of one `update`.
+    private func files(_ steps: String) throws -> SharedFiles {
+        let lines = steps.split(separator: ";", omittingEmptySubsequences: false)
         let founding = try InitRequest(arguments("init web db1 db2 db3 \(lines[0])"))
         var files = SharedFiles(configuration: founding.clusterFileText, service: founding.service)
         for line in lines.dropFirst() {
@@ -42,17 +45,19 @@ struct UpdateTests {
     }
 
     @Test(
-        "a machine that stays or returns has its id, and any other one that was never used",
+        "raftctl update keeps the id of a machine that stays or returns, and gives a new machine an unused id",
         arguments: [
             ("; db4 DB3 db1", "4=db4 3=db3 1=db1"), ("; db1; db1 db4", "1=db1 4=db4"),
             ("; db1; db1 db4; db1 --port 7002; db3 db5 db1", "3=db3 5=db5 1=db1"),
             ("; --witness db4", "1=db1 2=db2 3=db3 4=db4"),
         ])
-    func ids(_ life: String, _ expected: String) throws {
-        #expect(try peers(files(life).configuration) == expected)
+    func ids(_ steps: String, _ expected: String) throws {
+        #expect(try peers(files(steps).configuration) == expected)
     }
 
-    @Test("a machine keeps its id under another name, and after it was removed by hand")
+    @Test(
+        "a machine keeps its id if it is listed under another name, or was removed from the cluster file by hand"
+    )
     func otherSources() throws {
         var layout = try ClusterFileEditor(files("").configuration)
         layout.isSameMachine = { Set([$0.host, $1.host]) == ["db2", "10.0.1.12"] }
@@ -64,7 +69,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "a priority changes only if --prefer or --witness names the machine, or is removed",
+        "raftctl update changes priorities only for --prefer and --witness, or when --without removes them",
         arguments: [
             ("--witness db3; db1 db2 db3 db4", [1, 1, 0, 1], false),
             ("--witness db3; --without witness --witness db2", [1, 0, 1], false),
@@ -72,13 +77,15 @@ struct UpdateTests {
             ("--prefer db2; --prefer db3", [1, 2, 3], true),
             ("--witness db1 --prefer db2; --prefer db3; --without prefer", [0, 1, 1], false),
         ])
-    func priorities(_ life: String, _ expected: [Int], _ preempts: Bool) throws {
-        let file = try file(files(life).configuration)
+    func priorities(_ steps: String, _ expected: [Int], _ preempts: Bool) throws {
+        let file = try file(files(steps).configuration)
         #expect(file.peers.map(\.priority) == expected)
         #expect(file.isPreempting == preempts)
     }
 
-    @Test("settings that were added by hand stay, and so does a missing timing")
+    @Test(
+        "raftctl update preserves hand-written settings in the cluster file, and adds no election timeout"
+    )
     func byHand() throws {
         let text = """
             {
@@ -102,7 +109,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "what is given replaces what was there, and init's choices follow",
+        "a service option given to raftctl update replaces the old value, and dependent defaults are chosen again",
         arguments: [
             ("--unit a --unit b --grace 5; --unit c", "--unit c --on-exit resign --grace 5"),
             ("--unit a.service; --unit a", "--unit a.service --on-exit resign"),
@@ -121,48 +128,52 @@ struct UpdateTests {
                 "IP --on-exit resign --check-command a --check-on leader"
             ),
         ])
-    func service(_ life: String, _ words: String) throws {
+    func service(_ steps: String, _ words: String) throws {
         let address = "--floating-ip 10.0.1.9"
-        let service = try files(life.replacing("IP", with: address)).service
+        let service = try files(steps.replacing("IP", with: address)).service
         #expect(
             service.shellArguments.joined(separator: " ") == words.replacing("IP", with: address))
     }
 
-    @Test("the present words change nothing")
+    @Test("raftctl update changes nothing if it is given the current settings")
     func presentWords() throws {
-        let life =
+        let steps =
             "--witness db3 --prefer db2 --port 7002 --election-timeout 1500ms --on-exit resign -- app"
-        #expect(try files(life).shellArguments.joined(separator: " ") == "db1 db2 db3 \(life)")
-        #expect(try files("\(life); db3 db2 db1 --force \(life)") == files(life))
+        #expect(try files(steps).shellArguments.joined(separator: " ") == "db1 db2 db3 \(steps)")
+        #expect(try files("\(steps); db3 db2 db1 --force \(steps)") == files(steps))
         #expect(try files("--prefer db2; db1").shellArguments == ["db1", "--election-timeout 3s"])
     }
 
     @Test(
-        "a mistake is a usage error of update",
+        "raftctl update rejects unknown or contradictory arguments with a usage error",
         arguments: [
             "; db1 DB1", "; --without chek-command", "; --without grace --grace 1",
             "; --prefer db4",
             "; --prefer db2 --witness db2", "; --floating_ip 10.0.1.9", "--unit a; --standby",
             "--floating-ip 10.0.1.9 --check-command 10.0.1.9; --floating-ip 10.0.1.8",
         ])
-    func mistakes(_ life: String) {
-        #expect(#expect(throws: UsageError.self) { try files(life) }?.command == "update")
+    func mistakes(_ steps: String) {
+        #expect(#expect(throws: UsageError.self) { try files(steps) }?.command == "update")
     }
 
-    @Test("join says what an invitation removes and adds")
+    @Test("raftctl join lists the machines and options that an invitation removes and adds")
     func differences() throws {
         #expect(
             try files("--unit a; db1 db2 db4").differences(from: files("--unit a --grace 5"))
                 == ["Removed: db3", "Removed: --grace 5", "Added: db4"])
     }
 
-    /// The commands on db1, in short; by default db2 leads.
+    /// Returns an abbreviated form of the commands that `update` prints on db1.
+    ///
+    /// By default, db2 is the leader.
     private func commands(
         _ words: String, outdated: [UInt64] = [],
-        _ sayings: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)]
+        _ responses: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)]
     ) throws -> String {
         let old = try file(files("").configuration)
-        let peers = zip(old.peers, sayings).map { PeerView(peer: $0, status: $1.status(of: $0.id)) }
+        let peers = zip(old.peers, responses).map {
+            PeerView(peer: $0, status: $1.status(of: $0.id))
+        }
         let rollout = try Rollout(
             name: "web", ownID: NodeID(1),
             view: ClusterView(cluster: "web", peers: peers).changingReports {
@@ -174,14 +185,16 @@ struct UpdateTests {
             .reduce(rollout.commands.joined(separator: "; ")) { $0.replacing($1, with: "") }
     }
 
-    @Test("with a member down, no command waits for all")
+    @Test(
+        "if a member is down, the commands that update prints wait only for a leader, not for full readiness"
+    )
     func oneDown() throws {
         #expect(
             try commands("", outdated: [1, 2, 3], [.leads(1), .follows(1, 1), .nothing])
                 == "db2 join; db3 join; db2 restart && wait; restart && wait")
     }
 
-    @Test("for a new service, the leader restarts last")
+    @Test("after a change of the service, the commands that update prints restart the leader last")
     func newService() throws {
         #expect(
             try commands("", outdated: [1, 2, 3]) == """
@@ -189,7 +202,9 @@ struct UpdateTests {
                 """)
     }
 
-    @Test("the leader is invited first, so that it can refuse a check before others have it")
+    @Test(
+        "the leader gets the new files first, so that it can reject a bad health check before other peers have it"
+    )
     func leaderFirst() throws {
         #expect(
             try commands("", [.follows(3, 1), .follows(3, 1), .leads(1)])
@@ -197,7 +212,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "a preferred leader restarts without handing over, and any other leader hands over",
+        "the followers are drained while a preferred leader restarts, but not while any other leader restarts",
         arguments: [
             ("db2", "drain db1; drain db3; db2 restart && wait; undrain db1; undrain db3; wait"),
             ("db3", "db2 restart && wait"),
@@ -210,7 +225,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "for a new timing, the leader's restart completes the majority, and a newcomer joins after it"
+        "after a timing change, the leader restarts when that completes a majority, and new members are added later"
     )
     func newTiming() throws {
         #expect(
@@ -221,7 +236,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "a removed machine is invited and leaves; a silent one is recovered from only without a majority"
+        "update prints leave for a removed machine that is up, and recover only if no majority is reachable"
     )
     func removal() throws {
         #expect(

@@ -10,7 +10,7 @@ import Testing
 @Suite("The verdict of raftctl state")
 struct VerdictTests {
     @Test(
-        "it names the leader and how many peers the cluster can lose, or the problem and its fix",
+        "the verdict names the leader and how many peers the cluster can lose, or else the problem and its remedy",
         arguments: [
             (
                 [Saying.leads(4), .follows(1, 4), .follows(1, 4)],
@@ -83,11 +83,11 @@ struct VerdictTests {
                     + "peers, empty their data directories, and sign datagrams (raftctl keygen)"
             ),
         ])
-    func verdict(_ says: [Saying], _ verdict: String) throws {
-        #expect(try view(says).verdict.description == verdict)
+    func verdict(_ responses: [Saying], _ verdict: String) throws {
+        #expect(try view(responses).verdict.description == verdict)
     }
 
-    @Test("if too few peers answer, it says how long they had")
+    @Test("if no peer replies, the health verdict says how long raftctl waited")
     func patience() throws {
         var view = try view([.nothing, .nothing])
         view.replyTimeout = .milliseconds(5)
@@ -96,7 +96,9 @@ struct VerdictTests {
                 "no agreed leader: none of the 2 peers answer within 5 ms: "))
     }
 
-    @Test("a peer that may not vote yet is named, and does not count as a spare")
+    @Test(
+        "the health verdict names a peer that may not vote yet, and does not count it towards the fault tolerance"
+    )
     func withoutVote() throws {
         let view = try changedView { reports in
             for index in 0...1 { reports[index].mayVote = true }
@@ -110,7 +112,7 @@ struct VerdictTests {
         #expect(view.tableLines(TextPainter(isOn: false))[3].contains("follower, no vote yet"))
     }
 
-    @Test("it names the peers that a non-voting peer waits for")
+    @Test("the health verdict names the peers that a peer is waiting for before it may vote")
     func awaited() throws {
         let view = try changedView { reports in
             for index in 1...2 { reports[index].mayVote = false }
@@ -124,7 +126,9 @@ struct VerdictTests {
             ])
     }
 
-    @Test("a cluster whose peers differ in ids or timing is unhealthy, even with a leader")
+    @Test(
+        "the health verdict reports a peer whose cluster file has different ids or a different layout"
+    )
     func otherFiles() throws {
         let other = try changedView { reports in
             for index in 0...2 {
@@ -141,7 +145,7 @@ struct VerdictTests {
     }
 
     @Test(
-        "if only drained peers and witnesses are left, it says so",
+        "the health verdict explains a missing leader if all reachable peers are drained or have priority 0",
         arguments: [
             ([false, false], [0, 0], "only peers of priority 0 are left: start"),
             ([true, true], [1, 1], "all peers that answer are drained: start"),
@@ -155,9 +159,9 @@ struct VerdictTests {
     func nobodyWould(drained: [Bool], priorities: [Int], words: String) throws {
         for leader in [nil, UInt64(3)] {
             var reports = try view([.follows(leader, 4), .follows(leader, 4)]).reports
-            for place in 0...1 {
-                reports[place].isDrained = drained[place]
-                reports[place].priority = priorities[place]
+            for index in 0...1 {
+                reports[index].isDrained = drained[index]
+                reports[index].priority = priorities[index]
             }
             let statuses = reports.map { PeerView.Status.answered($0) } + [.unreachable(.refused)]
             let view = ClusterView(
@@ -175,7 +179,7 @@ struct VerdictTests {
     }
 
     @Test(
-        "the cluster can lose a peer only if another one is eligible to lead",
+        "the health verdict says that the cluster can lose a peer only if another peer is eligible to lead",
         arguments: [
             ([1, 1, 1], [2, 3], "cannot lose another peer, because no other peer would lead"),
             ([1, 1, 0], [2], "cannot lose another peer, because no other peer would lead"),
@@ -185,8 +189,8 @@ struct VerdictTests {
             ([1, 1, 1, 0, 0], [], "can lose 2 more peers"),
         ])
     func successors(priorities: [Int], drained: [UInt64], words: String) throws {
-        let sayings = [Saying.leads(4)] + priorities.dropFirst().map { _ in .follows(1, 4) }
-        let peers = zip(try view(sayings).peers, priorities).map { peer, priority in
+        let responses = [Saying.leads(4)] + priorities.dropFirst().map { _ in .follows(1, 4) }
+        let peers = zip(try view(responses).peers, priorities).map { peer, priority in
             var report = peer.report
             report?.priority = priority
             report?.isDrained = drained.contains(peer.id.number)
@@ -198,11 +202,13 @@ struct VerdictTests {
         #expect(verdict.split(separator: "; ")[2] == "the cluster \(words)")
     }
 
-    @Test("it reports that this machine's cluster.json differs from the peers'")
+    @Test(
+        "the health verdict reports that the local cluster file differs from the one that the peers use"
+    )
     func otherFileHere() throws {
         func seen(by own: ConfigurationDigest?) throws -> ClusterView {
             let view = try changedView { reports in
-                for place in reports.indices { reports[place].configuration = Self.digest(1...3) }
+                for index in reports.indices { reports[index].configuration = Self.digest(1...3) }
             }
             return ClusterView(cluster: "demo", peers: view.peers, configuration: own)
         }
@@ -213,7 +219,9 @@ struct VerdictTests {
         #expect(try seen(by: Self.digest(1...3, ["moved"])).codes == [.otherLayout])
     }
 
-    @Test("if no peer answers a client that signs, its key may be the reason")
+    @Test(
+        "if no peer replies to signed requests, the health verdict suggests checking this machine's key"
+    )
     func wrongKey() throws {
         let file =
             #"{"cluster": "demo", "keyFile": "k", "peers": [{"id": 1, "address": "10.0.0.1:1"}]}"#

@@ -13,20 +13,21 @@ struct WatchTests {
     private let leaderless: [Saying] = [.refuses, .follows(1, 4), .follows(1, 4)]
     private let succeeded: [Saying] = [.refuses, .leads(5), .follows(2, 5)]
 
-    /// The lines printed for these views, each seen at its time in milliseconds.
+    /// Returns the lines that `raftctl watch` prints for the given views, each of which is paired
+    /// with its time in milliseconds.
     private func lines(_ views: [(UInt64, [Saying])]) throws -> [String] {
         var watcher = LeaderChangeDetector(from: instant(0), initialTimeout: .milliseconds(500))
-        return try views.compactMap { time, sayings in
-            watcher.detectChange(in: try view(sayings), at: instant(time))?.line(at: "\(time)")
+        return try views.compactMap { time, responses in
+            watcher.detectChange(in: try view(responses), at: instant(time))?.line(at: "\(time)")
         }
     }
 
-    @Test("the first leader is reported only once")
+    @Test("raftctl watch reports the first leader only once")
     func first() throws {
         #expect(try lines([(0, [.nothing]), (5, led), (9, led)]) == ["5 peer 1 leads term 4"])
     }
 
-    @Test("a succession is reported in one line when it is quick, with the time without a leader")
+    @Test("a quick leader change is reported in one line that includes the time without a leader")
     func succession() throws {
         #expect(
             try lines([(5, led), (100, leaderless), (140, succeeded)]) == [
@@ -35,14 +36,14 @@ struct WatchTests {
             ])
     }
 
-    @Test("briefly inconsistent answers are not reported as a change")
+    @Test("raftctl watch reports nothing if the leader is missing only briefly and then returns")
     func blink() throws {
         #expect(
             try lines([(5, led), (100, leaderless), (149, leaderless), (150, led)])
                 == ["5 peer 1 leads term 4"])
     }
 
-    @Test("a leader's prolonged absence is reported, and so is its return")
+    @Test("raftctl watch reports a leader's prolonged absence, and later its return")
     func loss() throws {
         #expect(
             try lines([
@@ -55,13 +56,13 @@ struct WatchTests {
             ])
     }
 
-    @Test("at the start, a missing leader is reported only after the whole timeout")
+    @Test("when raftctl watch starts, it reports a missing leader only after the full timeout")
     func slowStart() throws {
         #expect(try lines([(0, leaderless), (499, leaderless)]) == [])
         #expect(try lines([(0, leaderless), (500, leaderless), (600, leaderless)]).count == 1)
     }
 
-    @Test("a change is one JSON object on one line")
+    @Test("watch --json prints each leader change as one JSON object on one line")
     func json() throws {
         let address = try cluster(of: 2).peers[1].address
         let change = LeaderChangeNotice(
@@ -78,7 +79,8 @@ struct WatchTests {
                 + #""text":"none"}"# + "\n")
     }
 
-    @Test("the table is redrawn in place, and changes scroll by above it")
+    @Test(
+        "on a terminal, the state table is redrawn in place and leader changes scroll by above it")
     func screen() {
         var screen = TerminalStatusArea()
         #expect(screen.update(["a", "b"]) == "\r\u{1B}[J\u{1B}[?7la\nb\n\u{1B}[?7h")

@@ -6,7 +6,10 @@ import RaftWire
 @testable import RaftClient
 @testable import RaftControl
 
-/// A service, and clients that ask it, each over a connection of its own.
+/// Tests the request handler of `raftctl serve` without sockets.
+///
+/// Each request gets its own simulated connection, and the connection's number is used to read the
+/// response.
 struct WebDesk {
     let configuration: ClusterConfiguration
     var service: ClusterRequestHandler
@@ -18,6 +21,7 @@ struct WebDesk {
         service.localPeerIndices = localPeerIndices
     }
 
+    /// Sends a request on a new connection, and returns the number of that connection.
     mutating func ask(
         _ path: String, _ method: String = "GET", host: String = "a"
     ) -> Int {
@@ -49,7 +53,9 @@ struct WebDesk {
     }
 }
 
-/// A query answered with these reports, in the order of the ids; `nil` for a silent peer.
+/// Returns a state query that has received the given reports, starting with peer 1.
+///
+/// A `nil` stands for a peer that has not replied.
 func heard(_ reports: [StateReport?], at time: UInt64 = 0) -> PeerQuery {
     var query = PeerQuery(of: reports.count, .state, .once, sequence: 1, at: instant(time))
     _ = query.requests(at: instant(time))

@@ -7,81 +7,87 @@ import Testing
 
 @Suite("Health checks of raftctl serve")
 struct WebHealthTests {
-    @Test("/leader is 200 on the machine whose peer leads and holds the lease, and on no other one")
+    @Test("/leader returns 200 only if the local peer leads and holds the lease")
     func leaderHere() throws {
         for (peers, status) in [
             ([leader(1)], 200), ([leader(1, holdsLease: false)], 503),
             ([follower(1, of: 2)], 503), ([nil], 503),
         ] {
-            var desk = try WebDesk()
-            let number = desk.ask("/leader")
-            desk.service.answerHealthChecks(from: heard(peers + [nil, nil]), at: instant(0))
-            #expect(desk.status(number) == status)
+            var harness = try WebDesk()
+            let number = harness.ask("/leader")
+            harness.service.answerHealthChecks(from: heard(peers + [nil, nil]), at: instant(0))
+            #expect(harness.status(number) == status)
         }
     }
 
-    @Test("/leader is 503 if the leader is on another machine")
+    @Test("/leader returns 503 and the leader's address if the leader is on another machine")
     func leaderElsewhere() throws {
-        var desk = try WebDesk(peersHere: [1])
-        let number = desk.ask("/leader")
+        var harness = try WebDesk(peersHere: [1])
+        let number = harness.ask("/leader")
         let peers = [leader(1), follower(2, of: 1), nil]
-        desk.service.answerHealthChecks(from: heard(peers), at: instant(0))
-        #expect(desk.status(number) == 503)
+        harness.service.answerHealthChecks(from: heard(peers), at: instant(0))
+        #expect(harness.status(number) == 503)
         #expect(
-            desk.body(number) == """
+            harness.body(number) == """
                 {"id":2,"role":"follower","term":4,"leader":1,"address":"127.0.0.1:7001",\
                 "leadsHere":false}
 
                 """)
     }
 
-    @Test("a stale answer does not prove a lease")
+    @Test(
+        "/leader returns 503 if the local leader's reply is too old to prove that it holds the lease"
+    )
     func oldLease() throws {
-        var desk = try WebDesk()
-        let number = desk.ask("/leader")
+        var harness = try WebDesk()
+        let number = harness.ask("/leader")
         let answers = heard([leader(1), nil, nil], at: 0)
-        desk.service.answerHealthChecks(from: answers, at: instant(101))
-        #expect(desk.status(number) == 503)
+        harness.service.answerHealthChecks(from: answers, at: instant(101))
+        #expect(harness.status(number) == 503)
     }
 
-    @Test("/health is 200 if a peer of this machine knows a leader")
+    @Test("/health returns 200 only if a local peer knows a leader")
     func health() throws {
         for (peer, status) in [
             (leader(1, holdsLease: false), 200), (follower(1, of: 3), 200),
             (follower(1, of: nil), 503),
             (StateReport?.none, 503),
         ] {
-            var desk = try WebDesk()
-            let number = desk.ask("/health")
-            desk.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
-            #expect(desk.status(number) == status)
+            var harness = try WebDesk()
+            let number = harness.ask("/health")
+            harness.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
+            #expect(harness.status(number) == status)
         }
     }
 
-    @Test("/health is 503 if this machine's peer no longer hears its leader, as after its removal")
+    @Test(
+        "/health returns 503 if the local peer no longer hears from its leader, as happens after its removal"
+    )
     func silentLeader() throws {
-        var desk = try WebDesk()
+        var harness = try WebDesk()
         var peer = follower(1, of: 3)
         peer.silentMembers = [NodeID(3)]
-        let number = desk.ask("/health")
-        desk.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
-        #expect(desk.status(number) == 503)
+        let number = harness.ask("/health")
+        harness.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
+        #expect(harness.status(number) == 503)
     }
 
-    @Test("/ready is 200 only if this machine's peer may vote and has every committed entry")
+    @Test(
+        "/ready returns 200 only if the local peer follows the leader, may vote, and has every committed entry"
+    )
     func ready() throws {
         func answer(_ change: (inout StateReport) -> Void) throws -> String {
-            var desk = try WebDesk()
+            var harness = try WebDesk()
             var own = follower(1, of: 2)
             var other = leader(2)
             other.commitIndex = LogIndex(7)
             own.lastLog = LogPosition(term: Term(4), index: LogIndex(7))
             change(&own)
-            let number = desk.ask("/ready")
+            let number = harness.ask("/ready")
             let view = heard([own, other, follower(3, of: 2)])
-                .view(of: desk.configuration, at: .zero)
-            _ = desk.service.answer(view: view, at: .zero)
-            return "\(desk.status(number) ?? 0) \(desk.body(number).dropLast())"
+                .view(of: harness.configuration, at: .zero)
+            _ = harness.service.answer(view: view, at: .zero)
+            return "\(harness.status(number) ?? 0) \(harness.body(number).dropLast())"
         }
         func refusal(_ reason: String) -> String { #"503 {"ready":false,"reason":"\#(reason)"}"# }
         #expect(try answer { _ in } == #"200 {"ready":true}"#)
@@ -93,41 +99,46 @@ struct WebHealthTests {
         }
     }
 
-    @Test("one local peer that leads or knows a leader is enough, even if another is silent")
+    @Test(
+        "/leader and /health return 200 as soon as one local peer qualifies, even if another local peer is silent"
+    )
     func silentNeighbour() throws {
-        var desk = try WebDesk(peersHere: [0, 1])
-        let leads = desk.ask("/leader")
-        let healthy = desk.ask("/health")
+        var harness = try WebDesk(peersHere: [0, 1])
+        let leads = harness.ask("/leader")
+        let healthy = harness.ask("/health")
         let follows = heard([nil, follower(2, of: 3), nil])
         #expect(
-            !desk.service.canAnswerHealthChecks(from: follows, at: instant(0)),
+            !harness.service.canAnswerHealthChecks(from: follows, at: instant(0)),
             "the silent one may lead")
-        desk.service.answerIfHealthy(follows, at: instant(150))
-        #expect(desk.status(healthy) == 200)
-        #expect(desk.status(leads) == nil)
+        harness.service.answerIfHealthy(follows, at: instant(150))
+        #expect(harness.status(healthy) == 200)
+        #expect(harness.status(leads) == nil)
         let leadsHere = heard([nil, leader(2), nil], at: 200)
-        #expect(desk.service.canAnswerHealthChecks(from: leadsHere, at: instant(200)))
+        #expect(harness.service.canAnswerHealthChecks(from: leadsHere, at: instant(200)))
         #expect(
-            !desk.service.canAnswerHealthChecks(from: leadsHere, at: instant(301)),
+            !harness.service.canAnswerHealthChecks(from: leadsHere, at: instant(301)),
             "that is too old")
-        desk.service.answerHealthChecks(from: leadsHere, at: instant(200))
-        #expect(desk.status(leads) == 200)
+        harness.service.answerHealthChecks(from: leadsHere, at: instant(200))
+        #expect(harness.status(leads) == 200)
     }
 
-    @Test("once all local peers have answered, it does not wait for the others")
+    @Test(
+        "health checks are answered once all local peers have replied, without waiting for remote peers"
+    )
     func allKnown() throws {
-        let desk = try WebDesk(peersHere: [0, 1])
+        let harness = try WebDesk(peersHere: [0, 1])
         let all = heard([follower(1, of: 3), follower(2, of: 3), nil])
-        #expect(desk.service.canAnswerHealthChecks(from: all, at: instant(0)))
+        #expect(harness.service.canAnswerHealthChecks(from: all, at: instant(0)))
         #expect(try WebDesk(peersHere: []).service.canAnswerHealthChecks(from: all, at: instant(0)))
     }
 
-    @Test("a machine without a peer says so")
+    @Test("on a machine without a peer, /health returns 503 and gives that as the reason")
     func noPeerHere() throws {
-        var desk = try WebDesk(peersHere: [])
-        let number = desk.ask("/health")
-        desk.service.answerHealthChecks(from: heard([nil, nil, nil]), at: instant(0))
-        #expect(desk.status(number) == 503)
-        #expect(desk.body(number).contains("\"reason\":\"no peer has an address of this machine\""))
+        var harness = try WebDesk(peersHere: [])
+        let number = harness.ask("/health")
+        harness.service.answerHealthChecks(from: heard([nil, nil, nil]), at: instant(0))
+        #expect(harness.status(number) == 503)
+        #expect(
+            harness.body(number).contains("\"reason\":\"no peer has an address of this machine\""))
     }
 }

@@ -9,7 +9,8 @@ import Testing
 
 @testable import RaftControl
 
-/// `raftctl serve` in a thread of its own, and clients that ask it over real connections.
+/// Runs the web server of `raftctl serve` on its own thread against fake peers, and sends it
+/// requests over real TCP connections.
 private final class Site: Sendable {
     let peers: FakePeers
     private let port: UInt16
@@ -39,7 +40,7 @@ private final class Site: Sendable {
         }
     }
 
-    /// The server, which only its thread touches.
+    /// Carries the server to its thread, which is the only thread that uses it.
     private final class Running: @unchecked Sendable {
         var server: WebServer
 
@@ -53,14 +54,15 @@ private final class Site: Sendable {
         peers.end()
     }
 
-    /// The response to a request, up to the end of the connection or to this text.
+    /// Sends a request, and reads the response until the connection closes or `text` has arrived.
     func ask(_ request: String, until text: String? = nil) throws -> String {
         let connection = try send(request)
         defer { close(connection) }
         return try read(connection, until: text)
     }
 
-    /// The responses to several requests, which wait at the same time.
+    /// Sends several requests before it reads any response, so that they are all pending at the
+    /// same time.
     func answers(_ requests: [String], meanwhile: () throws -> Void = {}) throws -> [String] {
         let connections = try requests.map(send)
         defer { for connection in connections { close(connection) } }
@@ -110,7 +112,9 @@ struct WebServerTests {
         try body(site)
     }
 
-    @Test("/leader says yes to GET, HEAD and OPTIONS where the leader is, and no elsewhere")
+    @Test(
+        "/leader returns 200 to GET, HEAD and OPTIONS while the local peer leads, and 503 afterwards"
+    )
     func leader() throws {
         try with(Site()) { site in
             for method in ["GET", "HEAD", "OPTIONS"] {
@@ -128,7 +132,7 @@ struct WebServerTests {
         }
     }
 
-    @Test("one query serves all clients that wait for the state, and one those for the metrics")
+    @Test("concurrent requests for /state and /metrics cause only one query of each kind to a peer")
     func once() throws {
         try with(Site()) { site in
             // The peers answer only when the server has seen every request.
@@ -147,7 +151,7 @@ struct WebServerTests {
         }
     }
 
-    @Test("silent peers delay a response only until the timeout")
+    @Test("if no peer replies, raftctl serve still responds once its timeout expires")
     func silence() throws {
         try with(Site(timeout: .milliseconds(100))) { site in
             site.peers.change { $0.silent = [1, 2, 3] }
@@ -159,7 +163,8 @@ struct WebServerTests {
     }
 
     @Test(
-        "/events sends the settings, the verdict, the state and the history, and then changes")
+        "/events sends the settings, the verdict, the state and the history, followed by later changes"
+    )
     func events() throws {
         try with(Site()) { site in
             let first = try site.ask("GET /events", until: "event: history")
@@ -172,14 +177,17 @@ struct WebServerTests {
             let before = "peer 1 leads term 4"
             let after = "peer 3 leads term 5"
             #expect(try site.read(stream, until: before).contains(before))
-            site.peers.change { ($0.leader, $0.term) = (3, 5) }
+            site.peers.change {
+                $0.leader = 3
+                $0.term = 5
+            }
             #expect(try site.read(stream, until: after).contains(after))
             let past = #"{"term":5,"leader":3,"#
             #expect(try site.ask("GET /events", until: past).contains(past))
         }
     }
 
-    @Test("without --here, /leader is about the peers that have an address of this machine")
+    @Test("without --here, /leader reports on the peers whose addresses belong to this machine")
     func found() throws {
         try with(Site(here: nil)) { site in
             site.peers.change { $0.leader = 3 }

@@ -4,68 +4,72 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("What raftctl serve answers")
+@Suite("How raftctl serve responds to HTTP requests")
 struct WebServiceTests {
-    @Test("each path queries only the data that it shows, and requests share queries")
+    @Test(
+        "pending HTTP requests trigger only the peer queries that they need, and share those queries"
+    )
     func needs() throws {
-        var desk = try WebDesk()
-        #expect(desk.service.neededQueries == [])
+        var harness = try WebDesk()
+        #expect(harness.service.neededQueries == [])
         for path in ["/leader", "/health", "/metrics", "/state", "/", "/nothing"] {
-            _ = desk.ask(path)
+            _ = harness.ask(path)
         }
-        #expect(desk.service.neededQueries == [.localState, .state, .metrics])
+        #expect(harness.service.neededQueries == [.localState, .state, .metrics])
     }
 
-    @Test("the page and a 404 are served without querying any peer")
+    @Test("the web page and a 404 response are served without waiting for any peer")
     func atOnce() throws {
-        var desk = try WebDesk()
-        let page = desk.ask("/")
-        let nothing = desk.ask("/nothing")
-        let state = desk.ask("/state")
-        let hasWatcher = desk.service.answerImmediateRequests(at: instant(0))
+        var harness = try WebDesk()
+        let page = harness.ask("/")
+        let nothing = harness.ask("/nothing")
+        let state = harness.ask("/state")
+        let hasWatcher = harness.service.answerImmediateRequests(at: instant(0))
         #expect(!hasWatcher)
-        #expect(desk.status(page) == 200)
-        #expect(desk.body(page).hasPrefix("<!doctype html>"))
-        #expect(desk.text(page).contains("frame-ancestors 'none'"))
-        #expect(desk.status(nothing) == 404)
-        #expect(desk.text(state) == "")
+        #expect(harness.status(page) == 200)
+        #expect(harness.body(page).hasPrefix("<!doctype html>"))
+        #expect(harness.text(page).contains("frame-ancestors 'none'"))
+        #expect(harness.status(nothing) == 404)
+        #expect(harness.text(state) == "")
     }
 
     @Test("a request for an unknown host name gets 421, and no peer is queried")
     func misdirected() throws {
-        var desk = try WebDesk()
+        var harness = try WebDesk()
         let paths = ["/", "/leader", "/health", "/state", "/metrics", "/events", "/nothing"]
-        let numbers = paths.map { desk.ask($0, host: "evil.example:7080") }
-        #expect(desk.service.neededQueries == [])
-        let hasWatcher = desk.service.answerImmediateRequests(at: instant(0))
+        let numbers = paths.map { harness.ask($0, host: "evil.example:7080") }
+        #expect(harness.service.neededQueries == [])
+        let hasWatcher = harness.service.answerImmediateRequests(at: instant(0))
         #expect(!hasWatcher)
-        #expect(numbers.map(desk.status) == paths.map { _ in 421 })
+        #expect(numbers.map(harness.status) == paths.map { _ in 421 })
         #expect(
-            desk.body(numbers[0]) == """
+            harness.body(numbers[0]) == """
                 raftctl serve does not know evil.example as its name. If it is, start it with \
                 --host NAME; else ask for its address.
 
                 """)
-        let known = desk.ask("/", host: "A.:1")
-        _ = desk.service.answerImmediateRequests(at: instant(0))
-        #expect(desk.status(known) == 200)
+        let known = harness.ask("/", host: "A.:1")
+        _ = harness.service.answerImmediateRequests(at: instant(0))
+        #expect(harness.status(known) == 200)
     }
 
-    @Test("/state matches raftctl state --json, and /metrics is 503 if no peer answers")
+    @Test(
+        "/state returns the same JSON as raftctl state --json, and /metrics returns 503 if no peer replies"
+    )
     func stateAndMetrics() throws {
-        var desk = try WebDesk()
-        let state = desk.ask("/state")
-        let none = desk.ask("/metrics")
-        let text = desk.ask("/metrics")
+        var harness = try WebDesk()
+        let state = harness.ask("/state")
+        let none = harness.ask("/metrics")
+        let text = harness.ask("/metrics")
         let view = try view([.leads(1), .follows(1, 1), .nothing])
-        let isNews = desk.service.answer(view: view, at: instant(0))
-        #expect(!isNews, "there is nobody who watches")
-        #expect(desk.body(state) == view.json)
-        desk.service.answer(metrics: nil, at: instant(0))
-        #expect([none, text].map(desk.status) == [503, 503])
-        let other = desk.ask("/metrics")
-        desk.service.answer(metrics: "raft_term 1\n", at: instant(0))
-        #expect(desk.body(other) == "raft_term 1\n")
-        #expect(desk.text(other).contains("Content-Type: text/plain; version=0.0.4"))
+        let mayHaveNewLeader = harness.service.answer(view: view, at: instant(0))
+        #expect(!mayHaveNewLeader, "there is nobody who watches")
+        #expect(harness.body(state) == view.json)
+        harness.service.answer(metrics: nil, at: instant(0))
+        #expect([none, text].map(harness.status) == [503, 503])
+        let other = harness.ask("/metrics")
+        harness.service.answer(metrics: "raft_term 1\n", at: instant(0))
+        #expect(harness.body(other) == "raft_term 1\n")
+        #expect(harness.text(other).contains("Content-Type: text/plain; version=0.0.4"))
     }
 }

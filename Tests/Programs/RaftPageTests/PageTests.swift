@@ -2,11 +2,11 @@ import RaftPOSIX
 import RaftPage
 import Testing
 
-@Suite("The page")
+@Suite("The web page that visualizes a cluster")
 struct PageTests {
     private let html = Page(playing: #"{"recordings":[],"title":"</script><b>"}"#).html
 
-    @Test("it is one file that fetches nothing")
+    @Test("the web page is a single HTML file that loads no external resources")
     func isOneFile() {
         #expect(html.hasPrefix("<!doctype html>\n"))
         #expect(html.hasSuffix("</html>\n"))
@@ -17,7 +17,9 @@ struct PageTests {
         #expect(occurrences(of: "page.css", in: html) == 0)
     }
 
-    @Test("its data is embedded, and cannot close the script element")
+    @Test(
+        "the web page embeds its data with escapes, so that the data cannot close the script element"
+    )
     func hasData() {
         #expect(
             html.contains(#"id="data">{"recordings":[],"title":"\u003c/script>\u003cb>"}</script>"#)
@@ -25,7 +27,9 @@ struct PageTests {
         #expect(Page.live.html.contains(#"id="data">{"live":"events"}</script>"#))
     }
 
-    @Test("its security policy allows only its own style and script, by their digests")
+    @Test(
+        "the web page's Content-Security-Policy allows only its own style and script, identified by their hashes"
+    )
     func hasPolicy() {
         let contentSecurityPolicy = Page(playing: "{}").contentSecurityPolicy
         #expect(
@@ -39,14 +43,16 @@ struct PageTests {
         #expect(occurrences(of: "onclick=", in: html) + occurrences(of: "style=", in: html) == 0)
     }
 
-    @Test("each of its references is to a heading that exists in the documentation")
+    @Test("every documentation reference in the web page points to a heading that exists")
     func refersToHeadings() throws {
-        let places = try text("Sources/Programs/CRaftPage/Source/words.js").split(separator: "\n")
-            .drop { $0 != "const RULES = {" }.dropFirst().prefix { $0 != "};" }
-            .map { $0.split(separator: "\"")[1] }
-        #expect(places.count > 40)
-        for place in Set(places) {
-            let parts = place.split(separator: ":", maxSplits: 1)
+        let references = try text("Sources/Programs/CRaftPage/Source/words.js").split(
+            separator: "\n"
+        )
+        .drop { $0 != "const RULES = {" }.dropFirst().prefix { $0 != "};" }
+        .map { $0.split(separator: "\"")[1] }
+        #expect(references.count > 40)
+        for reference in Set(references) {
+            let parts = reference.split(separator: ":", maxSplits: 1)
             let page = try text(try #require(pages[String(parts[0])]))
             let isHeading = page.split(separator: "\n").contains {
                 $0.hasPrefix("##") && $0.drop { $0 == "#" } == parts[1]
@@ -56,7 +62,7 @@ struct PageTests {
     }
 }
 
-/// The documentation that the page refers to.
+/// The paths of the documentation articles that the web page refers to, by name.
 private let pages = [
     "Algorithm": "Sources/Raft/Raft.docc/Algorithm.md",
     "Safety": "Sources/Raft/Raft.docc/Safety.md",
