@@ -15,7 +15,7 @@ extension Trait where Self == ConditionTrait {
     /// Skips a test unless root runs it.
     static var needsRoot: Self { .enabled(if: geteuid() == 0, "needs root") }
 
-    /// Skips a test that takes long and proves little per second, unless `RAFT_LONG_TESTS` is set.
+    /// Skips a slow test that rarely finds anything, unless `RAFT_LONG_TESTS` is set.
     static var long: Self {
         .enabled(if: runsAllTests, "takes long; RAFT_LONG_TESTS=1 runs it")
     }
@@ -28,7 +28,7 @@ private func isInstalled(_ program: String) -> Bool {
     variable("PATH").split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }
 }
 
-/// The value of an environment variable; empty if it is not set.
+/// Returns the value of an environment variable, or an empty string if the variable is not set.
 private func variable(_ name: String) -> String {
     guard let value = unsafe getenv(name) else { return "" }
     return unsafe String(cString: value)

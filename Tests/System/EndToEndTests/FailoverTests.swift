@@ -6,9 +6,11 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("Leaders that die, hang and leave")
+    @Suite("Failover when a leader is killed, frozen, stopped or cut off")
     struct FailoverTests {
-        @Test("kill -9 of the leader, ten times: a new one in a later term", arguments: [3, 5])
+        @Test(
+            "after kill -9 of the leader, another peer leads within 5 s, ten times in a row",
+            arguments: [3, 5])
         func kill(peers: Int) throws {
             let cluster = try startedCluster(peers)
             var known = try cluster.waitForLeader()
@@ -27,14 +29,15 @@ extension RealProcesses {
         // In the test above, the dead leader's guard process tells a follower to take over, so no
         // election timer has to expire. Here the timer is the only way to notice the death.
         @Test(
-            "kill -9 of the leader and its guard, without probing: a new one by election timeout",
+            "after kill -9 of both the leader and its guard process, an election timeout leads to a new leader",
             arguments: [3, 5])
         func killWithGuard(peers: Int) throws {
             let cluster = try startedCluster(peers, timing: Timing(isProbing: false))
             var known = try cluster.waitForLeader()
             for _ in 1...3 {
                 let guardProcess = try #require(cluster[known.leader].processID?.children.first)
-                // A frozen raftd cannot replace its guard, or hand over because it has lost it.
+                // Freeze raftd first, so that it cannot react to the loss of its guard by replacing
+                // the guard or handing over.
                 cluster[known.leader].send(.stop)
                 try guardProcess.send(.kill)
                 try cluster[known.leader].kill()
@@ -49,7 +52,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("A frozen leader is replaced, and becomes a follower when it resumes")
+        @Test("a frozen leader is replaced, and becomes a follower when it resumes")
         func stop() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -62,7 +65,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "A frozen follower that resumes with a full inbox does not campaign (pitfall 17)", .long
+            "a frozen follower that resumes with heartbeats queued does not start an election (pitfall 17)",
+            .long
         )
         func stoppedFollower() throws {
             let cluster = try startedCluster(3)
@@ -77,7 +81,9 @@ extension RealProcesses {
             }
         }
 
-        @Test("A follower that is killed and started again changes nothing (pitfall 16)", .long)
+        @Test(
+            "killing and restarting a follower changes neither the leader nor the term (pitfall 16)",
+            .long)
         func restartedFollower() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -90,7 +96,8 @@ extension RealProcesses {
             }
         }
 
-        @Test("A peer exits with 0 on SIGTERM and SIGINT, and a leader that exits is replaced")
+        @Test(
+            "a peer exits with status 0 on SIGTERM and SIGINT, and a leader that exits is replaced")
         func terminate() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -103,7 +110,7 @@ extension RealProcesses {
             #expect(try cluster.waitForExit(of: follower, upTo: .seconds(5)) == .status(0))
         }
 
-        @Test("A lone leader stops on SIGTERM, although it has no successor")
+        @Test("the leader of a single-peer cluster exits on SIGTERM, although it has no successor")
         func terminateAlone() throws {
             let cluster = try startedCluster(1)
             let leadership = try cluster.waitForLeader()
@@ -113,7 +120,7 @@ extension RealProcesses {
             #expect(exit == .status(0))
         }
 
-        @Test("A leader that receives nothing steps down, and another peer leads")
+        @Test("a leader that receives no datagrams steps down, and another peer becomes leader")
         func deafLeader() throws {
             let cluster = try startedCluster(3, proxied: true)
             let first = try cluster.waitForLeader()
@@ -127,17 +134,18 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader() == second)
         }
 
-        @Test("A follower cut off for 3 s comes back: leader and term stay")
+        @Test("a follower that is cut off for 3 s rejoins without changing the leader or the term")
         func isolatedFollower() throws {
             try expectNobodyUnseated { proxy, follower in proxy.isolate([follower]) }
         }
 
-        @Test("A follower that receives nothing does not unseat the leader (pitfall 26)", .long)
+        @Test(
+            "a follower that receives no datagrams does not unseat the leader (pitfall 26)", .long)
         func deafFollower() throws {
             try expectNobodyUnseated { proxy, follower in proxy.cutIncoming(of: follower) }
         }
 
-        @Test("A follower that cannot send does not unseat the leader", .long)
+        @Test("a follower that cannot send datagrams does not unseat the leader", .long)
         func muteFollower() throws {
             try expectNobodyUnseated { proxy, follower in proxy.cutOutgoing(of: follower) }
         }

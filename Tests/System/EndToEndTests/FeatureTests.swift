@@ -5,10 +5,14 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    /// One test for each feature beyond elections; the folder `Extended` tests them in depth.
-    @Suite("A command, the store, signing keys and the disk")
+    /// One test for each feature beyond elections.
+    ///
+    /// The folder `Extended` tests the features in depth.
+    @Suite("The service, the store, signing keys and restarts")
     struct FeatureTests {
-        @Test("kill -9 of raftd also kills its command, and the next leader starts a new one")
+        @Test(
+            "kill -9 of the leader's raftd also kills its service, and the next leader starts the service again"
+        )
         func command() throws {
             let stage = try ServiceStage(peers: 3)
             let first = try stage.waitForRun(after: 0)
@@ -19,7 +23,7 @@ extension RealProcesses {
             stage.expectNeverTwo()
         }
 
-        @Test("A value in the store survives kill -9 of the leader")
+        @Test("a value in the store survives kill -9 of the leader")
         func store() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -29,7 +33,7 @@ extension RealProcesses {
             #expect(try run(["get", "cursor"], in: cluster).output == "42")
         }
 
-        @Test("Peers with a signing key fail over, and ignore a client with another key")
+        @Test("peers with a signing key fail over, and ignore a client that has a different key")
         func keys() throws {
             let cluster = try startedKeyedCluster(3)
             try cluster.waitUntilMembersAreSaved()
@@ -46,7 +50,9 @@ extension RealProcesses {
             #expect(try run(["get", "owner"], in: cluster).output == "us")
         }
 
-        @Test("After kill -9 of all peers, they restart with their term and their store")
+        @Test(
+            "after kill -9 of all peers, they restart with their saved term and the contents of the store"
+        )
         func restart() throws {
             let cluster = try startedCluster(3)
             let before = try cluster.waitForLeader()

@@ -8,7 +8,7 @@ import Testing
 extension RealProcesses {
     @Suite("Heartbeats on the wire")
     struct HeartbeatTests {
-        @Test("A follower gets at most ten heartbeats in any second, over ten seconds")
+        @Test("a follower gets at most ten heartbeats in any one second")
         func rate() throws {
             let cluster = try startedCluster(3, proxied: true)
             let proxy = try #require(cluster.proxy)
@@ -25,7 +25,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "A new leader sends a heartbeat to all peers without waiting for its timer",
+            "a new leader sends a heartbeat to all peers without waiting for its timer",
             arguments: [3, 5])
         func first(peers: Int) throws {
             let cluster = try startedCluster(peers, proxied: true)
@@ -35,8 +35,8 @@ extension RealProcesses {
             let winner = try cluster.wait(for: "a peer to win", upTo: .seconds(10)) { reports in
                 reports.values.first { $0.isLeader && $0.term > old.term }
             }
-            // That report may have left in the same step as the heartbeats, just ahead of them.
-            // The answer to a second query leaves after that step.
+            // The winner may have sent that report in the same step as its heartbeats, just ahead
+            // of them. Its reply to a second query is certain to follow the heartbeats.
             try cluster.wait(for: "the winner to answer again", upTo: .seconds(10)) { reports in
                 reports[winner.id]
             }
@@ -48,7 +48,8 @@ extension RealProcesses {
 }
 
 extension DatagramProxy {
-    /// When a leader sent its heartbeats to a follower, according to their sequence numbers.
+    /// Returns the times at which a leader sent its heartbeats to a follower, according to their
+    /// sequence numbers.
     ///
     /// Only the differences are meaningful, and only within one run of the leader.
     func heartbeats(from leader: NodeID, to follower: NodeID) -> [Instant] {

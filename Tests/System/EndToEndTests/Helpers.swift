@@ -12,10 +12,10 @@ import Testing
 @Suite("Real processes", .serialized, SelectionNotice())
 enum RealProcesses {}
 
-/// The `raftd` of the same build.
+/// The path of the `raftd` that was built with these tests.
 let raftd = siblingProgram("raftd")
 
-/// The `raftctl` of the same build.
+/// The path of the `raftctl` that was built with these tests.
 let raftctl = siblingProgram("raftctl")
 
 /// Starts a cluster of this many peers, and waits until all of them may vote.
@@ -28,18 +28,19 @@ func startedCluster(
     let cluster = try Cluster(plan)
     try cluster.startAll()
     try cluster.waitUntilAllMayVote()
-    // A first record that arrives after a change of the leader costs one more election.
+    // Wait for the first membership record. If it arrived only after a change of leader, it would
+    // cause an additional election.
     try cluster.waitUntilMembersAreSaved()
     return cluster
 }
 
-/// Lines for key files.
+/// Two signing keys, in the format of a line of a key file.
 enum TestKey {
     static let old = String(repeating: "01", count: 32)
     static let new = String(repeating: "02", count: 32)
 }
 
-/// Starts a cluster with one key, and waits until all peers may vote.
+/// Starts a cluster whose peers share a signing key, and waits until all of them may vote.
 func startedKeyedCluster(
     _ count: Int, proxied isProxied: Bool = false, timing: Timing = Timing()
 ) throws -> Cluster {
@@ -54,19 +55,24 @@ func startedKeyedCluster(
 }
 
 extension ClusterPlan {
-    /// A shell command that runs until there is a file `fail`, and removes that file, so that only
-    /// one peer's command fails.
+    /// Returns a shell command that runs until the file `fail` exists, and then exits with this
+    /// status.
+    ///
+    /// The command removes the file, so that it fails on only one peer.
     static func runUntilTold(exit status: Int) -> String {
         "until rm fail 2>/dev/null; do sleep 0.01; done; exit \(status)"
     }
 }
 
 extension Timing {
-    /// No follower suspects its leader for two seconds, so a faster successor was asked to lead.
+    /// A timing with which no follower suspects its leader for two seconds.
+    ///
+    /// If a successor takes over sooner than that, it must have been asked to, and did not time
+    /// out.
     static let patient = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
 }
 
-/// The number in an environment variable, or a default.
+/// Returns the number in an environment variable, or a default if there is none.
 func parameter(_ name: String, default fallback: Int) -> Int {
     Environment.inherited[name].flatMap(Int.init) ?? fallback
 }
@@ -86,7 +92,7 @@ extension Cluster {
         #expect(try waitForLeader(among: ids) == leadership)
     }
 
-    /// Waits until there is no leader, and expects that it stays so for a while.
+    /// Waits until there is no leader, and expects that none is elected for this duration.
     ///
     /// A leader may take an election timeout to notice that it has no majority.
     func expectNoLeader(for duration: Duration) throws {

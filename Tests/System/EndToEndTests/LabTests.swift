@@ -5,14 +5,16 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    /// The three scenarios of the election lab.
+    /// The three election scenarios of MIT's Raft lab.
     ///
     /// `RAFT_ROUNDS=100 swift test --filter LabTests` runs each of them 100 times.
-    @Suite("The lab's elections")
+    @Suite("The election scenarios of MIT's Raft lab")
     struct LabTests {
         static let rounds = 1...max(1, parameter("RAFT_ROUNDS", default: 1))
 
-        @Test("Initial election: one leader, and it stays", arguments: rounds)
+        @Test(
+            "initial election: three peers elect one leader, and keep it while nothing fails",
+            arguments: rounds)
         func initialElection(round: Int) throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -20,7 +22,9 @@ extension RealProcesses {
             try cluster.expectUnchanged(first, for: .seconds(2))
         }
 
-        @Test("Election after network failure", arguments: rounds)
+        @Test(
+            "election after network failure: a leader is elected whenever a majority is connected, and only then",
+            arguments: rounds)
         func networkFailure(round: Int) throws {
             let cluster = try startedCluster(3, proxied: true)
             let proxy = try #require(cluster.proxy)
@@ -45,7 +49,9 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader().term >= third.term)
         }
 
-        @Test("Many elections: seven peers, any three cut off, ten times", arguments: rounds)
+        @Test(
+            "many elections: seven peers have a leader whenever a random three of them are cut off",
+            arguments: rounds)
         func manyElections(round: Int) throws {
             let cluster = try startedCluster(7, proxied: true)
             let proxy = try #require(cluster.proxy)

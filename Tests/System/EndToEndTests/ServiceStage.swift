@@ -3,15 +3,16 @@ import Raft
 import RaftTesting
 import Testing
 
-/// A cluster whose leader runs a command that notices if it is not the only one.
+/// A cluster whose leader runs a service that detects whether another copy of it is running.
 ///
-/// The command takes an exclusive lock and writes down its term. If the lock is taken, it records a
-/// collision and the processes that have the lock. Such a process may have a SIGKILL pending (bit 9
-/// of `SigPnd` or `ShdPnd`): then it no longer runs anything, but the system has not ended it yet.
+/// The service takes an exclusive file lock and records its term. If the lock is already taken, it
+/// records a collision and the processes that hold the lock. Such a process may have a SIGKILL
+/// pending (bit 9 of `SigPnd` or `ShdPnd`). In that case it no longer runs any code, but the kernel
+/// has not removed it yet.
 final class ServiceStage {
     let cluster: Cluster
 
-    /// One start of the command.
+    /// One start of the service.
     struct Run: Hashable {
         let term: Term
         let id: NodeID
@@ -37,10 +38,11 @@ final class ServiceStage {
 
         """
 
-    /// A command without a lock that writes its token to a shared store as often as it can.
+    /// A service without a lock, which appends its term as a fencing token to a shared file as
+    /// often as it can.
     ///
-    /// It writes the first token before it reports its start. So a machine that is paused after the
-    /// report has already written to the store.
+    /// It writes the first token before it reports its start. So a machine that is frozen after the
+    /// report has already written to the file.
     static let writer = """
         echo "$$ $PPID" >processes-$RAFT_ID
         echo $RAFT_TERM >>store
@@ -49,7 +51,8 @@ final class ServiceStage {
 
         """
 
-    /// The writes that a store accepts if it rejects tokens below the highest one so far.
+    /// The writes that a storage system would accept if it rejected every token below the highest
+    /// one so far.
     var accepted: [Term] {
         let offered = cluster.directory.read("store").split(separator: "\n").compactMap { line in
             UInt64(line).map { Term($0) }
@@ -59,7 +62,7 @@ final class ServiceStage {
         }
     }
 
-    /// The processes of a peer whose command runs: the daemon, the guard and the command.
+    /// Returns the processes of a peer that runs ``writer``: `raftd`, its guard and the service.
     func processes(of id: NodeID) -> [ProcessID] {
         let numbers = cluster.directory.read("processes-\(id)").split { $0 == " " || $0 == "\n" }
         let children = numbers.reversed().compactMap { CInt($0) }.compactMap(ProcessID.init)
@@ -88,10 +91,10 @@ final class ServiceStage {
         try cluster.waitUntilAllMayVote()
     }
 
-    /// All starts of the command so far, in order.
+    /// All starts of the service so far, in order.
     var runs: [Run] { entries("runs") }
 
-    /// Expects that there were never two commands at once.
+    /// Expects that two copies of the service never ran at once.
     func expectNeverTwo() {
         let collisions: [Run] = entries("collisions")
         let logs = cluster.peers.map { $0.log.suffix(4_000) }
@@ -106,7 +109,7 @@ final class ServiceStage {
         }
     }
 
-    /// Waits until the command has been started more than `count` times.
+    /// Waits until the service has been started more than `count` times.
     @discardableResult
     func waitForRun(after count: Int) throws -> Run {
         try cluster.wait(for: "run \(count + 1) of the command", upTo: .seconds(10)) { _ in
@@ -116,7 +119,7 @@ final class ServiceStage {
     }
 }
 
-/// A fault of the peer whose command runs.
+/// A fault that is injected into the peer that runs the service.
 enum ServiceFault: CaseIterable {
     case kill, terminate, stop, isolate, cutIncoming, cutOutgoing
 
@@ -124,8 +127,8 @@ enum ServiceFault: CaseIterable {
 }
 
 extension ServiceStage {
-    /// Causes a fault of the peer whose command runs, waits until a command runs again, and repairs
-    /// the peer.
+    /// Injects a fault into the peer that runs the service, waits until the service has started
+    /// again, and repairs the peer.
     func survive(_ fault: ServiceFault, _ number: Int) throws {
         let count = runs.count
         guard let victim = runs.last?.id else { return }
@@ -153,7 +156,7 @@ extension ServiceStage {
         if !cluster[victim].isRunning { try cluster[victim].start() }
         try cluster.waitForLeader()
         let count = runs.count
-        // The command may have been between two runs when the peers agreed on the leader.
+        // The service may have been between two runs when the peers agreed on the leader.
         _ = try cluster.poll(for: .milliseconds(700)) { _ in runs.count > count ? true : nil }
     }
 }

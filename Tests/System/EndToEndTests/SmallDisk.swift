@@ -1,9 +1,9 @@
 import RaftPOSIX
 import RaftTesting
 
-/// A small file system in memory, removed when this value is released.
+/// A small tmpfs that a test can fill up, and that is unmounted when this object is released.
 final class SmallDisk: Sendable {
-    /// Whether this user may mount one here.
+    /// Whether the current user may mount a tmpfs on this machine.
     static let isAvailable = (try? SmallDisk()) != nil
 
     let path: String

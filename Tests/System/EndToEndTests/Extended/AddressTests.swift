@@ -5,12 +5,12 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    @Suite("Addresses of all kinds")
+    @Suite("IPv4 addresses, IPv6 addresses and host names")
     struct AddressTests {
         static let hosts = ["127.0.0.1", "[::1]", "localhost"].filter(isOfThisMachine)
 
         @Test(
-            "Peers at IPv4, IPv6 and named addresses elect a leader, and replace a dead one",
+            "peers with IPv4 addresses, IPv6 addresses or host names elect a leader, and fail over when it dies",
             arguments: hosts)
         func election(host: String) throws {
             var plan = ClusterPlan(raftd, peers: 3)
@@ -27,7 +27,7 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader() == second)
         }
 
-        /// Not every machine speaks IPv6.
+        /// Returns whether the host can be used here, because not every machine supports IPv6.
         private static func isOfThisMachine(_ host: String) -> Bool {
             host != "[::1]"
                 || (try? UDPSocket(boundTo: .loopback(.ipv6, port: 0)).localAddress) != nil

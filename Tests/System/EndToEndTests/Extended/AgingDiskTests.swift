@@ -7,7 +7,7 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("Files that are removed or damaged")
+    @Suite("Data files that are removed or damaged")
     struct AgingDiskTests {
         private func run(_ cluster: Cluster, _ line: String...) throws -> ProgramRun {
             try ProgramRun(
@@ -19,7 +19,9 @@ extension RealProcesses {
             try cluster.startAll()
         }
 
-        @Test("idle peers write removed files anew, say so, and keep the store over a restart")
+        @Test(
+            "idle peers rewrite their deleted data files, report the fault, and keep the store across a restart"
+        )
         func removed() throws {
             let cluster = try startedCluster(3)
             #expect(try run(cluster, "put", "key", "value").exit == .status(0))
@@ -32,7 +34,9 @@ extension RealProcesses {
             #expect(try run(cluster, "get", "key").output.hasPrefix("value"))
         }
 
-        @Test("a peer with a truncated log waits for the only other copy, and then repairs itself")
+        @Test(
+            "a peer with a truncated log waits for the only peer with an intact copy, and then repairs its log"
+        )
         func truncated() throws {
             let cluster = try startedCluster(3)
             let holder = try cluster.waitForLeader().leader

@@ -7,9 +7,9 @@ import RaftTesting
 import RaftWire
 import Testing
 
-/// A cluster with keys, and an attacker between its peers.
+/// A cluster with signing keys, and an attacker on the network between its peers.
 ///
-/// The attacker captures everything and can spoof any peer's address, but has no key.
+/// The attacker captures all traffic and can spoof any peer's address, but has no key.
 private final class Attack {
     /// A datagram that appears to come from a peer.
     typealias Forgery = (route: Route, bytes: [UInt8])
@@ -25,15 +25,16 @@ private final class Attack {
     /// All datagrams between the peers so far, including lost ones.
     var heard: [Forgery] { proxy.captured.map { ($0.route, $0.bytes) } }
 
-    /// Waits for a leader, and lets it lead for a while.
+    /// Waits for a leader, and then lets the cluster run for half a second.
     func settle(after term: Term? = nil) throws -> LeaderAndTerm {
         let leadership = try cluster.waitForLeader(after: term)
         try cluster.watch(for: .milliseconds(500)) { _ in }
         return leadership
     }
 
-    /// Sends datagrams, a few at a time so that no buffer overflows, and expects that they change
-    /// nothing.
+    /// Injects datagrams, and expects that the leader and the term stay the same.
+    ///
+    /// The datagrams are sent a few at a time, so that no socket buffer overflows.
     func send(_ datagrams: [Forgery], expecting leadership: LeaderAndTerm) throws {
         for start in stride(from: 0, to: datagrams.count, by: 20) {
             for datagram in datagrams[start...].prefix(20) {
@@ -44,7 +45,10 @@ private final class Attack {
         try cluster.expectUnchanged(leadership, for: .seconds(1))
     }
 
-    /// Forges a message from each peer to each other: first unsigned, then with copied signatures.
+    /// Forges a message from each peer to each other peer.
+    ///
+    /// - Returns: Two batches: the unsigned datagrams, and the same datagrams with copied
+    ///   signatures.
     func forge(_ message: (Route) -> Message) throws -> [[Forgery]] {
         let codec = DatagramCodec(cluster: cluster.configuration.cluster)
         let routes = cluster.ids.flatMap { from in
@@ -60,7 +64,8 @@ private final class Attack {
         return [plain, plain.flatMap(withSignaturesOfOthers)]
     }
 
-    /// The datagram with each of the latest signatures that were captured on its route.
+    /// Returns copies of the datagram, each with one of the last five signatures that were captured
+    /// on its route.
     private func withSignaturesOfOthers(_ datagram: Forgery) -> [Forgery] {
         let signed = heard.filter { $0.route == datagram.route }.suffix(5)
         return signed.compactMap { other -> Forgery? in
@@ -71,9 +76,11 @@ private final class Attack {
 }
 
 extension RealProcesses {
-    @Suite("An attacker on the wire of a cluster with keys")
+    @Suite("A network attacker against a cluster with signing keys")
     struct AttackTests {
-        @Test("forged terms, heartbeats, votes, orders and replies have no effect", .long)
+        @Test(
+            "forged AppendEntries, RequestVote and TimeoutNow messages change neither the leader nor the term",
+            .long)
         func forged() throws {
             let attack = try Attack()
             let leadership = try attack.settle()
@@ -98,7 +105,9 @@ extension RealProcesses {
             AppendEntries(term: term, leader: leader, previous: .zero, commit: .zero)
         }
 
-        @Test("captured datagrams with a flipped bit have no effect")
+        @Test(
+            "signed datagrams that are resent with a flipped bit change neither the leader nor the term"
+        )
         func flipped() throws {
             let attack = try Attack()
             let leadership = try attack.settle()
@@ -111,19 +120,20 @@ extension RealProcesses {
         }
 
         @Test(
-            "a replay has no effect: at once, after a failover, or after all peers restart", .long)
+            "replayed datagrams have no effect, even after a failover or a restart of all peers",
+            .long)
         func replayed() throws {
             let attack = try Attack()
             let cluster = attack.cluster
             let first = try attack.settle()
-            // Right away, and on every route, even back to the sender.
+            // Replay the datagrams right away, and then also send them back to their senders.
             try attack.send(attack.heard, expecting: first)
             let reflected = attack.heard.suffix(200).map { datagram -> Attack.Forgery in
                 (Route(from: datagram.route.to, to: datagram.route.from), datagram.bytes)
             }
             try attack.send(reflected, expecting: first)
-            // The dead leader's heartbeats must not keep its followers loyal, and its will must
-            // work only once.
+            // The dead leader's heartbeats must not prevent an election, and its last will (the
+            // death notice that its guard process sends) must work only once.
             try cluster[first.leader].kill()
             let second = try attack.settle(after: first.term)
             #expect(second.term == first.term.next)
@@ -151,34 +161,35 @@ extension RealProcesses {
                 second.term == first.term.next, "\(cluster.peers.map(\.log).joined())")
         }
 
-        @Test("a signed Transfer is accepted from any address, and an unsigned one is ignored")
+        @Test(
+            "a leadership transfer request is accepted from any address if signed, and ignored if unsigned"
+        )
         func transfer() throws {
             let cluster = try startedKeyedCluster(3)
             let old = try cluster.waitForLeader()
             let elsewhere = try #require(SocketAddress(host: "127.88.77.66", port: 0))
             let socket = try UDPSocket(boundTo: elsewhere)
             let codec = DatagramCodec(cluster: cluster.configuration.cluster)
-            let question = try codec.encode(.query(.transfer(to: nil), sequence: 1))
+            let request = try codec.encode(.query(.transfer(to: nil), sequence: 1))
             let address = cluster[old.leader].address
-            for _ in 1...3 { _ = socket.send(question, to: address) }
+            for _ in 1...3 { _ = socket.send(request, to: address) }
             try cluster.expectUnchanged(old, for: .milliseconds(500))
             #expect(try socket.receive(maximumBytes: Limits.datagramBytes) == nil)
             var generator = SystemRandomNumberGenerator()
             let keys = try KeyFile.keys(in: Array(TestKey.old.utf8), mode: 0o600)
             var session = ClientSession(
                 with: old.leader.number, cluster: codec.cluster, ring: keys, using: &generator)
-            let opening = session.sign(question)
+            let opening = session.sign(request)
             _ = socket.send(opening, to: address)
             let challenge = try cluster.wait(for: "a challenge", upTo: .seconds(5)) { _ in
                 try socket.receive(maximumBytes: Limits.datagramBytes)
             }
             #expect(session.receive(challenge.bytes) == .challenged)
             try cluster.expectUnchanged(old, for: .milliseconds(200))
-            _ = socket.send(session.sign(question), to: address)
+            _ = socket.send(session.sign(request), to: address)
             let new = try cluster.waitForLeader(after: old.term)
             #expect(new.leader != old.leader)
-            // The signature was for the old leader, and must be worthless to that peer and to all
-            // others.
+            // The request was signed for the old leader, and no peer may accept a replay of it.
             for id in cluster.ids { _ = socket.send(opening, to: cluster[id].address) }
             try cluster.expectUnchanged(new, for: .milliseconds(500))
         }

@@ -11,32 +11,34 @@ extension RealProcesses {
         /// The sequence number of all bad datagrams, which any reply to them would echo.
         private static let sequence: UInt64 = 42
 
-        @Test("10,000 bad datagrams change nothing, delay nothing, and are not answered", .long)
+        @Test(
+            "10,000 invalid datagrams get no reply, cause no election, and do not delay heartbeats",
+            .long)
         func flood() throws {
             let cluster = try startedCluster(3, proxied: true)
             let proxy = try #require(cluster.proxy)
             let leadership = try cluster.waitForLeader()
-            let stranger = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+            let outsider = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             _ = proxy.takeCaptured()
             var bad = BadDatagrams(sequence: Self.sequence, term: leadership.term)
             for _ in 1...500 {
                 for _ in 1...10 {
-                    send(bad.next(), from: stranger, to: cluster)
+                    send(bad.next(), from: outsider, to: cluster)
                     inject(bad.nextUnreadable(), into: cluster)
                 }
                 try cluster.watch(for: .milliseconds(1)) { _ in }
             }
-            for bytes in BadDatagrams.special { send(bytes, from: stranger, to: cluster) }
+            for bytes in BadDatagrams.special { send(bytes, from: outsider, to: cluster) }
             try cluster.expectUnchanged(leadership, for: .seconds(1))
-            #expect(try stranger.receive(maximumBytes: 1) == nil)
+            #expect(try outsider.receive(maximumBytes: 1) == nil)
             #expect(!proxy.captured.contains { $0.sequence == Self.sequence })
             expectPunctual(proxy, leadership, cluster)
         }
 
         private func send(
-            _ bytes: [UInt8], from stranger: borrowing UDPSocket, to cluster: Cluster
+            _ bytes: [UInt8], from outsider: borrowing UDPSocket, to cluster: Cluster
         ) {
-            for peer in cluster.peers { _ = stranger.send(bytes, to: peer.address) }
+            for peer in cluster.peers { _ = outsider.send(bytes, to: peer.address) }
         }
 
         /// Sends invalid bytes from the address of a peer.
@@ -45,28 +47,30 @@ extension RealProcesses {
             cluster.proxy?.inject(bytes, on: Route(from: ids[0], to: ids[1]))
         }
 
-        /// Expects, by the leader's own clock, that no heartbeat is missing; a busy machine may
-        /// delay a few.
+        /// Expects that the leader sent its heartbeats on time, measured by its own clock.
+        ///
+        /// A few may be late, because the machine may be busy.
         private func expectPunctual(
             _ proxy: DatagramProxy, _ leadership: LeaderAndTerm, _ cluster: Cluster
         ) {
             for follower in cluster.others(than: leadership.leader) {
                 let sent = proxy.heartbeats(from: leadership.leader, to: follower)
-                let pauses = zip(sent, sent.dropFirst()).map { $1 - $0 }.sorted()
-                #expect(pauses.count >= 10)
-                #expect(pauses[pauses.count * 9 / 10] < .milliseconds(150))
-                #expect(pauses.last ?? .zero < .milliseconds(300))
+                let intervals = zip(sent, sent.dropFirst()).map { $1 - $0 }.sorted()
+                #expect(intervals.count >= 10)
+                #expect(intervals[intervals.count * 9 / 10] < .milliseconds(150))
+                #expect(intervals.last ?? .zero < .milliseconds(300))
             }
         }
     }
 }
 
-/// Datagrams that every peer must reject.
+/// A generator of datagrams that every peer must reject.
 private struct BadDatagrams {
     private let codec = DatagramCodec(cluster: "test")
     private let honest: [[UInt8]]
 
-    /// Prepares mutations of messages with this number, in this term or a later one.
+    /// Prepares valid messages with this sequence number, in this term or a later one, which are
+    /// then mutated.
     init(sequence: UInt64, term: Term) {
         let position = LogPosition(term: .zero, index: .zero)
         let later = Term(term.number + 1_000)
@@ -90,8 +94,9 @@ private struct BadDatagrams {
         }
     }
 
-    /// Random bytes, or the message of a peer, whole or mutated; it always comes from a wrong
-    /// address.
+    /// Returns random bytes, or a peer's message that is either intact or mutated.
+    ///
+    /// Even an intact message must be rejected, because the test sends it from the wrong address.
     mutating func next() -> [UInt8] {
         switch Int.random(in: 0..<10) {
         case 0: (0..<Int.random(in: 0...1_500)).map { _ in UInt8.random(in: 0...255) }
@@ -100,7 +105,7 @@ private struct BadDatagrams {
         }
     }
 
-    /// Bytes that cannot be decoded at all.
+    /// Returns bytes that cannot be decoded at all.
     mutating func nextUnreadable() -> [UInt8] {
         while true {
             let bytes = next()
@@ -111,19 +116,19 @@ private struct BadDatagrams {
     private func mutated(_ bytes: [UInt8]) -> [UInt8] {
         var bytes = bytes
         for _ in 1...Int.random(in: 1...4) {
-            let place = Int.random(in: bytes.indices)
+            let index = Int.random(in: bytes.indices)
             switch Int.random(in: 0..<4) {
-            case 0: bytes[place] = UInt8.random(in: 0...255)
-            case 1: bytes.remove(at: place)
-            case 2: bytes.insert(UInt8.random(in: 32...126), at: place)
-            case _: bytes.removeSubrange(place...)
+            case 0: bytes[index] = UInt8.random(in: 0...255)
+            case 1: bytes.remove(at: index)
+            case 2: bytes.insert(UInt8.random(in: 32...126), at: index)
+            case _: bytes.removeSubrange(index...)
             }
             if bytes.isEmpty { break }
         }
         return bytes
     }
 
-    /// One datagram of each kind that implementations get wrong.
+    /// Edge cases that parsers often get wrong.
     static let special: [[UInt8]] = [
         [], [0], Array(repeating: UInt8(ascii: "["), count: 5_000),
         Array(repeating: UInt8(ascii: " "), count: 65_507),

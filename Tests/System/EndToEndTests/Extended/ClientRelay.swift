@@ -7,14 +7,16 @@ import RaftTesting
 import RaftWire
 import Synchronization
 
-/// A network between clients and peers that loses, repeats and delays datagrams.
+/// An unreliable network between clients and peers, which drops, duplicates and delays datagrams.
 ///
-/// It works on a thread of its own until ``end()`` is called.
+/// The relay runs on its own thread until ``end()`` is called.
 final class ClientRelay: Sendable {
     /// The cluster as clients see it through the relay.
     let configuration: ClusterConfiguration
 
-    /// The longest delay in microseconds; a third of the datagrams are delayed.
+    /// The longest delay of a datagram.
+    ///
+    /// A third of the datagrams are delayed.
     static let delay = Duration.milliseconds(400)
 
     /// The sockets that stand in for the peers.
@@ -22,7 +24,7 @@ final class ClientRelay: Sendable {
     private let peers: [SocketAddress]
     private let isOver = Mutex(false)
 
-    /// The last datagrams of the clients.
+    /// The most recent datagrams that the clients have sent.
     private let sent = Mutex<[[UInt8]]>([])
 
     init(to cluster: Cluster) throws {
@@ -40,7 +42,8 @@ final class ClientRelay: Sendable {
 
     func end() { isOver.withLock { $0 = true } }
 
-    /// Sends the last datagrams of all clients again, perhaps to another peer.
+    /// Sends the most recent datagrams of all clients again, to a peer that need not be their
+    /// original receiver.
     func repeatAll(to peer: SocketAddress) throws {
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         for (index, bytes) in sent.withLock({ $0 }).enumerated() {
@@ -76,8 +79,9 @@ final class ClientRelay: Sendable {
         while !isOver.withLock({ $0 }) {
             let descriptors = (fronts + paths).map { $0.socket.descriptor }
             _ = try? Poll.wait(for: descriptors, until: .now + .milliseconds(1))
-            for (peer, front) in fronts.enumerated() {
-                while let datagram = try? front.socket.receive(maximumBytes: Limits.datagramBytes) {
+            for (peer, standIn) in fronts.enumerated() {
+                while let datagram = try? standIn.socket.receive(maximumBytes: Limits.datagramBytes)
+                {
                     sent.withLock { $0 = $0.suffix(599) + [datagram.bytes] }
                     if !paths.contains(where: { $0.client == datagram.source && $0.peer == peer }),
                         let path = try? Path(to: peer, from: datagram.source)

@@ -17,7 +17,9 @@ extension RealProcesses {
                 "/bin/bash", ["-c", script, "bash", raftctl, cluster.configurationPath])
         }
 
-        @Test("the exit status of every command says whether it succeeded")
+        @Test(
+            "raftctl commands exit with 0 on success, 1 on a negative result, and 64 on a usage error"
+        )
         func statuses() throws {
             let cluster = try startedCluster(3)
             let old = try cluster.waitForLeader()
@@ -43,7 +45,8 @@ extension RealProcesses {
             #expect(try self.run(cluster, ["transfer", "--to", "9"]).exit == .status(64))
         }
 
-        /// Runs `raftctl` with relays that lose long datagrams in both directions.
+        /// A Python script that runs `raftctl` behind relays that drop long datagrams in both
+        /// directions.
         private static let narrowPath = """
             import json, socket, subprocess, sys, threading
 
@@ -69,7 +72,9 @@ extension RealProcesses {
                      .returncode)
             """
 
-        @Test("metrics and history work over a path that drops long datagrams", .needs("python3"))
+        @Test(
+            "raftctl metrics and history work over a network path that drops long datagrams",
+            .needs("python3"))
         func narrowPath() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
@@ -90,7 +95,9 @@ extension RealProcesses {
             #expect(history.output.contains("no peer knew a leader"))
         }
 
-        @Test("without a majority every command that needs a leader fails, and says why")
+        @Test(
+            "without a majority, raftctl state, leader and transfer fail and say how many peers respond"
+        )
         func noMajority() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
@@ -104,7 +111,9 @@ extension RealProcesses {
             }
         }
 
-        @Test("a wrong cluster name in the file is not mistaken for a slow network")
+        @Test(
+            "with a wrong cluster name in its file, raftctl fails and suggests checking the cluster name"
+        )
         func otherCluster() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
@@ -117,7 +126,7 @@ extension RealProcesses {
             #expect(run.error.contains(#"check that they are in cluster "other","#))
         }
 
-        @Test("a result that cannot be written is an error")
+        @Test("raftctl exits with status 71 if it cannot write to standard output")
         func lostOutput() throws {
             let cluster = try startedCluster(1)
             try cluster.waitForLeader()
@@ -132,7 +141,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("watch exits with 0 when its reader is gone, and on a signal")
+        @Test("raftctl watch exits with 0 when its output pipe is closed, and on SIGTERM")
         func watch() throws {
             let cluster = try startedCluster(1)
             try cluster.waitForLeader()
@@ -154,7 +163,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "arguments and variables of the guarded command that are not UTF-8 reach it unchanged")
+            "arguments and environment variables that are not valid UTF-8 reach the service unchanged"
+        )
         func otherBytes() throws {
             let check = #"""
                 dir=$(mktemp -d) && cd "$dir" || exit 9

@@ -11,9 +11,11 @@ extension RealProcesses {
             if: SystemCallTrace.isAvailable && ProcessID.isRoot,
             "needs strace, and the right to attach it (root)"))
     struct DiskFailureTests {
-        @Test("raftd stops the command, waits for the guard, and then logs the failure")
+        @Test(
+            "after a disk write fails, raftd stops the service gracefully, logs the error, and exits with 74"
+        )
         func underACommand() throws {
-            // With a lease of several seconds, the command still has time to end by itself.
+            // With a lease of several seconds, the service has time to exit gracefully.
             let stage = try ServiceStage(
                 peers: 3, proxied: true,
                 timing: Timing(electionTimeout: .seconds(2) ... .seconds(3)),
@@ -27,7 +29,7 @@ extension RealProcesses {
             let strace = try failWrites(of: daemon, cluster)
             try deposeLeader(run.id, of: run.term, cluster)
             #expect(try cluster.waitForExit(of: run.id, upTo: .seconds(10)) == .status(74))
-            // Do not wait: when the daemon has ended, nothing may be left of the command.
+            // Check without waiting: once raftd has exited, no process of the service may be left.
             #expect(started.filter(\.exists) == [])
             #expect(cluster.directory.read("endings") == "\(run.term)\n")
             let last = try #require(cluster[run.id].logLines.last)
@@ -38,7 +40,9 @@ extension RealProcesses {
             _ = strace
         }
 
-        @Test("a command whose guard is frozen is killed before its lease ends")
+        @Test(
+            "after a disk write fails, raftd kills the service itself if its guard process is frozen"
+        )
         func besideStoppedGuard() throws {
             let stage = try ServiceStage(
                 peers: 3, proxied: true,
@@ -58,9 +62,10 @@ extension RealProcesses {
             _ = strace
         }
 
-        /// The command takes a moment to exit, during which the next one must not run.
+        /// A service that takes a moment to exit, during which the next leader's service must not
+        /// run.
         ///
-        /// If it records its exit, it was given that moment.
+        /// The script records its exit, which shows that it was given that time.
         private static let script =
             ServiceStage.script.replacing("trap 'echo", with: "trap 'sleep 0.1; echo")
 
@@ -69,7 +74,7 @@ extension RealProcesses {
             try SystemCallTrace.attach(to: process, of: cluster, inject: "pwrite64:error=EIO")
         }
 
-        /// Sends a leader a later term, which it has to save.
+        /// Sends the leader a heartbeat with a later term, which forces it to write to its disk.
         private func deposeLeader(_ leader: NodeID, of term: Term, _ cluster: Cluster) throws {
             let proxy = try #require(cluster.proxy)
             let other = cluster.others(than: leader)[0]

@@ -8,10 +8,13 @@ import Synchronization
 import Testing
 
 extension RealProcesses {
-    /// Situations in which no service runs, or two do, and which `raftctl state` must not hide.
+    /// Failures that could leave the cluster with no service, or with two, and that an operator
+    /// must be able to see in `raftctl` and in the logs.
     @Suite("Diagnostics for the operator")
     struct DrillTests {
-        /// Runs `raftctl` on another thread, because the proxy forwards only while this one waits.
+        /// Runs `raftctl`, on another thread if the cluster has a proxy.
+        ///
+        /// The proxy forwards datagrams only while the test's thread waits.
         private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> ProgramRun {
             let arguments = arguments + ["--config", cluster.configurationPath]
             guard cluster.proxy != nil else {
@@ -27,12 +30,14 @@ extension RealProcesses {
             }.get()
         }
 
-        /// The peer that gets another file, its side of the partition, and the other side.
+        /// The peer that gets a different cluster file.
         private let odd = NodeID(2)
+        /// The side of the partition that contains the misconfigured peer.
         private let near = [NodeID(1), NodeID(2)]
+        /// The other side of the partition.
         private let far = [NodeID(3), NodeID(4), NodeID(5)]
 
-        /// Restarts a peer with another file.
+        /// Restarts a peer with a modified cluster file.
         private func restart(
             _ id: NodeID, of cluster: Cluster, rewriting: (String) -> String
         ) throws {
@@ -42,25 +47,27 @@ extension RealProcesses {
             try cluster[id].start()
         }
 
+        /// Expects that the misconfigured peer logs the detail `here`, that the leader logs the
+        /// detail `there`, and that `raftctl` reports the mismatch.
         private func expectDissent(
-            _ cluster: Cluster, _ words: (here: String, there: String)
+            _ cluster: Cluster, _ details: (here: String, there: String)
         ) throws {
             try cluster.wait(for: "otherConfiguration", by: odd) {
-                $0.text("detail") == words.here
+                $0.text("detail") == details.here
             }
             let others = cluster.others(than: odd)
             var leadership = try cluster.waitForLeader(among: others)
-            // The peer's old file names peers 1 to 3, so it never speaks to another leader.
+            // The peer's old file lists only peers 1 to 3, so it never contacts any other leader.
             if leadership.leader > NodeID(3) {
                 #expect(try raftctl(cluster, "transfer", "--to", "1").exit == .status(0))
                 leadership = try cluster.waitForLeader(among: others, after: leadership.term)
             }
             try cluster.wait(for: "otherConfiguration", by: leadership.leader) {
-                $0.otherPeer == odd && $0.text("detail") == words.there
+                $0.otherPeer == odd && $0.text("detail") == details.there
             }
             let state = try raftctl(cluster, "state")
             #expect(state.exit == .status(0), "a majority is led")
-            let isTiming = words.here.contains("heartbeat")
+            let isTiming = details.here.contains("heartbeat")
             #expect(
                 state.output.contains(
                     isTiming ? "peer 2 still needs a restart" : "peer 2 has other ids"))
@@ -68,7 +75,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "with an outdated peer list and a partition, only the majority of the members leads",
+            "two of five peers elect no leader in a partition, even if one of them has an old three-peer file",
             .long)
         func staleFile() throws {
             let cluster = try startedCluster(5, proxied: true)
@@ -105,13 +112,13 @@ extension RealProcesses {
                         ? #"  "electionTimeoutMilliseconds": [3000, 5000],"# : $0
                 }.joined(separator: "\n")
             }
-            let words = "another heartbeat or election timeout"
-            try expectDissent(cluster, (words, words))
+            let detail = "another heartbeat or election timeout"
+            try expectDissent(cluster, (detail, detail))
             try cluster.watch(for: .seconds(1)) { #expect($0[odd]?.isLeader != true) }
         }
 
         @Test(
-            "a command that does not run is seen in the state, in the metrics, and by --running",
+            "raftctl state, metrics and leader --running all reveal a service that cannot start or keeps exiting",
             .long,
             arguments: [
                 (["/nowhere"], "cannot-start", "commandCannotStart"),
@@ -127,12 +134,16 @@ extension RealProcesses {
             #expect(line.text("command") == command[0])
             #expect(line.number("status") == (event == "commandEnded" ? 3 : nil))
             try cluster.watch(for: .milliseconds(800)) { _ in }
-            let said = try Regex(#""state":"\#(name)".*"nextTry":\d+"#)
-            // The command is retried periodically, and runs for a moment each time.
-            func isSeen(_ look: () throws -> Bool) rethrows -> Bool {
-                try (1...5).contains { _ in try look() }
+            let expectedState = try Regex(#""state":"\#(name)".*"nextTry":\d+"#)
+            // The service is retried periodically and runs for a moment each time, so a single
+            // check can miss the state.
+            func isSeen(_ check: () throws -> Bool) rethrows -> Bool {
+                try (1...5).contains { _ in try check() }
             }
-            #expect(try isSeen { try raftctl(cluster, "state", "--json").output.contains(said) })
+            #expect(
+                try isSeen {
+                    try raftctl(cluster, "state", "--json").output.contains(expectedState)
+                })
             #expect(try raftctl(cluster, "state").output.contains("COMMAND"))
             let here = ["leader", "--here", "\(leadership.leader)"]
             #expect(try raftctl(cluster, here[0], here[1], here[2]).exit == .status(0))
@@ -154,7 +165,9 @@ extension RealProcesses {
             }
         }
 
-        @Test("the logs report a silent peer, its return, and that there is no leader", .long)
+        @Test(
+            "peers log when a follower falls silent, when it returns, and when the cluster has no leader",
+            .long)
         func silence() throws {
             let cluster = try startedCluster(3, proxied: true)
             let leadership = try cluster.waitForLeader()
@@ -177,10 +190,12 @@ extension RealProcesses {
             try cluster.wait(for: "leaderless", by: leadership.leader) { $0.counts == [1, 3] }
         }
 
-        @Test("state marks a peer that may not vote yet, and does not count it as a spare")
+        @Test(
+            "raftctl state shows that a peer with a wiped disk may not vote yet, and does not count it as a spare"
+        )
         func replacedDisk() throws {
-            // The leader has to last for a while, although one peer is stopped and the other may
-            // not vote.
+            // The long election timeout keeps the leader in office while one follower is frozen and
+            // the other may not vote.
             let cluster = try startedCluster(3, timing: .patient)
             try cluster.waitUntilMembersAreSaved()
             let leadership = try cluster.waitForLeader()
@@ -210,11 +225,13 @@ extension RealProcesses {
             }
         }
 
-        @Test("history counts from the old leader's last sign of life, and shows a current gap")
+        @Test(
+            "raftctl history measures the time without a leader from the old leader's last message")
         func history() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
-            // The old leader lives for a while, which must not count.
+            // The old leader stays alive for a second, which must not count as time without a
+            // leader.
             let began = Instant.now
             try cluster.watch(for: .seconds(1)) { _ in }
             let others = cluster.others(than: first.leader)
@@ -234,7 +251,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("history shows the service's downtime at each change of leader")
+        @Test("raftctl history shows the service's downtime at each change of leader")
         func serviceHistory() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.arguments = ["--", "/bin/sleep", "1000"]
@@ -256,6 +273,6 @@ extension RealProcesses {
 }
 
 extension JSONLogLine {
-    /// How many peers answer, and how many there are.
+    /// The number of peers that respond, and the total number of peers.
     fileprivate var counts: [UInt64?] { [number("answering"), number("peers")] }
 }

@@ -3,10 +3,11 @@ import Raft
 import RaftTesting
 import Testing
 
-/// Delays the end of a process: it is killed but not gone, as if it waited for a busy disk.
+/// Keeps a killed process from disappearing, as if it were waiting for a busy disk.
 ///
-/// A tracer stops the process at its exit (`PTRACE_SEIZE` with `PTRACE_O_TRACEEXIT`). The process
-/// ends only when the tracer does. It needs `python3`, and root, because it traces a stranger.
+/// A tracer stops the process at its exit (`PTRACE_SEIZE` with `PTRACE_O_TRACEEXIT`), and the
+/// process ends only when the tracer does. This needs `python3`. It also needs root, because the
+/// process is not a child of the tracer.
 final class EndHolder {
     private var tracer: ChildProcess?
 
@@ -17,7 +18,7 @@ final class EndHolder {
         time.sleep(1000)
         """
 
-    /// Returns when the tracer is attached.
+    /// Starts the tracer, and returns once it is attached to the process.
     init(_ process: ProcessID) throws {
         tracer = try ChildProcess(
             LaunchConfiguration("python3", ["-c", Self.script, "\(process)"], diesWithParent: true))

@@ -6,7 +6,7 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("Floods, and the sockets that they fill")
+    @Suite("Floods of datagrams")
     struct FloodTests {
         @Test(
             "a peer has a socket for each other peer, and no other process can bind its address",
@@ -34,18 +34,20 @@ extension RealProcesses {
             }
         }
 
-        @Test("a stranger's flood of queries and garbage does not unseat the leader", .long)
+        @Test(
+            "a flood of queries and garbage from outside the cluster does not unseat the leader",
+            .long)
         func stranger() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
             let codec = DatagramCodec(cluster: "test")
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            let question = try codec.encode(.query(.state, sequence: 1))
+            let query = try codec.encode(.query(.state, sequence: 1))
             let nonsense = [UInt8](repeating: UInt8(ascii: "["), count: 1_200)
             let address = cluster[leadership.leader].address
             for _ in 1...150 {
                 for _ in 1...200 {
-                    _ = socket.send(question, to: address)
+                    _ = socket.send(query, to: address)
                     _ = socket.send(nonsense, to: address)
                 }
                 try cluster.turnOnce()
@@ -53,7 +55,9 @@ extension RealProcesses {
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }
 
-        @Test("when a stranger overflows the listening socket, no datagram from a peer is dropped")
+        @Test(
+            "when outside traffic overflows the listening socket, no datagram from a peer is dropped"
+        )
         func overflow() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -84,11 +88,12 @@ private struct SystemSocket {
 
     static func all(at address: SocketAddress) throws -> [SystemSocket] {
         guard case .ipv4(let bits) = address.host else { return [] }
-        let place = hexadecimal(bits.byteSwapped, 8) + ":" + hexadecimal(UInt32(address.port), 4)
+        let localAddress =
+            hexadecimal(bits.byteSwapped, 8) + ":" + hexadecimal(UInt32(address.port), 4)
         let table = try FileUtilities.read("/proc/net/udp", atMost: 1 << 20)
         return String(decoding: table, as: UTF8.self).split(separator: "\n").compactMap { line in
             let fields = line.split(separator: " ")
-            guard fields.count > 12, fields[1] == place else { return nil }
+            guard fields.count > 12, fields[1] == localAddress else { return nil }
             return SystemSocket(
                 isConnected: fields[2] != "00000000:0000", drops: Int(fields[12]) ?? 0)
         }
@@ -101,6 +106,6 @@ private struct SystemSocket {
 }
 
 extension Cluster {
-    /// Serves the cluster once.
+    /// Polls the peers for a millisecond.
     fileprivate func turnOnce() throws { try watch(for: .milliseconds(1)) { _ in } }
 }

@@ -27,12 +27,12 @@ extension RealProcesses {
                 known = try cluster.waitForLeader(upTo: .seconds(10), after: next.term.previous)
             }
             let promises = try cluster.ids.flatMap { try trace(of: $0, in: cluster).promises }
-            // Each term with a leader took a majority of votes, and each of these votes was seen.
+            // Each of the three leaders needed two votes, and the traces must show all of them.
             #expect(promises.count >= 6)
             #expect(promises.filter { !$0.isFlushedBefore }.map(\.promise) == [])
         }
 
-        @Test("A peer that cannot save its vote never sends it, logs why, and exits with 74")
+        @Test("a peer whose flush fails sends no vote, logs the error, and exits with status 74")
         func failedFlush() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 3))
             try cluster.peers[0].start()
@@ -56,7 +56,7 @@ extension RealProcesses {
             _ = strace
         }
 
-        /// Ends a peer if it still runs, and reads its trace.
+        /// Kills a peer if it is still running, and reads its trace.
         private func trace(of id: NodeID, in cluster: Cluster) throws -> SystemCallTrace {
             try cluster[id].kill()
             return try cluster.wait(for: "the end of the trace", upTo: .seconds(5)) { _ in

@@ -10,7 +10,8 @@ extension RealProcesses {
         .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs (root)"))
     struct FullDiskTests {
         @Test(
-            "A peer that cannot create its directory exits with 74, and starts once there is space")
+            "on a full disk, a new peer exits with status 74, and it starts normally once there is space"
+        )
         func start() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
             let disk = try SmallDisk()
@@ -35,7 +36,7 @@ extension RealProcesses {
             #expect(secondRun.error.contains(won), "\(secondRun.error)")
         }
 
-        @Test("Running peers keep voting when the disk fills up, because their space is reserved")
+        @Test("running peers keep voting when the disk fills up, because their space is reserved")
         func whileRunning() throws {
             let disk = try SmallDisk()
             var plan = ClusterPlan(raftd, peers: 3)

@@ -6,14 +6,16 @@ import RaftTesting
 import Testing
 import RaftClient
 
-/// A guard process for which the test acts as the daemon.
+/// A real guard process, for which the test plays the role of `raftd`.
 ///
-/// The test cannot kill itself, so the guard watches a sleeping process instead.
+/// The guard is the helper process that runs the service and stops it if `raftd` dies. The test
+/// cannot kill itself, so the guard monitors a sleeping process that stands in for `raftd`.
 final class GuardStage {
     let directory: TemporaryDirectory
+    /// The socket that stands in for another peer, and receives the last will.
     let inbox: UDPSocket
 
-    /// The address of the guard's socket, from which it sends.
+    /// The address from which the guard sends the last will.
     let address: SocketAddress
 
     private var guardian: ChildProcess
@@ -24,7 +26,7 @@ final class GuardStage {
     private(set) var death = Instant.zero
     private(set) var reports: [GuardReport] = []
 
-    /// Starts a guard whose command is this script for `bash`, with the directory as `$0`.
+    /// Starts a guard whose service is this `bash` script, which gets the directory as `$0`.
     init(_ script: String, cleanup: String? = nil) throws {
         directory = try TemporaryDirectory()
         inbox = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -50,6 +52,7 @@ final class GuardStage {
 
     var process: ProcessID { guardian.id }
 
+    /// Sends orders to the guard, unless the channel has been closed.
     func order(_ orders: GuardOrder...) throws {
         for order in orders {
             let bytes = order.bytes
@@ -62,7 +65,8 @@ final class GuardStage {
         }
     }
 
-    /// Starts the command under a lease of a minute, and waits until it has written these files.
+    /// Starts the service under a one-minute lease, and returns the process IDs that it writes to
+    /// these files.
     @discardableResult
     func start(writing names: String...) throws -> [ProcessID] {
         try order(.start(Term(7), leaseUntil: .now + .seconds(60)))
@@ -72,7 +76,7 @@ final class GuardStage {
         return try names.map { try process(in: $0) }
     }
 
-    /// The process whose ID the command writes into this file.
+    /// Waits until the service has written a process ID to this file, and returns the ID.
     func process(in name: String) throws -> ProcessID {
         try wait(for: name) { $0.directory.read(name).hasSuffix("\n") }
         let number = CInt(directory.read(name).dropLast())
@@ -91,7 +95,7 @@ final class GuardStage {
 
     func waitForEnd() throws { try wait(for: "the guard's end") { try $0.hasEnded() } }
 
-    /// Waits for a report or an action of the guard.
+    /// Reads the guard's reports until the condition holds, and fails after ten seconds.
     func wait(for what: String, until isTrue: (GuardStage) throws -> Bool) throws {
         let end = Instant.now + .seconds(10)
         while try !isTrue(self) {
@@ -112,7 +116,8 @@ final class GuardStage {
         }
     }
 
-    /// Kills the daemon: its end of the channel is closed, and its process has ended.
+    /// Simulates the death of `raftd`: closes its end of the channel, and kills its stand-in
+    /// process.
     func killDaemon() throws {
         death = .now
         channel = nil
@@ -120,25 +125,26 @@ final class GuardStage {
         _ = try daemon.wait()
     }
 
-    /// Closes the daemon's end of the channel, although the daemon still lives.
+    /// Closes `raftd`'s end of the channel, but leaves its stand-in process alive.
     func closeChannel() { channel = nil }
 
     func send(_ signal: Signal) { guardian.send(signal) }
 
     func hasEnded() throws -> Bool { try guardian.reap() != nil }
 
-    /// The datagrams that the inbox gets within this time.
+    /// Returns the datagrams that the inbox receives within this time.
     func received(within duration: Duration) throws -> [String] {
         var texts: [String] = []
         try receive(within: duration) { text, _ in texts.append(text) }
         return texts
     }
 
-    /// Passes on each datagram that the inbox gets within this time, as soon as it arrives.
+    /// Calls `handle` for each datagram that the inbox receives within this time, as soon as it
+    /// arrives.
     ///
-    /// Waits longer if fewer than `expected` have arrived.
+    /// Waits up to ten seconds longer if fewer than `expected` datagrams have arrived.
     func receive(
-        atLeast expected: Int = 0, within duration: Duration, _ look: (String, Instant) -> Void
+        atLeast expected: Int = 0, within duration: Duration, _ handle: (String, Instant) -> Void
     ) throws {
         let end = Instant.now + duration
         var count = 0
@@ -147,14 +153,17 @@ final class GuardStage {
             _ = try Poll.wait(for: [inbox.descriptor], until: limit)
             while let datagram = try inbox.receive(maximumBytes: 100) {
                 #expect(datagram.source == address)
-                look(String(decoding: datagram.bytes, as: UTF8.self), .now)
+                handle(String(decoding: datagram.bytes, as: UTF8.self), .now)
                 count += 1
             }
             if count >= expected { limit = end }
         }
     }
 
-    /// A will with the message "free" if the command has ended, otherwise "wait"; it is sent twice.
+    /// An order that sets the last will: the datagrams that the guard sends after `raftd` has died.
+    ///
+    /// The guard sends two datagrams. Each says "free" if the service has ended, and "wait"
+    /// otherwise.
     var will: GuardOrder {
         let versions = [
             LastWill.Version(Array("free".utf8), requiresServiceEnd: true),

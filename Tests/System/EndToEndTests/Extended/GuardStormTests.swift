@@ -4,19 +4,21 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    /// `kill -9` of daemons, guards and commands, one at a time and all at once.
+    /// Kills `raftd`, its guard process and the service with `kill -9`, alone and in combination.
     ///
-    /// `RAFT_ONLY=EndToEnd RAFT_GUARD_FAULTS=200 swift test --filter GuardStorm` is the long run.
+    /// For a long run, use:
+    /// `RAFT_ONLY=EndToEnd RAFT_GUARD_FAULTS=200 swift test --filter GuardStorm`
     @Suite("GuardStorm")
     struct GuardStormTests {
         @Test(
-            "Killing daemons, guards or commands never runs two commands or lowers the term", .long)
+            "the service never runs twice at once, however raftd, its guard process and the service are killed",
+            .long)
         func storm() throws {
             let storm = try GuardStorm()
             let count = parameter("RAFT_GUARD_FAULTS", default: 12)
             for number in 0..<count {
                 let all = GuardStorm.Fault.allCases
-                // The kinds take turns, so that even a short run has all of them.
+                // Cycle through the kinds of fault, so that even a short run includes all of them.
                 try storm.survive(all[number % all.count], number)
             }
             storm.stage.expectNeverTwo()
@@ -29,26 +31,27 @@ extension RealProcesses {
     }
 }
 
-/// A cluster whose leader runs a command, and whose processes are killed.
+/// A cluster whose leader runs a service, and whose processes the test kills repeatedly.
 private final class GuardStorm {
     let stage: ServiceStage
 
-    /// Each set of processes that was seen running the command at the same time.
+    /// Each set of processes that was seen running the service at the same time.
     private(set) var twice: [[ProcessID]] = []
 
-    /// The processes to kill, of the peer whose command runs.
+    /// Which processes to kill on the peer that runs the service, in which order.
     enum Fault: CaseIterable {
         case daemon, guardian, command, daemonAndGuard, guardAndDaemon, guardAndCommand, all
     }
 
     init() throws {
-        let note = "echo $$ >>processes\n"
-        stage = try ServiceStage(peers: 3, command: note + ServiceStage.script)
+        let recordProcessID = "echo $$ >>processes\n"
+        stage = try ServiceStage(peers: 3, command: recordProcessID + ServiceStage.script)
         try stage.cluster.waitUntilAllMayVote()
     }
 
     private var cluster: Cluster { stage.cluster }
 
+    /// Injects a fault, waits until the service has started again, and repairs the peer.
     func survive(_ fault: Fault, _ number: Int) throws {
         if stage.runs.isEmpty { try stage.waitForRun(after: 0) }
         let count = stage.runs.count
@@ -75,6 +78,8 @@ private final class GuardStorm {
         try mend(run.id)
     }
 
+    /// Restarts the peer if it has exited, and waits until the cluster has a leader that runs the
+    /// service.
     private func mend(_ id: NodeID) throws {
         _ = try cluster.poll(for: .milliseconds(100)) { _ -> Never? in
             look()
@@ -83,7 +88,7 @@ private final class GuardStorm {
         try cluster[id].reap()
         if !cluster[id].isRunning { try cluster[id].start() }
         try cluster.waitForLeader()
-        // The command must run again before the next fault.
+        // The service must run again before the next fault.
         try wait { running.count == 1 ? true : nil }
     }
 
@@ -94,13 +99,13 @@ private final class GuardStorm {
         }
     }
 
-    /// Records whether several processes run the command at this instant.
+    /// Records an overlap if several processes are running the service right now.
     private func look() {
         let running = running
         if running.count > 1 { twice.append(running) }
     }
 
-    /// The processes that run the command at this instant, by `/proc`.
+    /// The processes that are running the service right now, according to `/proc`.
     private var running: [ProcessID] {
         cluster.directory.read("processes").split(separator: "\n").compactMap { line in
             guard let process = CInt(line).flatMap(ProcessID.init),

@@ -6,11 +6,12 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    @Suite("The guard as a process")
+    @Suite("The guard process, which stops the service if raftd dies")
     struct GuardTests {
-        /// Expects the will twice, with "free" only if no process of the command is left.
+        /// Expects both datagrams of the last will, which may say "free" only if no process of the
+        /// service is left.
         ///
-        /// The guard waits 40 ms for the end of the command before it sends "wait".
+        /// The guard waits 40 ms for the service to end before it sends "wait".
         private func expectWill(
             _ stage: GuardStage, _ processes: [ProcessID] = []
         ) throws {
@@ -32,7 +33,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "when the daemon dies, its command and all descendants end, in any session",
+            "when raftd dies, the guard kills the service and all its descendants, even those in other sessions",
             arguments: [
                 "sleep 1000 & echo $! >$0/child; wait",
                 "setsid sleep 1000 & echo $! >$0/child; wait",
@@ -52,25 +53,29 @@ extension RealProcesses {
             try stage.waitForEnd()
         }
 
-        @Test("when the daemon dies, descendants of another user end too", .needsRoot, .needs("su"))
+        @Test(
+            "when raftd dies, the guard also kills descendants of the service that run as another user",
+            .needsRoot, .needs("su"))
         func deathOfAnotherUser() throws {
             try death(
                 script: "chmod 777 $0; exec su nobody -s /bin/bash -c "
                     + "'echo $$ >$0/child; sleep 1000; true' $0")
         }
 
-        @Test("a daemon that dies before it has read a report leaves nothing behind either")
+        @Test(
+            "the guard kills the service even if raftd dies before reading the report that the service started"
+        )
         func unreadReport() throws {
             let stage = try GuardStage("setsid sleep 1000 & echo $! >$0/child; wait")
             try stage.order(.start(Term(7), leaseUntil: .now + .seconds(60)))
             let child = try stage.processUnheard(in: "child")
-            // The report that the command has started is in the channel, and is never read.
+            // The report that the service has started is in the channel, and is never read.
             try stage.killDaemon()
             try stage.waitForEnd()
             expectGone([child])
         }
 
-        @Test("a command that ignores SIGTERM is killed at the deadline")
+        @Test("the guard kills a service that ignores SIGTERM once the stop deadline has passed")
         func stubborn() throws {
             let stage = try GuardStage(
                 "trap '' TERM; echo $$ >$0/command; while :; do sleep 1; done")
@@ -81,7 +86,8 @@ extension RealProcesses {
             expectGone(processes)
         }
 
-        @Test("a process that left the command's session also gets the stop signal")
+        @Test(
+            "the guard also sends the stop signal to a process that has left the service's session")
         func politeness() throws {
             let stage = try GuardStage(
                 "setsid bash -c 'trap \"echo yes >$0/asked; exit\" TERM; echo $$ >$0/child; "
@@ -96,7 +102,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a command's exit status is reported unchanged, even 126 and 127",
+            "the guard reports the service's exit status unchanged, even 126 and 127",
             arguments: [UInt32(0), 1, 126, 127])
         func status(status: UInt32) throws {
             let stage = try GuardStage("exit \(status)")
@@ -119,7 +125,9 @@ extension RealProcesses {
             expectGone(processes)
         }
 
-        @Test("a daemon that only closed the channel is not announced as dead")
+        @Test(
+            "the guard does not announce the death of a raftd that has only closed its channel to the guard"
+        )
         func channelAlone() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.order(stage.will)
@@ -130,7 +138,9 @@ extension RealProcesses {
             try expectWill(stage)
         }
 
-        @Test("a guard frozen when its daemon died ends the command and sends the will on resuming")
+        @Test(
+            "a guard that was frozen when raftd died kills the service and announces the death once it resumes"
+        )
         func stopped() throws {
             let stage = try GuardStage("echo $$ >$0/command; sleep 1000")
             try stage.order(stage.will)
@@ -145,7 +155,7 @@ extension RealProcesses {
             expectGone(processes)
         }
 
-        @Test("a revoked will is not sent, though the daemon dies at once")
+        @Test("the guard sends no last will (death notice) if raftd revoked it just before dying")
         func revoked() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.order(stage.will)
@@ -155,7 +165,9 @@ extension RealProcesses {
             try stage.waitForEnd()
         }
 
-        @Test("the guard releases its socket after the will, so the address can be bound again")
+        @Test(
+            "after raftd dies, the guard exits and releases its socket, so that the address can be bound again"
+        )
         func socket() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.order(stage.will)
@@ -165,7 +177,9 @@ extension RealProcesses {
             #expect(socket.localAddress == stage.address)
         }
 
-        @Test("the clean-up runs after the command is gone, and before its end is reported")
+        @Test(
+            "the guard runs the cleanup command after the service has exited, and before it reports the exit"
+        )
         func cleanup() throws {
             let directory = try TemporaryDirectory()
             let stage = try GuardStage(
@@ -182,7 +196,7 @@ extension RealProcesses {
             #expect(directory.read("result").contains("No such process"))
         }
 
-        @Test("`ps` shows the guard as raftd-guard", .needs("ps"))
+        @Test("`ps` shows the guard process as raftd-guard", .needs("ps"))
         func name() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.wait(for: "it to be ready") { $0.reports == [.ready] }
@@ -190,7 +204,7 @@ extension RealProcesses {
             #expect(run.output.hasPrefix("raftd-guard     raftd-guard --guard "))
         }
 
-        @Test("killing only the guard also kills the command")
+        @Test("killing only the guard process also kills the service")
         func alone() throws {
             let stage = try GuardStage("echo $$ >$0/command; exec sleep 1000")
             let processes = try stage.start(writing: "command")

@@ -3,7 +3,7 @@ import Raft
 import RaftTesting
 import Testing
 
-/// A cluster of one peer, whose command is a script that runs in the cluster's directory.
+/// A single-peer cluster whose service is a script that runs in the cluster's directory.
 struct GuardedPeer {
     let cluster: Cluster
 
@@ -20,7 +20,7 @@ struct GuardedPeer {
         try cluster.startAll()
     }
 
-    /// The process whose ID the command writes into this file.
+    /// Waits until the service has written a process ID to this file, and returns the ID.
     func process(_ name: String) throws -> ProcessID {
         try cluster.wait(for: name, upTo: .seconds(5)) { _ in
             let text = cluster.directory.read(name)
@@ -28,7 +28,7 @@ struct GuardedPeer {
         }
     }
 
-    /// The peer's guard: its only child.
+    /// Returns the peer's guard process, which is its only child.
     func guardian() throws -> ProcessID {
         try #require(peer.processID?.children.first)
     }
@@ -38,7 +38,8 @@ struct GuardedPeer {
     }
 }
 
-/// A library that is loaded into every program before its `main`, like those of monitoring agents.
+/// A shared library for `LD_PRELOAD`, which is loaded into a program before its `main`, as
+/// monitoring agents are.
 final class PreloadedLibrary {
     private let directory: TemporaryDirectory
 
@@ -52,7 +53,8 @@ final class PreloadedLibrary {
 
     var path: String { directory.file("library.so") }
 
-    /// Hides the lists of children, like a kernel that was built without `CONFIG_PROC_CHILDREN`.
+    /// The source of a library that hides the `children` files in `/proc`, like a kernel that was
+    /// built without `CONFIG_PROC_CHILDREN`.
     static let withoutChildren = """
         #define _GNU_SOURCE
         #include <dlfcn.h>
@@ -72,7 +74,9 @@ final class PreloadedLibrary {
 
         """
 
-    /// Sets a variable before `main`, which moves the environment away from the arguments.
+    /// The source of a library that sets an environment variable before `main`.
+    ///
+    /// That moves the environment in memory, so that it no longer follows the arguments.
     static let settingVariable = """
         #include <stdlib.h>
         __attribute__((constructor)) static void inject(void) { setenv("AGENT", "here", 1); }

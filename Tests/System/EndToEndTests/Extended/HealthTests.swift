@@ -6,9 +6,9 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("The check of a command, and its clean-up")
+    @Suite("The service's health check and cleanup command")
     struct HealthTests {
-        /// Prepares peers whose commands run in the cluster's directory.
+        /// Prepares peers whose services run in the cluster's directory.
         private func cluster(of count: Int, _ arguments: String...) throws -> Cluster {
             var plan = ClusterPlan(raftd, peers: count)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
@@ -25,7 +25,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a service that fails its check is treated like a crashed one, as --on-exit says",
+            "a service that fails its health check is restarted or moved to another peer, as --on-exit specifies",
             .long,
             arguments: ["resign", "restart"])
         func failingCheck(policy: String) throws {
@@ -39,18 +39,20 @@ extension RealProcesses {
             try waitForCommand(.running, of: first.leader, in: cluster)
             try cluster.directory.write("", to: "sick-\(first.leader)")
             try waitForCommand(.failingCheck, of: first.leader, in: cluster)
-            let heir = try cluster.wait(for: "another run", upTo: .seconds(15)) { _ in
+            let nextPeer = try cluster.wait(for: "another run", upTo: .seconds(15)) { _ in
                 let runs = cluster.directory.read("runs").split(separator: "\n")
                 return runs.count > 1 ? UInt64(runs[1]).map { NodeID($0) } : nil
             }
-            #expect((heir == first.leader) == (policy == "restart"))
-            #expect(try cluster.waitForLeader().leader == heir)
-            try waitForCommand(.running, of: heir, in: cluster)
+            #expect((nextPeer == first.leader) == (policy == "restart"))
+            #expect(try cluster.waitForLeader().leader == nextPeer)
+            try waitForCommand(.running, of: nextPeer, in: cluster)
             let failing = cluster[first.leader].logged("commandUnhealthy")
             #expect(failing.map { $0.text("command") }.contains("/bin/bash"))
         }
 
-        @Test("--cleanup finishes before raftd answers any query, even after kill -9")
+        @Test(
+            "at startup, raftd answers no query until its --cleanup command has finished, also after kill -9"
+        )
         func cleanup() throws {
             let cluster = try cluster(
                 of: 1, "--cleanup",
@@ -87,7 +89,9 @@ extension RealProcesses {
             }
         }
 
-        @Test("--cleanup also runs after the guard is killed, before the command restarts")
+        @Test(
+            "if the guard process is killed, the --cleanup command runs before the service restarts"
+        )
         func cleanupAfterGuard() throws {
             let cluster = try cluster(
                 of: 1, "--cleanup", "echo cleaned >>steps", "--", "/bin/bash", "-c",
@@ -103,7 +107,7 @@ extension RealProcesses {
             try wait(for: "cleaned\nrun\ncleaned\nrun\n")
         }
 
-        @Test("a raftd whose address is in use does not run --cleanup")
+        @Test("raftd does not run its --cleanup command if its address is already in use")
         func cleanupOfAnother() throws {
             let cluster = try cluster(of: 1, "--cleanup", "echo begun >>steps")
             let holder = try UDPSocket(boundTo: cluster.peers[0].address)
@@ -119,7 +123,9 @@ extension RealProcesses {
             #expect(cluster.directory.read("steps") == "")
         }
 
-        @Test("SIGTERM stops raftd without waiting for its initial clean-up")
+        @Test(
+            "raftd exits on SIGTERM without waiting for the --cleanup command that it runs at startup"
+        )
         func stoppedCleanup() throws {
             let cluster = try cluster(of: 1, "--cleanup", "echo begun >>steps; exec sleep 1000")
             let peer = cluster.peers[0]
@@ -131,7 +137,7 @@ extension RealProcesses {
             #expect(try cluster.waitForExit(of: peer.id, upTo: .seconds(5)) == .status(0))
         }
 
-        @Test("a clean-up that fails before the peer listens is an error in the log")
+        @Test("raftd logs an error if its --cleanup command fails at startup")
         func failingCleanup() throws {
             let cluster = try cluster(of: 1, "--cleanup", "exit 3")
             try cluster.startAll()

@@ -32,18 +32,20 @@ extension PeerProcess {
 }
 
 extension RealProcesses {
-    @Suite("Clusters with keys")
+    @Suite("Clusters with signing keys")
     struct KeyedClusterTests {
-        /// The machine on which the operator types.
+        /// The peer on whose machine the operator runs `raftctl`.
         private let machine = NodeID(1)
 
-        @Test("a killed leader is replaced as soon as its guard reports the death")
+        @Test(
+            "in a cluster with signing keys, a killed leader is replaced as soon as its guard reports the death"
+        )
         func kill() throws {
             let cluster = try startedKeyedCluster(3, timing: .patient)
             var known = try cluster.waitForLeader()
             for _ in 1...5 {
-                // Wait until the guard has a will, whose signatures need the sessions of the
-                // followers.
+                // Wait until the guard has a last will (the death notice that it sends if raftd
+                // dies). Signing the last will requires a session with each follower.
                 try cluster.expectUnchanged(known, for: .milliseconds(300))
                 let next = try killed(known, in: cluster)
                 #expect(next.term == known.term.next)
@@ -53,7 +55,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("the leader hands over on SIGTERM")
+        @Test("in a cluster with signing keys, the leader hands over leadership on SIGTERM")
         func terminate() throws {
             let cluster = try startedKeyedCluster(3)
             let first = try cluster.waitForLeader()
@@ -64,7 +66,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a key is rotated without a change of leader: add it, put it first, remove the old one",
+            "the signing key can be rotated peer by peer without a change of leader",
             .long)
         func rotation() throws {
             let old = try generatedKey()
@@ -84,11 +86,13 @@ extension RealProcesses {
             try cluster.expectUnchanged(leadership, for: .seconds(1))
             #expect(try ![signer, nil].contains(commonKey(seenBy: person)))
             #expect(cluster.peers.flatMap(\.distrust) == [])
-            // The will must be signed with the new key too.
+            // The last will must be signed with the new key too.
             _ = try killed(leadership, in: cluster)
         }
 
-        @Test("a peer that a rotation skips rejects the others, and returns without an election")
+        @Test(
+            "a peer that missed a key rotation rejects datagrams, and rejoins without an election once it has the key"
+        )
         func skipped() throws {
             let old = TestKey.old
             let new = TestKey.new
@@ -119,7 +123,8 @@ extension RealProcesses {
             String(try ProgramRun(raftctl, ["keygen"]).output.dropLast())
         }
 
-        /// Expects that all peers sign with one key, and returns its name; `nil` if no peer signs.
+        /// Expects that all peers sign with the same key, and returns its name, or `nil` if no peer
+        /// signs.
         private func commonKey(seenBy person: Operator) throws -> String? {
             let keys = try person.state(on: machine).map(\.key)
             #expect(Set(keys).count == 1)
@@ -128,8 +133,9 @@ extension RealProcesses {
 
         /// Kills a leader, and returns its successor.
         ///
-        /// The successor must take over when the guard's will arrives, before it suspects the
-        /// leader. It must also report that the leader died.
+        /// The successor must take over when the last will arrives from the old leader's guard,
+        /// before any timeout makes it suspect the leader. It must also report the leader's death
+        /// as the cause of the election.
         private func killed(_ old: LeaderAndTerm, in cluster: Cluster) throws -> LeaderAndTerm {
             func suspicions(of id: NodeID) -> Int { cluster[id].logged("leaderSuspected").count }
             let before = cluster.others(than: old.leader).map { ($0, suspicions(of: $0)) }
@@ -157,7 +163,9 @@ extension RealProcesses {
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }
 
-        @Test("a peer with keys and one without reject each other, and each logs that once")
+        @Test(
+            "a peer with a signing key and peers without one reject each other, and log the mismatch once"
+        )
         func mixed() throws {
             let secrets = try TemporaryDirectory()
             let path = try secrets.write(TestKey.old, to: "cluster.key", isSecret: true)
@@ -181,7 +189,9 @@ extension RealProcesses {
             }
         }
 
-        @Test("keys are switched on in a running cluster without a change of leader")
+        @Test(
+            "signing keys can be enabled by a rolling restart, in which only the leader's restart causes an election"
+        )
         func switchedOn() throws {
             let stage = try ServiceStage(peers: 3)
             let cluster = stage.cluster
@@ -206,7 +216,9 @@ extension RealProcesses {
             #expect(cluster.peers.flatMap(\.distrust) == [])
         }
 
-        @Test("an invalid key file gives status 78 and advice, both at startup and with --check")
+        @Test(
+            "raftd explains an invalid key file and exits with status 78, both at startup and with --check"
+        )
         func refusedStart() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.keys = ["12"]
@@ -255,7 +267,8 @@ extension RealProcesses {
                 let process = try #require(cluster.peers[0].processID)
                 let run = try ProgramRun("stat", ["-c", "%u", "/proc/\(process)/mem"])
                 #expect(run.output == "\(owner)\n")
-                // Its guard, which starts the command, has no key, so its memory is not protected.
+                // The guard process, which starts the service, has no key, so its memory is not
+                // protected.
                 let guardian = try #require(process.children.first)
                 let other = try ProgramRun("stat", ["-c", "%u", "/proc/\(guardian)/mem"])
                 #expect(other.output == "65534\n")

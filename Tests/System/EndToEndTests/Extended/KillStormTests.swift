@@ -6,13 +6,15 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    /// `kill -9` and restarts at random instants of elections.
+    /// Kills peers with `kill -9` at random moments during elections, and restarts them.
     ///
-    /// `RAFT_ONLY=EndToEnd RAFT_KILLS=1000 swift test --filter KillStorm` is the long run.
+    /// For a long run, use:
+    /// `RAFT_ONLY=EndToEnd RAFT_KILLS=1000 swift test --filter KillStorm`
     @Suite("KillStorm")
     struct KillStormTests {
         @Test(
-            "No promise is broken, however often peers are killed in the middle of elections", .long
+            "elections stay safe although peers are repeatedly killed and restarted in the middle of them",
+            .long
         )
         func storm() throws {
             var storm = try KillStorm(kills: parameter("RAFT_KILLS", default: 30))
@@ -24,8 +26,10 @@ extension RealProcesses {
     }
 }
 
-/// Five peers: their leader is killed to cause an election, and others are killed during it.
+/// A cluster of five peers, in which the leader is killed to cause an election, and more peers are
+/// killed during that election.
 private struct KillStorm {
+    /// Checks all datagrams and status reports for violations of Raft's election rules.
     private(set) var record = TrafficChecker()
     private(set) var kills = 0
 
@@ -33,11 +37,11 @@ private struct KillStorm {
     private let cluster: Cluster
     private let proxy: DatagramProxy
 
-    init(kills wanted: Int) throws {
+    init(kills: Int) throws {
         var plan = ClusterPlan(raftd, peers: 5)
         plan.isProxied = true
         plan.timing = Timing(electionTimeout: .milliseconds(200) ... .milliseconds(300))
-        self.wanted = wanted
+        wanted = kills
         cluster = try Cluster(plan)
         proxy = try #require(cluster.proxy)
     }
@@ -47,7 +51,8 @@ private struct KillStorm {
             + "\(record.leaderCount) of them led, \(record.violations.count) violations"
     }
 
-    /// Kills the wanted number of peers, and expects that the cluster recovers.
+    /// Kills peers until the target number of kills is reached, and expects that the cluster
+    /// recovers.
     mutating func run() throws {
         try cluster.startAll()
         proxy.setAll(LinkQuality(loss: 0.05, delay: .zero ... .milliseconds(3)))
@@ -60,11 +65,11 @@ private struct KillStorm {
 
     private mutating func holdElection() throws {
         if let leader = try leader() { try kill(leader) }
-        let isAsked = try serve(for: .seconds(1)) { datagram in
+        let hasElectionStarted = try serve(for: .seconds(1)) { datagram in
             guard case .requestVote(let request) = datagram.message else { return false }
             return !request.isPreVote
         }
-        if isAsked { try serve(for: .microseconds(Int.random(in: 0...4_000))) }
+        if hasElectionStarted { try serve(for: .microseconds(Int.random(in: 0...4_000))) }
         for victim in cluster.runningIDs.shuffled().prefix(Int.random(in: 1...2)) {
             try kill(victim)
         }
@@ -85,7 +90,8 @@ private struct KillStorm {
         kills += 1
     }
 
-    /// Lets time pass, up to this limit or until such a datagram has reached the proxy.
+    /// Runs the cluster for this duration, or until an awaited datagram has reached the proxy, and
+    /// returns whether one has.
     @discardableResult
     private mutating func serve(
         for duration: Duration, until isAwaited: (CapturedDatagram) -> Bool = { _ in false }
@@ -96,12 +102,13 @@ private struct KillStorm {
         } ?? false
     }
 
-    /// Records everything new, and returns the datagrams.
+    /// Passes the reports and all newly captured datagrams to the checker, and returns the
+    /// datagrams.
     @discardableResult
     private mutating func noteEverything(_ reports: Cluster.Reports) -> [CapturedDatagram] {
         for report in reports.values {
-            guard let asked = cluster.lastQueryTime(of: report.id) else { continue }
-            record.record(report, requestedAt: asked)
+            guard let queryTime = cluster.lastQueryTime(of: report.id) else { continue }
+            record.record(report, requestedAt: queryTime)
         }
         let captured = proxy.takeCaptured()
         for datagram in captured { record.record(datagram) }

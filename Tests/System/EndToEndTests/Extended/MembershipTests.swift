@@ -5,7 +5,7 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    @Suite("Peers are added, removed and moved as the manual says")
+    @Suite("Adding, removing and moving peers by the procedures in the manual")
     struct MembershipTests {
         private let stage: ServiceStage
         private let person: Operator
@@ -17,7 +17,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a cluster grows from three peers to five and shrinks again, with one command at a time",
+            "the service never runs twice at once while a cluster grows from three peers to five and shrinks again",
             .long
         )
         func growAndShrink() throws {
@@ -35,7 +35,9 @@ extension RealProcesses {
             expectOneCommandAtATime()
         }
 
-        @Test("a peer moves to another address with its data, and the others keep a leader")
+        @Test(
+            "a peer can move to another address with its data while the other peers keep electing a leader"
+        )
         func move() throws {
             let members = ids(1...3)
             let moved = NodeID(2)
@@ -50,7 +52,9 @@ extension RealProcesses {
             expectOneCommandAtATime()
         }
 
-        @Test("raftctl names a peer that returns with an old file, and the others keep a leader")
+        @Test(
+            "raftctl state names a peer that returns with an old peer list, and the other peers agree on the leader"
+        )
         func oldFile() throws {
             let members = ids(3...5)
             let old = NodeID(5)
@@ -75,9 +79,10 @@ extension RealProcesses {
             }
         }
 
-        /// Stops a peer, if there is one, after it has handed over.
+        /// Stops the given peer, if any, after transferring leadership away from it.
         ///
-        /// - Returns: The other members in the order of their restarts, the leader last.
+        /// - Returns: The remaining members in the order in which to restart them, with the leader
+        ///   last.
         private func stop(_ gone: NodeID?, among members: [NodeID]) throws -> [NodeID] {
             var leader = try person.settle(on: members[0]).leader
             if leader == gone {
@@ -88,7 +93,8 @@ extension RealProcesses {
             return members.filter { $0 != gone && $0 != leader } + [leader].filter { $0 != gone }
         }
 
-        /// Each run begins in a later term, unless the same leader has started the command again.
+        /// Expects that the service never ran twice at once, and that each run began in a later
+        /// term, unless the same leader restarted the service.
         private func expectOneCommandAtATime() {
             stage.expectNeverTwo()
             let runs = stage.runs

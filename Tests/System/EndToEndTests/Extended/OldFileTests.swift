@@ -11,10 +11,11 @@ extension RealProcesses {
         private let three = [NodeID(1), NodeID(2), NodeID(3)]
 
         @Test(
-            "in a fixed cluster of five, two peers that return with an old file of three elect no leader",
+            "two of five peers elect no leader after restarting with an old cluster file that lists only three peers",
             .long)
         func oldFile() throws {
-            // The cluster stays fixed, because peer 5 never answers.
+            // Peer 5 never responds, so the cluster saves no membership record, and its members are
+            // fixed by the cluster file.
             let cluster = try Cluster(ClusterPlan(raftd, peers: 5))
             for peer in cluster.peers.prefix(4) { try peer.start() }
             try cluster.waitForLeader()
@@ -43,7 +44,9 @@ extension RealProcesses {
             try cluster.waitForLeader()
         }
 
-        @Test("a cluster grows by two peers with only a stop, a new file and a start")
+        @Test(
+            "a cluster grows from three peers to five if all peers are stopped and started with the new cluster file"
+        )
         func stopAllStartAll() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 5))
             for id in three {

@@ -7,7 +7,7 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("Peers that do not want to lead")
+    @Suite("Draining, priorities, resigning and reloading")
     struct OperatingTests {
         private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> ProgramRun {
             try ProgramRun(
@@ -15,7 +15,9 @@ extension RealProcesses {
                 arguments + ["--config", cluster.configurationPath, "--timeout", "5000"])
         }
 
-        @Test("a drained leader hands over, and does not lead again, even after kill -9")
+        @Test(
+            "a drained leader hands over, and does not lead again until it is undrained, even after kill -9"
+        )
         func drain() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -32,7 +34,8 @@ extension RealProcesses {
             try cluster[first.leader].kill()
             try cluster[first.leader].start()
             #expect(try cluster.waitForLeader() == second)
-            // The leader dies: the third peer takes over, although the drained one precedes it.
+            // When the leader dies, the third peer takes over, although the drained peer would
+            // otherwise come first.
             try cluster[second.leader].kill()
             let third = try cluster.waitForLeader(after: second.term)
             #expect(third.leader != first.leader)
@@ -42,7 +45,7 @@ extension RealProcesses {
                 again.output
                     == "peer \(first.leader) may lead; peer \(third.leader) leads term "
                     + "\(third.term)\n")
-            // The leader learns that from the next reply.
+            // The leader learns about the undrain from the peer's next reply.
             try cluster.expectUnchanged(third, for: .milliseconds(300))
             let transfer = try raftctl(cluster, "transfer", "--to", "\(first.leader)")
             #expect(transfer.exit == .status(0), "\(transfer.error)")
@@ -50,7 +53,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "a hand-over waits for the command to exit, unless --timeout is shorter", .long,
+            "raftctl drain and transfer wait for a slow service to exit, and fail if --timeout expires first",
+            .long,
             arguments: [["drain"], ["transfer"]])
         func slowService(command: [String]) throws {
             var plan = ClusterPlan(raftd, peers: 3)
@@ -79,8 +83,8 @@ extension RealProcesses {
             let short = try run(first, "--timeout", "500")
             #expect(short.exit == .status(1), "\(short.output)")
             let second = try cluster.waitForLeader(after: first.term)
-            let patient = try run(try begin())
-            #expect(patient.exit == .status(0), "\(patient.error)")
+            let withDefaultTimeout = try run(try begin())
+            #expect(withDefaultTimeout.exit == .status(0), "\(withDefaultTimeout.error)")
             #expect(try cluster.waitForLeader(after: second.term).leader != second.leader)
         }
 
@@ -106,7 +110,8 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader(after: leadership.term).leader == other)
         }
 
-        @Test("SIGHUP reloads the log level, and names the changes that need a restart")
+        @Test(
+            "on SIGHUP, raftd reloads the log level and logs which changed settings need a restart")
         func reload() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -139,14 +144,16 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader() == next)
             expectLevel("warning", try reload(with(#""logLevel":"warning""#)))
             for refusal in try reload("{", until: "configurationRefused") {
-                let words = ".json: line 1, column 2: expected"
-                #expect(refusal.text("detail")?.contains(words) == true, "\(refusal)")
+                let expectedDetail = ".json: line 1, column 2: expected"
+                #expect(refusal.text("detail")?.contains(expectedDetail) == true, "\(refusal)")
             }
             expectLevel("info", try reload(file))
             try cluster.expectUnchanged(next, for: .milliseconds(300))
         }
 
-        @Test("witnesses elect the only eligible peer, and no leader while it is down")
+        @Test(
+            "peers with priority 0 elect the only eligible peer, and elect no leader while that peer is down"
+        )
         func witnesses() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.priorities = [NodeID(2): 0, NodeID(3): 0]
@@ -165,9 +172,10 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader(after: first.term).leader == first.leader)
         }
 
-        /// The hand-over after 30 s is left to the tests of the server, which has no real clock.
+        /// The hand-over to the preferred peer after 30 s is covered by the server's tests, which
+        /// use a simulated clock.
         @Test(
-            "a peer runs with the preempt of its file; a preferred peer that returns follows at first",
+            "a restarted peer with the highest priority rejoins as a follower, whether or not preempt is set",
             arguments: [false, true])
         func preferred(isPreempting: Bool) throws {
             let favourite = NodeID(3)
@@ -180,7 +188,7 @@ extension RealProcesses {
             for id in cluster.ids { try cluster.directory.write(file, to: "cluster-\(id).json") }
             try cluster.startAll()
             try cluster.waitUntilAllMayVote()
-            // The other two started before it, so one of them may have been elected.
+            // The other two peers started earlier, so one of them may have been elected.
             if try cluster.waitForLeader().leader != favourite {
                 #expect(try raftctl(cluster, "transfer", "--to", "\(favourite)").exit == .status(0))
             }
@@ -192,7 +200,8 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader() == second)
             try cluster.expectUnchanged(second, for: .milliseconds(300))
 
-            // A peer computes its digest from the settings that it decides by.
+            // A peer computes its digest from the settings that it really uses, so the digest shows
+            // that it has read `preempt` from its file.
             let addresses = cluster.peers.map { ($0.id, "\($0.address)") }
             let expected = ConfigurationDigest(
                 cluster.configuration.membership, plan.timing,
@@ -204,7 +213,9 @@ extension RealProcesses {
             #expect(digests.map { $0?.layout } == Array(repeating: expected.layout, count: 3))
         }
 
-        @Test("--on-exit resign: two broken machines do not keep the healthy one from leading")
+        @Test(
+            "with --on-exit resign, leadership moves to the only peer on which the service keeps running"
+        )
         func resign() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
@@ -221,7 +232,8 @@ extension RealProcesses {
             let leadership = try cluster.waitForLeader()
             #expect(leadership.leader == NodeID(3))
             #expect(runs == "\(leadership.term)\n")
-            // Each of the others tried at most once: a peer that has resigned comes last.
+            // Each of the other peers tried at most once, because a peer that has resigned comes
+            // last in the next election.
             let tries = cluster.directory.read("tries").split(separator: "\n").map(String.init)
             #expect(Set(tries).count == tries.count, "\(tries)")
             try cluster.expectUnchanged(leadership, for: .seconds(2))

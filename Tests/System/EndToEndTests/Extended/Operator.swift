@@ -6,14 +6,14 @@ import RaftTesting
 import Testing
 
 extension Cluster {
-    /// Writes a machine's `cluster.json` with only these peers.
+    /// Writes one machine's `cluster.json`, which lists only the given peers.
     ///
     /// - Parameters:
-    ///   - id: The peer of the machine.
-    ///   - members: The peers in the file.
-    ///   - moved: A peer that has another port than at first.
-    ///   - fields: More fields, each followed by a comma.
-    /// - Throws: the error of the system.
+    ///   - id: The peer that runs on the machine.
+    ///   - members: The peers to list in the file.
+    ///   - moved: A peer to list with a different port than it had originally.
+    ///   - fields: Additional JSON fields, each followed by a comma.
+    /// - Throws: An error if the file cannot be written.
     func configure(
         _ id: NodeID, peers members: [NodeID], moved: NodeID? = nil, fields: String = ""
     ) throws {
@@ -29,14 +29,14 @@ extension Cluster {
             to: "cluster-\(id).json")
     }
 
-    /// Ends a peer with SIGTERM, and expects the status 0.
+    /// Stops a peer with SIGTERM, and expects that it exits with status 0.
     func stop(_ id: NodeID) throws {
         self[id].send(.terminate)
         #expect(try waitForExit(of: id, upTo: .seconds(20)) == .status(0))
     }
 }
 
-/// An operator who runs `raftctl` on each machine, with the `cluster.json` of that machine.
+/// A simulated operator, who runs `raftctl` on each machine with that machine's own `cluster.json`.
 final class Operator {
     let cluster: Cluster
     private var lastTerm = Term.zero
@@ -55,9 +55,9 @@ final class Operator {
 
     init(of cluster: Cluster) { self.cluster = cluster }
 
-    func run(_ words: String..., on id: NodeID) throws -> ProgramRun {
+    func run(_ arguments: String..., on id: NodeID) throws -> ProgramRun {
         let file = cluster.directory.file("cluster-\(id).json")
-        return try ProgramRun(raftctl, words + ["--config", file], upTo: .seconds(60))
+        return try ProgramRun(raftctl, arguments + ["--config", file], upTo: .seconds(60))
     }
 
     func state(on id: NodeID) throws -> [Peer] {
@@ -65,8 +65,10 @@ final class Operator {
         return try JSONDecoder().decode([Peer].self, from: Data(output.utf8))
     }
 
-    /// Waits until all peers of a machine's file follow one leader and may vote, and the command
-    /// runs; expects that the term has not gone down.
+    /// Waits until all peers in a machine's cluster file follow the same leader and may vote, and
+    /// the service is running.
+    ///
+    /// Also expects that the term has not decreased since the last call.
     @discardableResult
     func settle(on id: NodeID) throws -> LeaderAndTerm {
         let found = try cluster.wait(for: "all peers to agree", upTo: .seconds(30)) { _ in

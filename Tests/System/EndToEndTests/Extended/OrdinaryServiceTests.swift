@@ -7,7 +7,7 @@ import Testing
 extension RealProcesses {
     @Suite("Common ways to start a service")
     struct OrdinaryServiceTests {
-        /// Takes some time to save its data when it is asked to end.
+        /// A service that takes some time to save its data when it is asked to stop.
         ///
         /// The reader of its output may exit first. The shell then reports the end of `sleep` to a
         /// closed pipe, and must survive the SIGPIPE.
@@ -19,7 +19,7 @@ extension RealProcesses {
             """
 
         @Test(
-            "A service gets time to save its data, however it was started",
+            "a service gets time to save its data on shutdown, even behind a shell, a pipeline, flock or setsid",
             arguments: [
                 "sh ./service.sh; echo ended", "sh ./service.sh 2>&1 | cat",
                 "flock lock sh ./service.sh; true", "setsid sh ./service.sh & wait",
@@ -34,7 +34,9 @@ extension RealProcesses {
             #expect(!process.exists)
         }
 
-        @Test("A process that left the command's session ends even if the kernel lists no children")
+        @Test(
+            "a process that left the service's session is killed even if /proc has no lists of child processes"
+        )
         func hiddenChildren() throws {
             let kernel = try PreloadedLibrary(PreloadedLibrary.withoutChildren)
             let stage = try GuardedPeer(
@@ -53,14 +55,17 @@ extension RealProcesses {
             #expect(stage.peer.logged("commandLingers").isEmpty)
         }
 
-        @Test("A library that sets a variable before main does not hide the command line")
+        @Test(
+            "raftd still reads its arguments if a preloaded library sets an environment variable before main"
+        )
         func preloadedLibrary() throws {
             let agent = try PreloadedLibrary(PreloadedLibrary.settingVariable)
             let stage = try GuardedPeer("echo $$ >command; exec sleep 1000", preloading: agent)
             #expect(try stage.process("command").exists)
         }
 
-        @Test("Output of a command or hook without a final newline does not corrupt log events")
+        @Test(
+            "output of a service or hook without a final newline does not corrupt raftd's JSON log")
         func unfinishedLine() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.arguments = [

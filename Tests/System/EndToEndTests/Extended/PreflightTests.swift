@@ -19,7 +19,9 @@ extension RealProcesses {
                 to: "cluster.json")
         }
 
-        @Test("--check prints one line for each startup check, and starts nothing")
+        @Test(
+            "raftd --check prints one line for each startup check, and does not create the data directory"
+        )
         func check() throws {
             let holder = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             let path = try configure(at: "\(holder.localAddress)")
@@ -28,7 +30,8 @@ extension RealProcesses {
                 raftd,
                 ["--config", path, "--id", "1", "--data-dir", data, "--check", "--", "./no-such"])
             #expect(run.exit == .status(78))
-            // On a machine with the package, root also learns what the unit cannot read.
+            // If the package is installed on this machine, root also gets warnings about files that
+            // the systemd unit cannot read.
             let lines = run.output.split(separator: "\n").filter {
                 !$0.contains("the unit cannot")
             }
@@ -46,7 +49,9 @@ extension RealProcesses {
             #expect(!FileUtilities.exists(data))
         }
 
-        @Test("Without --data-dir it uses its unit's directory, unless it has run in another one")
+        @Test(
+            "without --data-dir, raftd uses systemd's STATE_DIRECTORY, unless ./raft-data already has the peer's data"
+        )
         func stateDirectory() throws {
             let path = try configure()
             func check(_ variable: String) throws -> String {
@@ -69,7 +74,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "--check reports shell commands that cannot run, and ignores empty ones",
+            "raftd --check reports a --cleanup or --on-change command that cannot run, and ignores an empty one",
             arguments: [
                 ("./no-such --all", "✗ --cleanup ./no-such: not found, or not executable\n"),
                 ("no-such-program", "✗ --cleanup no-such-program: not found, or not executable\n"),
@@ -95,7 +100,9 @@ extension RealProcesses {
             }
         }
 
-        @Test("--check detects a command line passed as one argument, and says how to fix it")
+        @Test(
+            "raftd --check detects a whole command line passed as one argument, and says how to fix it"
+        )
         func commandInOneWord() throws {
             let path = try configure()
             let run = try ProgramRun(
@@ -111,7 +118,9 @@ extension RealProcesses {
                         + "of their own, or use /bin/sh -c\n"))
         }
 
-        @Test("--check warns if the lease is too short for the clean-up")
+        @Test(
+            "raftd --check suggests a longer election timeout if the lease leaves too little time for --cleanup"
+        )
         func checkedTiming() throws {
             let path = try configure(fields: #""electionTimeoutMilliseconds": [200, 300], "#)
             let arguments = ["--config", path, "--data-dir", directory.file("data"), "--check"]
@@ -123,7 +132,9 @@ extension RealProcesses {
             #expect(!plain.output.contains(warning))
         }
 
-        @Test("--check reports which peer owns the data directory, and whether it is running")
+        @Test(
+            "raftd --check reports which peer owns the data directory, and whether that peer is running"
+        )
         func checkedDirectory() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 2))
             let data = cluster.directory.file("data-1")
@@ -145,7 +156,7 @@ extension RealProcesses {
             #expect(other.exit == .status(78))
             #expect(other.output.contains("\(belongs), not to peer 2 of"), "\(other.output)")
             for id in cluster.ids { try cluster[id].kill() }
-            // The guard releases the directory after it has sent the will.
+            // The guard process releases the directory only after it has announced raftd's death.
             try cluster.wait(for: "nobody to use the directory", upTo: .seconds(5)) { _ in
                 let stopped = try check(1)
                 let idle = "✓ data directory \(data): that of peer 1 of cluster test\n"

@@ -5,17 +5,17 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    @Suite("A peer for tests in other languages")
+    @Suite("raftlab, a peer for tests in other languages")
     struct RaftlabTests {
-        @Test("it applies commands in order, and begins with its snapshot after a restart")
+        @Test("raftlab applies commands in order, and restores its snapshot first after a restart")
         func snapshot() throws {
             let lab = try Lab(peers: 1)
             let peer = lab.peers[0]
             while try lab.ask(peer, "state", "{}", "state")["isLeader"] != .bool(true) {}
             for (index, command) in ["one", "two", "three"].enumerated() {
                 let text = Base64.encode(Array(command.utf8))
-                let answer = try lab.ask(peer, "propose", #"{"command":"\#(text)"}"#, "proposed")
-                #expect(answer["index"] == .number("\(index + 1)"))
+                let response = try lab.ask(peer, "propose", #"{"command":"\#(text)"}"#, "proposed")
+                #expect(response["index"] == .number("\(index + 1)"))
             }
             try lab.run { peer.events == ["applied 1 one", "applied 2 two", "applied 3 three"] }
             let state = Base64.encode(Array("one and two".utf8))
@@ -24,7 +24,7 @@ extension RealProcesses {
             try lab.run { peer.events == ["installed 2 one and two", "applied 3 three"] }
         }
 
-        @Test("peers form a cluster when their datagrams are relayed to each other")
+        @Test("three raftlab peers apply the same command when the test relays their datagrams")
         func cluster() throws {
             let lab = try Lab(peers: 3)
             let command = Base64.encode(Array("same".utf8))
@@ -36,7 +36,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "it exits with 64 on an invalid input line",
+            "raftlab exits with status 64 on an invalid input line",
             arguments: ["nonsense", #"{"states":{}}"#, #"{"receive":{"from":9,"datagram":""}}"#])
         func unreadable(line: String) throws {
             let lab = try Lab(peers: 1)
@@ -44,7 +44,7 @@ extension RealProcesses {
             #expect(try lab.peers[0].end() == .status(64))
         }
 
-        @Test("it exits with 0 at the end of its input")
+        @Test("raftlab exits with status 0 at the end of its input")
         func end() throws {
             let lab = try Lab(peers: 1)
             lab.peers[0].closeInput()
@@ -53,7 +53,7 @@ extension RealProcesses {
     }
 }
 
-/// The network and the service of some peers.
+/// A group of `raftlab` processes, for which the test acts as the network and as the application.
 private struct Lab {
     let peers: [LabPeer]
     private let limit = Instant.now + .seconds(20)
@@ -80,18 +80,18 @@ private struct Lab {
         }
     }
 
-    /// Sends a request to a peer, and waits for the answer.
+    /// Sends a request to a peer, and waits for the response with the given name.
     func ask(
-        _ peer: LabPeer, _ question: String, _ fields: String, _ answer: String
+        _ peer: LabPeer, _ requestName: String, _ fields: String, _ responseName: String
     ) throws -> JSONValue {
         peer.answers = []
-        try peer.tell("{\"\(question)\":\(fields)}")
-        try run { peer.answers.contains { $0[answer] != nil } }
-        return try #require(peer.answers.lazy.compactMap { $0[answer] }.first)
+        try peer.tell("{\"\(requestName)\":\(fields)}")
+        try run { peer.answers.contains { $0[responseName] != nil } }
+        return try #require(peer.answers.lazy.compactMap { $0[responseName] }.first)
     }
 }
 
-/// A process of `raftlab`.
+/// One `raftlab` process, which the test drives with JSON lines on its standard input and output.
 private final class LabPeer {
     let id: String
     private let ids: [String]
@@ -101,7 +101,7 @@ private final class LabPeer {
     private var output: FileDescriptor
     private var unread: [UInt8] = []
 
-    /// The events that the peer has reported to its service.
+    /// The applied commands and installed snapshots that the peer has reported since it started.
     private(set) var events: [String] = []
     var answers: [JSONValue] = []
 
@@ -116,15 +116,15 @@ private final class LabPeer {
         try start()
     }
 
-    /// Kills the process, if there is one, and starts the next one.
+    /// Starts a new process, after killing the previous one if there is one.
     func start() throws {
         process = nil
         events = []
         unread = []
-        var there = try Pipe()
-        var back = try Pipe()
-        let reader = there.takeReader()
-        let writer = back.takeWriter()
+        var inputPipe = try Pipe()
+        var outputPipe = try Pipe()
+        let reader = inputPipe.takeReader()
+        let writer = outputPipe.takeWriter()
         try writer.makeBlocking()
         process = try ChildProcess(
             LaunchConfiguration(
@@ -135,11 +135,13 @@ private final class LabPeer {
                     "\(directory.path)/\(id)",
                 ], standardOutput: writer.rawValue, inheritedDescriptors: [reader.rawValue],
                 diesWithParent: true))
-        input = there.takeWriter()
-        output = back.takeReader()
+        input = inputPipe.takeWriter()
+        output = outputPipe.takeReader()
     }
 
-    /// Writes a line; a pipe that is full loses it, as a network does.
+    /// Writes a line to the peer's input.
+    ///
+    /// If the pipe is full, the line is lost, as it could be on a network.
     func tell(_ line: String) throws { _ = try input?.write(Array("\(line)\n".utf8)[...]) }
 
     func closeInput() { input = nil }
@@ -169,7 +171,7 @@ private final class LabPeer {
 }
 
 extension JSONValue {
-    /// The index of an event, and its bytes as text.
+    /// Returns the index of an event, followed by its Base64 field `key` decoded as text.
     fileprivate func text(_ key: String) -> String {
         guard case .string(let text)? = self[key], case .number(let index)? = self["index"],
             let bytes = Base64.decode(text)

@@ -6,14 +6,15 @@ import Testing
 
 @testable import RaftPOSIX
 
-/// Three peers, and a `raftctl serve` for their leader.
+/// A cluster of three peers, and a `raftctl serve` web server for its leader.
 final class ServeStage {
     private let cluster: Cluster
     private let leadership: LeaderAndTerm
     private let server: ChildProcess
     private let address: SocketAddress
 
-    /// The server's open files, and its resident memory in kibibytes, before its first client.
+    /// The server's number of open files, and its resident memory in kibibytes, before its first
+    /// client.
     private var atFirst = (files: 0, memory: 0)
 
     /// Starts the peers, and a server that may open this many files.
@@ -33,13 +34,14 @@ final class ServeStage {
         SignalPipe.ignoreBrokenPipes()
     }
 
-    /// Opens a connection from an address of the loopback interface, and sends a text.
+    /// Opens a connection from this loopback address, and sends the text.
     func send(_ text: String, from host: String = "127.0.0.1") throws -> WebConnection {
         let source = try #require(SocketAddress(host: host, port: 0))
         return try WebConnection(from: source, to: address, sending: text)
     }
 
-    /// The status of the response to a text; `nil` if the connection ends without one.
+    /// Sends the text, and returns the HTTP status of the response, or `nil` if the connection ends
+    /// without a response.
     func status(of text: String, from host: String = "127.0.0.1") throws -> Int? {
         let connection = try send(text, from: host)
         connection.endWriting()
@@ -50,7 +52,8 @@ final class ServeStage {
         return status
     }
 
-    /// Expects that the clients, which are gone, have left no trace in the server or the cluster.
+    /// Expects that the disconnected clients have leaked no files or memory in the server, and have
+    /// not caused an election.
     func expectUnharmed() throws {
         // The server may have opened some files to query the peers.
         try cluster.wait(for: "the server to close its connections", upTo: .seconds(20)) { _ in
@@ -84,7 +87,7 @@ final class WebConnection {
 
     func endWriting() { socket.endWriting() }
 
-    /// Reads until the connection ends, or until the text so far is enough.
+    /// Reads until the connection ends, or until `isEnough` accepts the text received so far.
     func read(until isEnough: (String) -> Bool = { _ in false }) throws -> String {
         let end = Instant.now + .seconds(20)
         var text = ""
@@ -96,7 +99,8 @@ final class WebConnection {
         return text
     }
 
-    /// Whether another event comes after those that have already arrived.
+    /// Discards the server-sent events that have already arrived, and returns whether another one
+    /// follows.
     func getsEvents() throws -> Bool {
         while try isReadable(until: .zero) {
             if try socket.read(maximumBytes: 1 << 16) == .ended { return false }

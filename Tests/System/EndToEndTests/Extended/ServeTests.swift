@@ -1,7 +1,7 @@
 import RaftPOSIX
 import Testing
 
-/// A valid request, after which the connection is kept.
+/// Returns a valid HTTP request that keeps the connection open.
 private func get(_ path: String, host: String = "localhost") -> String {
     "GET \(path) HTTP/1.1\r\nHost: \(host)\r\n\r\n"
 }
@@ -11,7 +11,9 @@ extension RealProcesses {
     struct ServeTests {
         private static let start = "GET / HTTP/1.1\r\nHost: a\r\n"
 
-        /// Invalid requests and their statuses; without a whole line, there is no response.
+        /// Invalid requests, each with the expected HTTP status.
+        ///
+        /// The status is `nil` if the request lacks a complete line, and so gets no response.
         private static let malformed: [(text: String, status: Int?)] = [
             ("GET\r\n\r\n", 400), ("GET /\r\n\r\n", 400), ("\r\n\r\n\r\n", 400),
             ("GET / HTTP/2.0\r\n\r\n", 505), ("GET / HTTP/1.1\n\n", 400),
@@ -27,7 +29,7 @@ extension RealProcesses {
             ("\u{16}\u{3}\u{1}\u{2}\0\u{1}\0", nil), (String(repeating: "ÿ", count: 32), nil),
         ]
 
-        @Test("a malformed request gets its status, even if the server does not need all its bytes")
+        @Test("raftctl serve answers each malformed HTTP request with the right error status")
         func refusals() throws {
             let stage = try ServeStage()
             for (text, status) in Self.malformed {
@@ -36,7 +38,9 @@ extension RealProcesses {
             try stage.expectUnharmed()
         }
 
-        @Test("it answers under its own names only, and answers two requests in one packet")
+        @Test(
+            "raftctl serve accepts only its own names in the Host header, and answers pipelined requests"
+        )
         func names() throws {
             let stage = try ServeStage()
             let own = try #require(ThisProcess.hostName)
@@ -52,11 +56,13 @@ extension RealProcesses {
             #expect(count(both) == 2)
         }
 
-        /// More connections than the server keeps; none of them reads anything.
+        /// The kinds of client that open more connections than the server keeps, and never read
+        /// from them.
         enum Crowd: CaseIterable {
             case idle, pages, streams, streamsOfManyAddresses, beyondFileLimit
 
-            /// The server keeps 512 connections, and 128 streams.
+            /// The number of connections to open, which exceeds the server's limit of 512
+            /// connections or 128 event streams.
             var size: Int { self == .idle || self == .pages ? 560 : 160 }
 
             func text(_ index: Int) -> String {
@@ -73,16 +79,18 @@ extension RealProcesses {
             }
         }
 
-        @Test("a crowd keeps out no health check and no viewer", .long, arguments: Crowd.allCases)
-        func crowded(by crowd: Crowd) throws {
-            let stage = try ServeStage(files: crowd == .beyondFileLimit ? 64 : 1_024)
+        @Test(
+            "raftctl serve still serves health checks and event streams while other clients flood it with connections",
+            .long, arguments: Crowd.allCases)
+        func crowded(by flood: Crowd) throws {
+            let stage = try ServeStage(files: flood == .beyondFileLimit ? 64 : 1_024)
             let first = try stage.send(get("/events"))
             try #require(try first.getsEvents())
-            var connections = try (0..<crowd.size).map { index in
-                try stage.send(crowd.text(index), from: crowd.host(index))
+            var connections = try (0..<flood.size).map { index in
+                try stage.send(flood.text(index), from: flood.host(index))
             }
-            // Behind a proxy, an ordinary client has the address of the crowd.
-            for host in ["127.0.0.3", crowd.host(0)] {
+            // Behind a proxy, an ordinary client has the same address as the flooding clients.
+            for host in ["127.0.0.3", flood.host(0)] {
                 #expect(try stage.status(of: get("/health"), from: host) == 200, "\(host)")
                 let later = try stage.send(get("/events"), from: host)
                 #expect(try later.getsEvents(), "\(host)")

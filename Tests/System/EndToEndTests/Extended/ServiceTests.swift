@@ -6,9 +6,11 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("A command that runs only on the leader")
+    @Suite("A service that runs only on the leader")
     struct ServiceTests {
-        @Test("The command's environment has the term, the cluster, the peer and its address")
+        @Test(
+            "the service's environment contains the term, the cluster name, the peer id and the leader's address"
+        )
         func environment() throws {
             let stage = try ServiceStage(peers: 3)
             let leadership = try stage.cluster.waitForLeader()
@@ -19,7 +21,7 @@ extension RealProcesses {
             #expect(found == "test \(leadership.leader) \(leadership.term) \(address)\n")
         }
 
-        @Test("On SIGTERM, the command exits gracefully before the leader hands over")
+        @Test("on SIGTERM, the leader lets the service exit gracefully before it hands over")
         func terminate() throws {
             let stage = try ServiceStage(peers: 3)
             let first = try stage.waitForRun(after: 0)
@@ -32,7 +34,9 @@ extension RealProcesses {
             stage.expectNeverTwo()
         }
 
-        @Test("The command of a frozen raftd does not outlive the lease")
+        @Test(
+            "if the leader's raftd is frozen, its service is stopped before the next leader's service starts"
+        )
         func stop() throws {
             let stage = try ServiceStage(peers: 3)
             let first = try stage.waitForRun(after: 0)
@@ -44,7 +48,7 @@ extension RealProcesses {
             stage.expectNeverTwo()
         }
 
-        @Test("A command that cannot start is logged once, and the leader keeps leading")
+        @Test("if the service cannot start, the leader logs the error once and keeps leading")
         func cannotStart() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.arguments = ["--", "/nowhere/to/be/found"]
@@ -56,7 +60,7 @@ extension RealProcesses {
             #expect(lines.map { $0.text("command") } == ["/nowhere/to/be/found"])
         }
 
-        @Test("With --on-exit exit, raftd hands over and exits with its command's status")
+        @Test("with --on-exit exit, raftd hands over and exits with the service's exit status")
         func exitPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
@@ -70,7 +74,7 @@ extension RealProcesses {
             try cluster.waitForLeader(after: first.term)
         }
 
-        @Test("With --on-exit resign, another peer leads after the command exits")
+        @Test("with --on-exit resign, another peer becomes leader after the service exits")
         func resignPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
@@ -84,7 +88,8 @@ extension RealProcesses {
             #expect(second.leader != first.leader)
         }
 
-        @Test("A command that ignores SIGTERM: a second SIGTERM to raftd does not wait for it")
+        @Test(
+            "a second SIGTERM makes raftd exit without waiting for a service that ignores SIGTERM")
         func impatience() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.arguments = [
@@ -102,7 +107,9 @@ extension RealProcesses {
             #expect(try cluster.waitForExit(of: leader, upTo: .seconds(5)) == .status(0))
         }
 
-        @Test("On a clean stop, the --on-change hook is notified that there is no leader")
+        @Test(
+            "on a clean shutdown, raftd runs the --on-change hook a last time with the reason 'stopped'"
+        )
         func lastChange() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
@@ -116,7 +123,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "No child of the command survives, even if it ignores SIGTERM or leaves the session",
+            "no child of the service outlives raftd, even if it ignores SIGTERM or leaves the session",
             arguments: ["", "setsid "])
         func grandchildren(prefix: String) throws {
             let stage = try GuardedPeer(
@@ -129,7 +136,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "kill -9 of raftd ends processes that left the session, and raftd can restart at once")
+            "after kill -9 of raftd, processes that left the service's session are killed, and raftd can restart"
+        )
         func escape() throws {
             let stage = try GuardedPeer("setsid sleep 1000 & echo $! >child; wait")
             let child = try stage.process("child")
@@ -139,7 +147,7 @@ extension RealProcesses {
             #expect(!child.exists)
         }
 
-        @Test("SIGTERM and the grace period take effect even if the guard is frozen")
+        @Test("on SIGTERM, raftd kills the service and exits even if its guard process is frozen")
         func stoppedGuard() throws {
             let stage = try GuardedPeer("trap '' TERM; echo $$ >child; while :; do sleep 1; done")
             let child = try stage.process("child")
@@ -150,7 +158,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "If only the guard is killed, raftd logs that and reruns the command under a new guard")
+            "if only the guard process is killed, raftd logs the loss and restarts the service under a new guard"
+        )
         func killedGuard() throws {
             let stage = try GuardedPeer("setsid sleep 1000 & echo $! >child; wait")
             let child = try stage.process("child")
@@ -165,7 +174,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "No new command starts while a killed one is still exiting", .needsRoot,
+            "the service is not restarted while its killed predecessor is still exiting",
+            .needsRoot,
             .needs("python3"))
         func slowEnd() throws {
             let stage = try GuardedPeer("echo $$ >child; exec sleep 1000")
@@ -184,7 +194,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "The owner of a child that is stuck in its exit stops waiting after a second",
+            "releasing a ChildProcess that is stuck while exiting blocks for about a second, and not forever",
             .needsRoot, .needs("python3"))
         func endlessChild() throws {
             let child = try ChildProcess(LaunchConfiguration("sleep", ["1000"]))
@@ -195,7 +205,9 @@ extension RealProcesses {
             holder.letGo()
         }
 
-        @Test("The fencing token rejects late writes from a machine that was paused")
+        @Test(
+            "when a frozen leader's machine resumes, its service is killed, and the new service has a higher term"
+        )
         func pausedMachine() throws {
             let stage = try ServiceStage(peers: 3, command: ServiceStage.writer)
             let first = try stage.waitForRun(after: 0)
@@ -212,7 +224,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "Under random faults, the command always restarts and never runs twice at once", .long)
+            "under random faults, the service always restarts and never runs twice at once", .long)
         func storm() throws {
             let faults = parameter("RAFT_FAULTS", default: 15)
             let stage = try ServiceStage(peers: 3, proxied: true)

@@ -9,14 +9,16 @@ extension RealProcesses {
         "Stalled disks",
         .enabled(if: SystemCallTrace.isAvailable, "needs strace (apt-get install strace)"))
     struct StalledDiskTests {
-        /// Lets every flush of a peer hang until the result is released.
+        /// Makes every flush of a peer hang until the returned process is released.
         private func stall(_ id: NodeID, of cluster: Cluster) throws -> ChildProcess {
             try SystemCallTrace.attach(
                 to: try #require(cluster[id].processID), of: cluster,
                 inject: "fdatasync:delay_enter=600s")
         }
 
-        @Test("a change is confirmed once any majority has flushed it, and the leader stays", .long)
+        @Test(
+            "a write commits once any majority has flushed it, and a leader whose disk hangs keeps leading",
+            .long)
         func majority() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.timing = Timing(electionTimeout: .milliseconds(1_000) ... .milliseconds(1_500))

@@ -6,11 +6,15 @@ import RaftTesting
 import RaftWire
 import Testing
 
-/// A cluster whose standbys ask to lead as soon as there is a file `warm-ID`.
+/// A cluster in which every peer runs the service as a standby, which is started in advance and
+/// waits to take over.
+///
+/// The standby of a peer reports that it is ready to lead as soon as the file `warm-ID` exists.
 private final class StandbyStage {
     let cluster: Cluster
 
-    /// After its answer, the command takes a lock, and writes its token to the store and to `runs`.
+    /// The service: once `raftctl lead` returns, it takes a lock, and writes its term to the store
+    /// and to the file `runs`.
     private static let script = """
         echo "$$ $RAFT_SOCKET $RAFT_STANDBY ${RAFT_TERM:-none}" >standby-$RAFT_ID
         until [ -e warm-$RAFT_ID ]; do sleep 0.02; done
@@ -24,6 +28,7 @@ private final class StandbyStage {
 
         """
 
+    /// One start of the service as the leader, with the token that it found in the store.
     struct Run: Equatable {
         let term, id, process, lastToken: UInt64
     }
@@ -40,9 +45,11 @@ private final class StandbyStage {
         try cluster.waitUntilAllMayVote()
     }
 
+    /// Makes a peer's standby report that it is ready.
     func warm(_ id: NodeID) throws { try cluster.directory.write("", to: "warm-\(id)") }
 
-    /// The process id, the socket, `RAFT_STANDBY` and `RAFT_TERM` of a peer's latest command.
+    /// Returns the process id, `RAFT_SOCKET`, `RAFT_STANDBY` and `RAFT_TERM` of a peer's latest
+    /// standby.
     func standby(_ id: NodeID) throws -> [String] {
         try cluster.wait(for: "the standby of peer \(id)", upTo: .seconds(10)) { _ in
             let words = cluster.directory.read("standby-\(id)").split { $0 == " " || $0 == "\n" }
@@ -67,7 +74,7 @@ private final class StandbyStage {
         }
     }
 
-    /// Runs a shell command beside a peer's standby, with its environment.
+    /// Runs a shell command with the environment of a peer's standby.
     func shell(_ text: String, beside id: NodeID) throws -> ProgramRun {
         let variables =
             "RAFT_SOCKET=\(try standby(id)[1]) RAFT_STANDBY=1 "
@@ -80,7 +87,9 @@ private final class StandbyStage {
 extension RealProcesses {
     @Suite("A warm standby")
     struct StandbyTests {
-        @Test("the service goes to the ready peer, whose waiting process takes over after kill -9")
+        @Test(
+            "leadership goes to a peer whose standby is ready, and that same process takes over after a failover"
+        )
         func failover() throws {
             let stage = try StandbyStage(warm: [])
             let cluster = stage.cluster
@@ -107,7 +116,9 @@ extension RealProcesses {
             #expect(cluster.directory.read("collisions") == "")
         }
 
-        @Test("a standby reads and watches its peer's copy, and changes nothing", .needs("curl"))
+        @Test(
+            "a standby can read and watch its peer's copy of the store, but cannot write to it",
+            .needs("curl"))
         func store() throws {
             let stage = try StandbyStage(warm: [1])
             let term = try stage.run(1).term
@@ -120,15 +131,15 @@ extension RealProcesses {
             #expect(watch.contains("Raft-Stale: true"))
             #expect(watch.hasSuffix("1"))
             #expect(try stage.shell("\(raftctl) keys", beside: id).output == "a\ntoken\n")
-            for words in ["put a 2", "delete a", "put a 2 \(config)", "lead"] {
-                #expect(try stage.shell("\(raftctl) \(words)", beside: id).exit == .status(77))
+            for arguments in ["put a 2", "delete a", "put a 2 \(config)", "lead"] {
+                #expect(try stage.shell("\(raftctl) \(arguments)", beside: id).exit == .status(77))
             }
-            let stranger = try stage.shell("\(curl) -X POST http://raft/lead", beside: id)
-            #expect(stranger.output.hasPrefix("HTTP/1.1 403"))
+            let unrelatedProcess = try stage.shell("\(curl) -X POST http://raft/lead", beside: id)
+            #expect(unrelatedProcess.output.hasPrefix("HTTP/1.1 403"))
             #expect(try stage.shell("\(raftctl) get a \(config)", beside: id).output == "1")
         }
 
-        @Test("a standby is not ready while it is stopped, and is restarted if it dies")
+        @Test("a standby does not count as ready while it is frozen, and is restarted if it dies")
         func misbehaves() throws {
             let stage = try StandbyStage(warm: [1])
             let id = NodeID(2)
@@ -150,7 +161,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "without --standby, raftctl lead answers at once; outside a command it is a usage error"
+            "without --standby, raftctl lead returns the term at once, and outside the service it is a usage error"
         )
         func cold() throws {
             let stage = try StandbyStage(peers: 1, warm: [1], flags: [])

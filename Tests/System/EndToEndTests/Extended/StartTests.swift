@@ -11,7 +11,7 @@ extension RealProcesses {
         init() throws { directory = try TemporaryDirectory() }
 
         @Test(
-            "--help and --version print to standard output, in 80 columns",
+            "raftd --help and --version print to standard output, in at most 80 columns",
             arguments: ["--help", "--version"])
         func information(flag: String) throws {
             let run = try ProgramRun(raftd, [flag])
@@ -23,7 +23,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "An invalid command line gives status 64, the reason, and a pointer to the usage",
+            "on an invalid command line, raftd exits with status 64, gives the reason, and points to --help",
             arguments: [
                 (["--id"], "--id needs a value, N"),
                 (["--id", "one"], "--id takes a whole number from 0 to 9007199254740991, not one"),
@@ -67,30 +67,32 @@ extension RealProcesses {
             #expect(run.error == "raftd: \(reason) (usage: raftd --help)\n")
         }
 
-        @Test("a data directory with an unexpanded ~ is rejected, unless it already exists")
+        @Test(
+            "raftd rejects a data directory with an unexpanded ~, but only warns if the directory already exists"
+        )
         func unreplacedHome() throws {
             let path = try directory.write(
                 #"{"cluster": "demo", "peers": [{"id": 1, "address": "127.0.0.1:7997"}]}"#,
                 to: "cluster.json")
             let data = directory.file("~/raft")
             let arguments = ["--config", path, "--data-dir=\(data)", "--check"]
-            let mistake = "\(data): no shell replaced ~; write the whole path"
+            let problem = "\(data): no shell replaced ~; write the whole path"
             let refused = try ProgramRun(raftd, arguments)
             #expect(refused.exit == .status(64))
-            #expect(refused.error == "raftd: --data-dir \(mistake) (usage: raftd --help)\n")
+            #expect(refused.error == "raftd: --data-dir \(problem) (usage: raftd --help)\n")
             for part in ["~", "~/raft"] {
                 try LocalFileSystem().makeDirectory(directory.file(part))
             }
             let checked = try ProgramRun(raftd, arguments)
             #expect(checked.exit == .status(78))
-            #expect(checked.output.contains("✗ \(mistake)\n"))
+            #expect(checked.output.contains("✗ \(problem)\n"))
             let run = try ProgramRun(
                 "timeout", ["--preserve-status", "1", raftd] + arguments.dropLast())
             #expect(run.exit == .status(0))
-            #expect(run.error.contains(" warning peer 1: \(mistake)\n"))
+            #expect(run.error.contains(" warning peer 1: \(problem)\n"))
         }
 
-        @Test("Without --id, raftd runs as the peer that has an address of this machine")
+        @Test("without --id, raftd runs as the peer whose address belongs to this machine")
         func defaultID() throws {
             func run(_ addresses: [String], _ flags: String...) throws -> ProgramRun {
                 let peers = addresses.enumerated().map {
@@ -107,8 +109,8 @@ extension RealProcesses {
             // The other peers could not reach it at a loopback address.
             #expect(one.exit == .status(78))
             #expect(one.output.hasPrefix("✓ \(directory.file("cluster.json")): peer 1 of 3 in"))
-            // The status is not 64, which the unit treats as final, because the machine may get the
-            // address soon.
+            // A missing address does not give status 64, after which systemd would not restart
+            // raftd, because the machine may get the address soon.
             let cases: [([String], CInt, String)] = [
                 (["198.51.100.1:7001"], 71, "has an address of this machine (yet)\n"),
                 (
@@ -127,7 +129,9 @@ extension RealProcesses {
             }
         }
 
-        @Test("An address without its interface keeps the peer from starting; --check says so")
+        @Test(
+            "raftd does not start if its address names a missing network interface, and --check reports why"
+        )
         func missingInterface() throws {
             let path = try directory.write(
                 #"{"cluster": "demo", "peers": [{"id": 1, "address": "[fe80::1%nosuch0]:7001"}]}"#,
@@ -142,7 +146,7 @@ extension RealProcesses {
             #expect(checked.output.contains("nosuch0"))
         }
 
-        @Test("a fatal error is printed as JSON if the log format is JSON")
+        @Test("raftd prints a fatal error as JSON if the log format is JSON")
         func lastLine() throws {
             let run = try ProgramRun(
                 raftd, ["--log-format", "json", "--config", directory.file("none.json")])
@@ -152,7 +156,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "A wrong configuration: status 78, and one line that names the file and the key",
+            "on an invalid cluster file, raftd exits with status 78 and one line that names the file and the problem",
             arguments: [
                 (
                     #"{"cluster": "demo", "peers": [], "colour": "red"}"#,
@@ -176,7 +180,8 @@ extension RealProcesses {
                 try ProgramRun(raftd, ["--config", path, "--id", "2"]), 78, "\(path): \(problem)")
         }
 
-        @Test("No configuration: status 78, and what to do")
+        @Test(
+            "without a cluster file, raftd exits with status 78 and says how to name another file")
         func noConfiguration() throws {
             let path = directory.file("missing.json")
             expectRefusal(
@@ -184,7 +189,7 @@ extension RealProcesses {
                 "\(path): no such file; name another file with --config or RAFT_CONFIG")
         }
 
-        @Test("An address that is in use: status 71")
+        @Test("raftd exits with status 71 if its address is already in use")
         func takenAddress() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
             let other = try UDPSocket(boundTo: cluster.peers[0].address)
@@ -194,7 +199,7 @@ extension RealProcesses {
                     + "Stop what has the address, or choose another")
         }
 
-        @Test("A data directory that another process uses: status 71")
+        @Test("raftd exits with status 71 if another process is using its data directory")
         func takenDirectory() throws {
             let cluster = try startedCluster(1)
             try cluster.waitForLeader()
@@ -204,7 +209,7 @@ extension RealProcesses {
                     + "first, or give this peer another data directory")
         }
 
-        @Test("Another peer's data directory: status 78")
+        @Test("raftd exits with status 78 if its data directory belongs to another peer")
         func foreignDirectory() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
@@ -222,7 +227,9 @@ extension RealProcesses {
             #expect(run.error.split(separator: "\n").count == 1)
         }
 
-        @Test("A peer writes only to standard error, one event per line")
+        @Test(
+            "raftd logs one event per line to standard error, and writes nothing to standard output"
+        )
         func silentOutput() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
             let run = try ProgramRun(

@@ -9,7 +9,8 @@ import RaftTesting
 import RaftSafetyChecker
 import Synchronization
 
-/// The requests and results of store clients, each of which runs on its own thread.
+/// Runs concurrent clients of the store, each on its own thread, and records their operations for a
+/// linearizability check.
 final class StoreOperations: Sendable {
     private struct State {
         var operations: [String: [KeyOperation]] = [:]
@@ -22,23 +23,25 @@ final class StoreOperations: Sendable {
 
     private let state = Mutex(State())
 
-    /// The key that only guarded commands write; its values begin with their terms.
+    /// The key that only the leader's service writes.
+    ///
+    /// Each of its values begins with the writer's term.
     static let token = "token"
 
     var operations: [String: [KeyOperation]] { state.withLock { $0.operations } }
 
-    /// From now on ``isConfirmed`` waits for another confirmed change of each client.
+    /// Makes ``isConfirmed`` false until each client has had another write confirmed.
     func expectMore() { state.withLock { $0.unconfirmed = $0.clients } }
 
     var isConfirmed: Bool { state.withLock { $0.unconfirmed.isEmpty } }
 
-    /// Asks the clients to end.
+    /// Asks the clients to stop.
     func end() { state.withLock { $0.isEnding = true } }
 
     /// Whether all clients have finished.
     var isOver: Bool { state.withLock { $0.clients.isEmpty } }
 
-    /// The terms returned by reads that began after a later term had been seen.
+    /// The terms that a read returned although an earlier read had already returned a higher term.
     var termsThatWentBack: [Int] {
         let terms = state.withLock { $0.terms }
         return terms.filter { read in
@@ -46,24 +49,24 @@ final class StoreOperations: Sendable {
         }.map(\.term)
     }
 
-    /// Starts a client, which reads a key and then writes it, again and again.
-    func add(_ name: String, _ makeDoor: @escaping @Sendable () throws -> any StoreDoor) {
+    /// Starts a client that repeatedly reads a random key and then writes it.
+    func add(_ name: String, _ makeAccess: @escaping @Sendable () throws -> any StoreDoor) {
         state.withLock { _ = $0.clients.insert(name) }
         Thread.detachNewThread { [self] in
             defer { state.withLock { _ = $0.clients.remove(name) } }
-            guard let door = try? makeDoor() else { return }
+            guard let access = try? makeAccess() else { return }
             var count = 0
             while !state.withLock({ $0.isEnding }) {
                 count += 1
-                use(door, name, count)
+                use(access, name, count)
             }
         }
     }
 
-    private func use(_ door: any StoreDoor, _ name: String, _ count: Int) {
-        guard let key = door.keys.randomElement() else { return }
+    private func use(_ access: any StoreDoor, _ name: String, _ count: Int) {
+        guard let key = access.keys.randomElement() else { return }
         var start = Self.now
-        let found = door.read(key)
+        let found = access.read(key)
         if case .value(let value) = found {
             let end = Self.now
             note(.read(value, from: start, to: end), of: key)
@@ -73,14 +76,14 @@ final class StoreOperations: Sendable {
                 state.withLock { $0.terms.append((start, end, term)) }
             }
         }
-        guard key != Self.token || door.term != nil else { return }
-        let value = "\(door.term ?? "0").\(name).\(count)"
+        guard key != Self.token || access.term != nil else { return }
+        let value = "\(access.term ?? "0").\(name).\(count)"
         start = Self.now
         var expected: KeyOperation.Condition = .anything
-        if case .value(let value) = found, door.canCompare, Bool.random() {
+        if case .value(let value) = found, access.canCompare, Bool.random() {
             expected = .value(value)
         }
-        switch door.write(value, to: key, ifUnchanged: expected != .anything) {
+        switch access.write(value, to: key, ifUnchanged: expected != .anything) {
         case .done:
             note(.write(value, if: expected, from: start, to: Self.now), of: key)
             state.withLock { _ = $0.unconfirmed.remove(name) }
@@ -100,25 +103,29 @@ final class StoreOperations: Sendable {
 
 /// An interface through which a client reaches the store.
 protocol StoreDoor: AnyObject {
-    /// The keys to read and write; only a door with a term writes the token.
+    /// The keys to read and write.
+    ///
+    /// Only a client that has a term writes the token.
     var keys: [String] { get }
 
-    /// The term that the door belongs to; `nil` if it leads to any leader.
+    /// The term of the leader that this client is bound to, or `nil` if the client talks to any
+    /// leader.
     var term: String? { get }
 
-    /// Whether a write can depend on what the last read has found.
+    /// Whether a write can be made conditional on the result of the last read.
     var canCompare: Bool { get }
 
     func read(_ key: String) -> StoreDoorAnswer
     func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreDoorAnswer
 }
 
+/// The result of a client's read or write.
 enum StoreDoorAnswer {
-    /// The result of a read; `nil` if the key is missing.
+    /// The value that was read, or `nil` if the key does not exist.
     case value(String?)
     case done
     case conflict
-    /// There is no answer: a change may have taken effect, or may do so later.
+    /// No response arrived, so a write may have taken effect, or may do so later.
     case unknown
 }
 
@@ -154,14 +161,15 @@ final class OutsideDoor: StoreDoor {
     }
 }
 
-/// Reaches the store like the guarded command: by `raftctl` and the leadership's socket.
+/// Reaches the store as the leader's service does, by running `raftctl` with the Unix socket of the
+/// current term.
 final class InsideDoor: StoreDoor {
     let keys = ["a", StoreOperations.token]
     let canCompare = false
     private(set) var term: String?
     private var socket = ""
 
-    /// The file in which the latest command has written its term and its socket.
+    /// The file to which the latest run of the service has written its term and its socket.
     private let file: String
 
     init(_ file: String) { self.file = file }
@@ -184,8 +192,8 @@ final class InsideDoor: StoreDoor {
         raftctl("put", key, value)?.exit == .status(0) ? .done : .unknown
     }
 
-    private func raftctl(_ words: String...) -> ProgramRun? {
+    private func raftctl(_ arguments: String...) -> ProgramRun? {
         try? ProgramRun(
-            "/usr/bin/env", ["RAFT_SOCKET=\(socket)", EndToEndTests.raftctl] + words)
+            "/usr/bin/env", ["RAFT_SOCKET=\(socket)", EndToEndTests.raftctl] + arguments)
     }
 }

@@ -7,7 +7,10 @@ import RaftSafetyChecker
 import Testing
 
 extension RealProcesses {
-    /// `RAFT_ONLY=EndToEnd RAFT_STORE_FAULTS=100 swift test --filter StoreOperations` is the long run.
+    /// Checks that the store stays linearizable under faults.
+    ///
+    /// For a long run, use:
+    /// `RAFT_ONLY=EndToEnd RAFT_STORE_FAULTS=100 swift test --filter StoreOperations`
     @Suite("StoreOperations")
     struct StoreOperationsTests {
         private static let command = """
@@ -18,7 +21,8 @@ extension RealProcesses {
             """
 
         @Test(
-            "Each key behaves like a single copy, and its terms only go up, whatever fails", .long)
+            "each key of the store stays linearizable while leaders are killed, frozen and isolated",
+            .long)
         func linearizable() throws {
             let stage = try ServiceStage(
                 peers: 3, proxied: true,
@@ -38,7 +42,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "Full disks lose no confirmed change, and their peers resume once there is space",
+            "the store stays linearizable when a peer's disk fills up, and the peer recovers once there is space",
             .long,
             .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs (root)"))
         func fullDisks() throws {
@@ -79,7 +83,7 @@ extension RealProcesses {
 }
 
 extension StoreOperations {
-    /// The history of three clients outside and two in the guarded command, which begin at once.
+    /// Starts three clients that use datagrams, and two that use the service's socket.
     fileprivate convenience init(on cluster: Cluster) {
         self.init()
         let configuration = cluster.configuration
@@ -88,7 +92,7 @@ extension StoreOperations {
         for number in 1...2 { add("inside\(number)") { InsideDoor(socket) } }
     }
 
-    /// Waits until each client has changed something from now on.
+    /// Waits until each client has had another write confirmed.
     fileprivate func expectChanges(on cluster: Cluster) throws {
         expectMore()
         try cluster.wait(for: "a confirmed change of each client", upTo: .seconds(60)) { _ in
@@ -145,7 +149,7 @@ extension Cluster {
 }
 
 extension Cluster {
-    /// Waits until a peer says that its disk is full, or no longer does.
+    /// Waits until a peer reports that its disk is full, or that it is no longer full.
     fileprivate func waitForFullDisk(_ isFull: Bool, of id: NodeID) throws {
         try wait(
             for: "the disk of peer \(id) to be \(isFull ? "full" : "usable")", upTo: .seconds(30)

@@ -5,9 +5,10 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    @Suite("The store for the command of the leader")
+    @Suite("The Unix socket through which the leader's service uses the store")
     struct StoreSocketTests {
-        /// Continues from the number that the last run wrote, and records each acknowledged number.
+        /// A service that increments a counter in the store, starting from the stored value, and
+        /// records each acknowledged number.
         private static let counter = """
             url=http://raft/store/cursor
             cursor=$(curl -s -f --unix-socket "$RAFT_SOCKET" $url || echo 0)
@@ -23,7 +24,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "after kill -9 of the leader, the next run continues from the last acknowledged number",
+            "after kill -9 of the leader, the next leader's service continues from the last acknowledged write",
             .needs("curl"))
         func cursor() throws {
             let stage = try ServiceStage(peers: 3, command: Self.counter)
@@ -56,7 +57,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "another user's process may use the socket only if the command started it", .needsRoot,
+            "another user's process may use the store's socket only if the service started that process",
+            .needsRoot,
             .needs("curl", "setpriv"))
         func strangers() throws {
             let ask = "setpriv --reuid=65534 --clear-groups curl -s --unix-socket $RAFT_SOCKET"
@@ -72,10 +74,10 @@ extension RealProcesses {
                 directory.read("socket").split(separator: "\n").first.map(String.init)
             }
             #expect(directory.read("own") == "200")
-            let stranger = try ProgramRun(
+            let unrelatedProcess = try ProgramRun(
                 "/bin/sh", ["-c", "RAFT_SOCKET=\(path); \(ask) http://raft/store"])
-            #expect(stranger.exit == .status(0))
-            #expect(stranger.output.hasPrefix(#"{"error":"forbidden""#))
+            #expect(unrelatedProcess.exit == .status(0))
+            #expect(unrelatedProcess.output.hasPrefix(#"{"error":"forbidden""#))
             let root = try ProgramRun(
                 "curl", ["-s", "--unix-socket", path, "http://raft/store/a"])
             #expect(root.output.hasPrefix(#"{"error":"notFound""#))
@@ -85,7 +87,9 @@ extension RealProcesses {
             #expect(!FileUtilities.exists(path))
         }
 
-        @Test("a cluster that only elects writes no entry: an earlier version can read its files")
+        @Test(
+            "a cluster whose store is unused writes no log entries, so that earlier releases can read its files"
+        )
         func onlyElections() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()

@@ -12,7 +12,8 @@ import Testing
 /// The outcome that a client got for a token that it wanted to append to a list.
 private enum Told { case done, refused, unknown }
 
-/// Appends tokens to one list, and creates and deletes keys, through an unreliable network.
+/// A store client that appends tokens to a shared list, and creates and deletes a key, over an
+/// unreliable network.
 private final class Appender: Sendable {
     private let list: StoreKey
     private let own: StoreKey
@@ -50,7 +51,9 @@ private final class Appender: Sendable {
         return change(&store, if: isUnchanged, .put(list, value: value))
     }
 
-    /// Creates and deletes a key; a late copy of the creation must not bring the key back.
+    /// Creates and deletes a key.
+    ///
+    /// A delayed duplicate of the create request must not bring the key back.
     private func createAndDelete(_ key: StoreKey, _ store: inout StoreClient) {
         let isMissing = StoreCondition(key, .revision(.zero))
         _ = change(&store, if: isMissing, .put(key, value: [1]))
@@ -79,7 +82,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "on an unreliable network, each change is applied at most once and reported correctly",
+            "on an unreliable network, each write is applied at most once, and its outcome is reported correctly",
             .long)
         func atMostOnce() throws {
             let cluster = try startedCluster(3)
@@ -96,14 +99,15 @@ extension RealProcesses {
             cluster.serve(for: duration / 4)
             // On a slow machine, this takes longer.
             try cluster.wait(for: "confirmed and refused changes", upTo: .seconds(60)) { _ in
-                let told = appenders.flatMap { $0.told.withLock { Array($0) } }.map { $0.1 }
-                return told.count { $0 == .done } >= 10 && told.contains(.refused) ? true : nil
+                let outcomes = appenders.flatMap { $0.told.withLock { Array($0) } }.map { $0.1 }
+                let hasEnoughConfirmed = outcomes.count { $0 == .done } >= 10
+                return hasEnoughConfirmed && outcomes.contains(.refused) ? true : nil
             }
             for appender in appenders { appender.isOver.withLock { $0 = true } }
             try cluster.wait(for: "all clients to end", upTo: .seconds(30)) { _ in
                 appenders.allSatisfy { $0.isDone.withLock { $0 } } ? true : nil
             }
-            // Wait until the last late copy has arrived.
+            // Wait until the last delayed datagram has arrived.
             cluster.serve(for: ClientRelay.delay * 2)
             let before = try run(cluster, "keys", "--json").output
             // The next leader gets all old datagrams, and has seen none of them before.
@@ -116,46 +120,50 @@ extension RealProcesses {
             #expect(try run(cluster, "keys").output == "list\n")
             let list = try run(cluster, "get", "list").output.split(separator: " ").map { "\($0) " }
             var counts = [0, 0, 0]
-            for (token, told) in appenders.flatMap({ $0.told.withLock { Array($0) } }) {
+            for (token, outcome) in appenders.flatMap({ $0.told.withLock { Array($0) } }) {
                 let count = list.count { $0 == token }
-                switch told {
+                switch outcome {
                 case .done: #expect(count == 1, "\(token) was confirmed")
                 case .refused: #expect(count == 0, "\(token) was refused")
                 case .unknown: #expect(count <= 1, "nobody knows of \(token)")
                 }
-                counts[told == .done ? 0 : told == .refused ? 1 : 2] += 1
+                counts[outcome == .done ? 0 : outcome == .refused ? 1 : 2] += 1
             }
             #expect(counts[0] >= 10, "done, refused, unknown: \(counts)")
             #expect(counts[1] >= 1, "done, refused, unknown: \(counts)")
         }
 
-        @Test("raftctl puts, gets, exports and imports 65,536 bytes, and needs the key file", .long)
+        @Test(
+            "raftctl can put, get, export and import a value of the maximum size, 65,536 bytes, in a signed cluster",
+            .long)
         func program() throws {
             let cluster = try startedKeyedCluster(3, timing: .patient)
             _ = try cluster.waitForLeader()
             // A debug build takes seconds of processor time to sign the datagrams of this value.
-            func patiently(_ line: String...) throws -> ProgramRun {
+            func runWithLongTimeout(_ line: String...) throws -> ProgramRun {
                 let flags = ["--timeout", "60s", "--config", cluster.configurationPath]
                 return try ProgramRun(raftctl, line + flags, upTo: .seconds(70))
             }
             let value = String(repeating: "0123456789abcdef", count: 4_096)
-            #expect(try patiently("put", "big", value).exit == .status(0))
-            #expect(try patiently("get", "big").output == value)
-            #expect(try patiently("put", "big", value + "0").exit == .status(64))
-            let export = try patiently("export").output
+            #expect(try runWithLongTimeout("put", "big", value).exit == .status(0))
+            #expect(try runWithLongTimeout("get", "big").output == value)
+            #expect(try runWithLongTimeout("put", "big", value + "0").exit == .status(64))
+            let export = try runWithLongTimeout("export").output
             try cluster.directory.write(export, to: "store.jsonl")
             let file = cluster.directory.file("store.jsonl")
-            #expect(try patiently("delete", "big").exit == .status(0))
-            let imported = try patiently("import", file)
+            #expect(try runWithLongTimeout("delete", "big").exit == .status(0))
+            let imported = try runWithLongTimeout("import", file)
             #expect(imported.exit == .status(0), "\(imported.error)")
-            #expect(try patiently("get", "big").output == value)
+            #expect(try runWithLongTimeout("get", "big").output == value)
             cluster.directory.remove("cluster.key")
             let refused = try run(cluster, "get", "big")
             #expect(refused.exit == .status(77))
             #expect(refused.output.isEmpty)
         }
 
-        @Test("in the guarded command, raftctl uses the socket and sees what the last run wrote")
+        @Test(
+            "inside the service, raftctl uses the store's socket and sees what the previous leader's service wrote"
+        )
         func inside() throws {
             let script = """
                 exec >&2; cursor=$("$0" get cursor --default 0) && "$0" put cursor $((cursor + 1)) && \
@@ -183,7 +191,9 @@ extension RealProcesses {
             #expect(try run(cluster, "get", "cursor").output == "2")
         }
 
-        @Test("with keys, one client makes far more than 20 changes a second", .long)
+        @Test(
+            "with signing keys, a single client completes 100 consecutive writes within five seconds",
+            .long)
         func rate() throws {
             let cluster = try startedKeyedCluster(3)
             _ = try cluster.waitForLeader()
@@ -202,7 +212,9 @@ extension RealProcesses {
             #expect(Instant.now - begun < .seconds(5))
         }
 
-        @Test("a write from an old term is rejected, and a write without a majority exits with 75")
+        @Test(
+            "raftctl put exits with status 77 if it names an old term, and with 75 if there is no majority"
+        )
         func fencing() throws {
             let cluster = try startedCluster(3)
             let old = try cluster.waitForLeader()
@@ -222,7 +234,7 @@ extension RealProcesses {
 }
 
 extension Cluster {
-    /// Lets time pass, and serves the cluster meanwhile.
+    /// Keeps the cluster running for this duration.
     fileprivate func serve(for duration: Duration) {
         _ = try? wait(for: "time to pass", upTo: duration) { _ in Int?.none }
     }

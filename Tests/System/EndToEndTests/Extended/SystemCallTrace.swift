@@ -11,9 +11,11 @@ struct SystemCallTrace {
 
     private static let calls = "trace=recvfrom,recvmmsg,pwrite64,fdatasync,fsync,sendto,sendmmsg"
 
-    /// A wrapper that runs a peer under `strace`, with the trace in a file beside the peer's data.
+    /// Returns a wrapper that runs a peer under `strace`, and writes the trace to a file next to
+    /// the peer's data.
     ///
-    /// With `-D`, the started process becomes the peer itself, so that it gets the signals.
+    /// With `-D`, the started process becomes the peer itself, so that the test's signals reach the
+    /// peer.
     static func wrapper(
         _ file: String
     ) -> @Sendable (NodeID, String) -> [String] {
@@ -23,7 +25,8 @@ struct SystemCallTrace {
         }
     }
 
-    /// Traces all threads of a running peer, and makes calls fail from now on.
+    /// Attaches `strace` to all threads of a running peer, and injects this fault into its system
+    /// calls from now on.
     static func attach(
         to process: ProcessID, of cluster: Cluster, inject fault: String,
         writing path: String = "/dev/null"
@@ -57,43 +60,43 @@ struct SystemCallTrace {
     /// How many flushes succeeded.
     var flushes: Int { lines.count { isFlush($0) } }
 
-    /// A vote that counts.
+    /// A vote that has taken effect, and so must already be on disk.
     ///
-    /// A vote for another peer counts when it is first sent, and a candidate's vote for itself when
-    /// the candidate first leads.
+    /// A vote for another peer takes effect when it is first sent. A candidate's vote for itself
+    /// takes effect when the candidate first acts as leader.
     struct Promise: Hashable {
         let term: Term
         let candidate: NodeID
     }
 
-    /// The promises, and whether each was saved first.
+    /// The peer's votes, and whether each was saved before it took effect.
     ///
-    /// A promise is saved once data written after the vote request has been flushed.
+    /// A vote counts as saved once data that was written after the vote request has been flushed.
     var promises: [(promise: Promise, isFlushedBefore: Bool)] {
         var found: [(promise: Promise, isFlushedBefore: Bool)] = []
-        var asked = Set<Term>()
+        var requested = Set<Term>()
         var written = Set<Term>()
         var saved = Set<Term>()
         for line in lines {
-            if line.contains(" pwrite64(") { written.formUnion(asked) }
+            if line.contains(" pwrite64(") { written.formUnion(requested) }
             if isFlush(line) { saved.formUnion(written) }
             for payload in payloads(of: line) {
                 switch said(payload, isSent: line.contains(" send")) {
-                case .candidacy(let term): asked.insert(term)
-                case .promise(let promise): note(promise, saved.contains(promise.term))
+                case .candidacy(let term): requested.insert(term)
+                case .promise(let promise): record(promise, saved.contains(promise.term))
                 case nil: break
                 }
             }
         }
         return found
 
-        func note(_ promise: Promise, _ isFlushedBefore: Bool) {
+        func record(_ promise: Promise, _ isFlushedBefore: Bool) {
             guard !found.contains(where: { $0.promise == promise }) else { return }
             found.append((promise, isFlushedBefore))
         }
     }
 
-    /// The part of a datagram that matters here.
+    /// What a datagram means for the check that votes are saved first.
     private enum Saying {
         case candidacy(Term)
         case promise(Promise)
@@ -121,7 +124,8 @@ struct SystemCallTrace {
         }
     }
 
-    /// The texts between quotation marks in a call; datagrams that travel together are split.
+    /// Returns the quoted strings in a traced call, with a separate element for each datagram of a
+    /// batch.
     ///
     /// `strace` escapes nothing in JSON except its quotation marks.
     private func payloads(of line: Substring) -> [[UInt8]] {

@@ -8,7 +8,9 @@ import Testing
 extension RealProcesses {
     @Suite("A disk that was replaced")
     struct WipedDirectoryTests {
-        @Test("A follower that forgot everything follows again, and votes again")
+        @Test(
+            "a follower whose data directory was wiped rejoins the cluster, and votes in the next election"
+        )
         func follower() throws {
             let cluster = try startedCluster(3, proxied: true)
             let first = try cluster.waitForLeader()
@@ -16,7 +18,9 @@ extension RealProcesses {
             try expectRecovery(of: wiped, in: cluster, under: first)
         }
 
-        @Test("A leader that forgot everything follows its successor, and votes again")
+        @Test(
+            "a leader whose data directory was wiped follows its successor, and votes in the next election"
+        )
         func leader() throws {
             let cluster = try startedCluster(3, proxied: true)
             let first = try cluster.waitForLeader()
@@ -43,11 +47,11 @@ extension RealProcesses {
         private func expectVotes(
             of wiped: NodeID, for leadership: LeaderAndTerm, _ cluster: Cluster
         ) {
-            var record = TrafficChecker()
-            record.peersWithWipedDisks = [wiped]
-            for datagram in cluster.proxy?.captured ?? [] { record.record(datagram) }
-            #expect(record.violations == [])
-            #expect(record.vote(of: wiped, in: leadership.term) == leadership.leader)
+            var checker = TrafficChecker()
+            checker.peersWithWipedDisks = [wiped]
+            for datagram in cluster.proxy?.captured ?? [] { checker.record(datagram) }
+            #expect(checker.violations == [])
+            #expect(checker.vote(of: wiped, in: leadership.term) == leadership.leader)
         }
     }
 }
