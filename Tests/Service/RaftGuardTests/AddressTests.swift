@@ -6,102 +6,123 @@ import Testing
 @Suite struct AddressTests {
     private let release: [GuardAction] = [.releaseAddress, .report(.address(isHeld: false))]
 
-    /// A guard whose command runs with the address, under a lease that ends at `until`.
+    /// Returns a guard whose service is running with the floating address, under a lease that ends
+    /// at `until`.
     private func holder(until: UInt64) -> GuardStory {
-        var story = GuardStory(GuardPlan(holdsAddress: true))
-        #expect(story.ordered(.start(Term(7), leaseUntil: instant(until))) == [.holdAddress])
+        var rig = GuardStory(GuardPlan(holdsAddress: true))
+        #expect(rig.ordered(.start(Term(7), leaseUntil: instant(until))) == [.holdAddress])
         #expect(
-            story.happens(.addressHeld(isNew: true)) == [
+            rig.happens(.addressHeld(isNew: true)) == [
                 .announceAddress, .report(.address(isHeld: true)), .spawn(.command, Term(7)),
             ])
-        story.happens(.spawned(.command, process: 812))
-        return story
+        rig.happens(.spawned(.command, process: 812))
+        return rig
     }
 
-    @Test func theAddressIsRenewedEachSecondAndAnnouncedForFiveSeconds() {
-        var story = holder(until: 60_000)
-        story.passes(to: 6_500)
+    @Test(
+        "a new floating address is renewed every second, and is announced repeatedly for five seconds"
+    )
+    func theAddressIsRenewedEachSecondAndAnnouncedForFiveSeconds() {
+        var rig = holder(until: 60_000)
+        rig.passes(to: 6_500)
         #expect(
-            story.deeds.filter { $0.action == .announceAddress }.map(\.at)
+            rig.deeds.filter { $0.action == .announceAddress }.map(\.at)
                 == [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900])
         #expect(
-            story.deeds.filter { $0.action == .holdAddress }.map(\.at)
+            rig.deeds.filter { $0.action == .holdAddress }.map(\.at)
                 == [0, 1_000, 2_000, 3_000, 4_000, 5_000, 6_000])
-        #expect(story.happens(.addressHeld(isNew: true)).first == .announceAddress)
+        #expect(rig.happens(.addressHeld(isNew: true)).first == .announceAddress)
     }
 
-    @Test func theAddressIsAnnouncedEveryTenSecondsWhileItIsHeld() {
-        var story = holder(until: 40_000)
-        story.passes(to: 60_000)
+    @Test("the floating address is announced every ten seconds for as long as it is held")
+    func theAddressIsAnnouncedEveryTenSecondsWhileItIsHeld() {
+        var rig = holder(until: 40_000)
+        rig.passes(to: 60_000)
         #expect(
-            story.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
+            rig.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
                 == [14_900, 24_900, 34_900])
     }
 
-    @Test func aDisturbedAddressIsRenewedAtOnceButNotInALoopNorAfterTheLease() {
-        var story = holder(until: 300)
-        story.passes(to: 100)
-        for _ in 1...3 { story.happens(.addressNeedsRenewal) }
-        story.passes(to: 295)
-        story.happens(.addressNeedsRenewal)
-        #expect(story.deeds.filter { $0.action == .holdAddress }.map(\.at) == [0, 100, 150])
+    @Test(
+        "an early renewal of the address happens at once, but at most every 50 ms and not after the lease ends"
+    )
+    func aDisturbedAddressIsRenewedAtOnceButNotInALoopNorAfterTheLease() {
+        var rig = holder(until: 300)
+        rig.passes(to: 100)
+        for _ in 1...3 { rig.happens(.addressNeedsRenewal) }
+        rig.passes(to: 295)
+        rig.happens(.addressNeedsRenewal)
+        #expect(rig.deeds.filter { $0.action == .holdAddress }.map(\.at) == [0, 100, 150])
     }
 
-    @Test func theAddressGoesAfterTheCommandAndBeforeTheReportOfItsEnd() {
-        var story = holder(until: 300)
-        #expect(story.ordered(.stop(by: instant(100))) == [.terminateAll])
-        story.happens(.taskEnded(.command, .status(0)))
+    @Test(
+        "the floating address is released after the service has ended and before its end is reported"
+    )
+    func theAddressGoesAfterTheCommandAndBeforeTheReportOfItsEnd() {
+        var rig = holder(until: 300)
+        #expect(rig.ordered(.stop(by: instant(100))) == [.terminateAll])
+        rig.happens(.taskEnded(.command, .status(0)))
         let end = CommandEnd(.status(0), because: .ordered)
-        #expect(story.happens(.descendantsGone) == release + [.report(.ended(Term(7), end))])
+        #expect(rig.happens(.descendantsGone) == release + [.report(.ended(Term(7), end))])
     }
 
-    @Test func theAddressGoesBeforeTheLeaseEndsEvenIfTheCommandLingers() {
-        var story = holder(until: 300)
-        story.passes(to: 400)
-        #expect(story.time(of: .releaseAddress) == 290)
+    @Test(
+        "the floating address is released before the lease ends, even if the service has not exited"
+    )
+    func theAddressGoesBeforeTheLeaseEndsEvenIfTheCommandLingers() {
+        var rig = holder(until: 300)
+        rig.passes(to: 400)
+        #expect(rig.time(of: .releaseAddress) == 290)
     }
 
-    @Test func aReleasedAddressIsNeitherRenewedNorAnnouncedWhileTheCommandStops() {
-        var story = holder(until: 3_000)
-        #expect(story.ordered(.releaseAddress) == release)
-        story.ordered(.stop(by: instant(2_000)))
-        story.ordered(.announceAddress)
-        story.happens(.addressNeedsRenewal)
-        story.passes(to: 3_000)
-        #expect(story.deeds.count { [.holdAddress, .announceAddress].contains($0.action) } == 2)
+    @Test("a released floating address is neither renewed nor announced while the service stops")
+    func aReleasedAddressIsNeitherRenewedNorAnnouncedWhileTheCommandStops() {
+        var rig = holder(until: 3_000)
+        #expect(rig.ordered(.releaseAddress) == release)
+        rig.ordered(.stop(by: instant(2_000)))
+        rig.ordered(.announceAddress)
+        rig.happens(.addressNeedsRenewal)
+        rig.passes(to: 3_000)
+        #expect(rig.deeds.count { [.holdAddress, .announceAddress].contains($0.action) } == 2)
     }
 
-    @Test func anOrderToAnnounceRepeatsTheAnnouncementsOfANewAddress() {
-        var story = holder(until: 60_000)
-        story.passes(to: 7_000)
-        story.ordered(.announceAddress)
-        story.passes(to: 8_500)
+    @Test("an order to announce the floating address repeats the initial burst of announcements")
+    func anOrderToAnnounceRepeatsTheAnnouncementsOfANewAddress() {
+        var rig = holder(until: 60_000)
+        rig.passes(to: 7_000)
+        rig.ordered(.announceAddress)
+        rig.passes(to: 8_500)
         #expect(
-            story.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
+            rig.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
                 == [7_000, 7_050, 7_250, 8_000])
     }
 
-    @Test func aCommandDoesNotStartWithoutItsAddress() {
-        var story = GuardStory(GuardPlan(holdsAddress: true))
-        story.ordered(.start(Term(7), leaseUntil: instant(300)))
+    @Test("the service is not started if its floating address cannot be added")
+    func aCommandDoesNotStartWithoutItsAddress() {
+        var rig = GuardStory(GuardPlan(holdsAddress: true))
+        rig.ordered(.start(Term(7), leaseUntil: instant(300)))
         let end = CommandEnd(nil, because: .address, cause: "was not started: no eth0")
         #expect(
-            story.happens(.addressRefused("no eth0")) == release + [.report(.ended(Term(7), end))])
+            rig.happens(.addressRefused("no eth0")) == release + [.report(.ended(Term(7), end))])
         #expect(
             GuardReport(line: GuardReport.ended(Term(7), end).line[...]) == .ended(Term(7), end))
     }
 
-    @Test func aStandbyIsAnsweredOnlyWhenTheMachineHasTheAddress() {
-        var story = GuardStory(GuardPlan(holdsAddress: true))
-        story.ordered(.standBy(run: 1))
-        story.happens(.spawned(.command, process: 812))
-        #expect(story.ordered(.lead(Term(7), leaseUntil: instant(300))) == [.holdAddress])
+    @Test("a standby is promoted only after the floating address has been added")
+    func aStandbyIsAnsweredOnlyWhenTheMachineHasTheAddress() {
+        var rig = GuardStory(GuardPlan(holdsAddress: true))
+        rig.ordered(.standBy(run: 1))
+        rig.happens(.spawned(.command, process: 812))
+        #expect(rig.ordered(.lead(Term(7), leaseUntil: instant(300))) == [.holdAddress])
         #expect(
-            story.happens(.addressHeld(isNew: true)).last
+            rig.happens(.addressHeld(isNew: true)).last
                 == .report(.started(Term(7), process: 812)))
     }
 
-    @Test func theDaemonReplacesAGuardThatNoLongerRenewsTheAddress() {
+    @Test(
+        "raftd kills a guard process that no longer renews the floating address, and releases the address"
+    )
+    func theDaemonReplacesAGuardThatNoLongerRenewsTheAddress() {
         var supervisor = GuardSupervisor(GuardPlan(holdsAddress: true), at: .zero)
         let inputs: [GuardSupervisor.Input] = [
             .report(.ready), .order(.start(Term(7), leaseUntil: instant(60_000))),

@@ -3,8 +3,11 @@ import Testing
 
 @testable import RaftGuard
 
-/// A check runs every second, and its grace period is 20 s.
+/// Tests of the grace period in which failed health checks do not count.
+///
+/// The check runs every second, and its grace period is 20 s.
 @Suite struct CheckGraceTests {
+    /// The kinds of service that can have a health check.
     enum Kind: CaseIterable { case command, standby, unit, address }
 
     private var story = GuardStory()
@@ -28,6 +31,7 @@ import Testing
         if kind == .standby { story.ordered(.lead(Term(7), leaseUntil: leaseEnd)) }
     }
 
+    /// Makes systemd report this state of the unit.
     private mutating func showUnit(_ state: UnitStatus.State, process: UInt32 = 0) {
         var status = UnitStatus("app.service", state, hasJob: state == .changing)
         status.process = process
@@ -37,7 +41,7 @@ import Testing
         story.happens(.unit(.replied([status], isShuttingDown: false)))
     }
 
-    /// Ends the check of each of the next seconds with this status.
+    /// Advances time by `count` seconds, and ends the health check of each second with this status.
     private mutating func runChecks(_ count: Int, status: UInt32) {
         for _ in 0..<count {
             story.passes(to: story.now + 1_000)
@@ -45,7 +49,7 @@ import Testing
         }
     }
 
-    /// The reported results, each with its second.
+    /// The check results that the guard has reported, each with the second of its report.
     private var reports: [String] {
         story.deeds.compactMap { deed in
             switch deed.action {
@@ -58,7 +62,9 @@ import Testing
 
     private var isRunning: Bool { if case .running = story.subject.phase { true } else { false } }
 
-    @Test(arguments: Kind.allCases)
+    @Test(
+        "the first passing health check ends the grace period, so later failures count",
+        arguments: Kind.allCases)
     mutating func theFirstPassEndsTheGracePeriod(kind: Kind) {
         start(kind)
         runChecks(4, status: 1)
@@ -68,11 +74,13 @@ import Testing
         #expect(!isRunning)
     }
 
-    @Test(arguments: Kind.allCases)
+    @Test(
+        "if the grace period is kept after a pass, failed checks are reported but count only once it is over",
+        arguments: Kind.allCases)
     mutating func aKeptGracePeriodReportsAFailureAfterAPassButDoesNotCountIt(kind: Kind) {
         start(kind, keepingGrace: true)
         runChecks(1, status: 0)
-        // The pass has cleared this peer's own mark.
+        // `raftd` sends this order because the pass has cleared the peer's own failure.
         story.ordered(.keepGrace(false))
         runChecks(20, status: 1)
         #expect(reports == ["1: pass", "2: fail 0", "20: fail 1", "21: fail 2"])
@@ -81,7 +89,9 @@ import Testing
         #expect(!isRunning)
     }
 
-    @Test(arguments: [true, false])
+    @Test(
+        "a restarted unit gets a new grace period, but is no longer reported as passing while its check fails",
+        arguments: [true, false])
     mutating func aUnitGetsANewGracePeriodButIsNotLeftPassing(staysActive: Bool) {
         start(.unit)
         runChecks(1, status: 0)
@@ -95,7 +105,10 @@ import Testing
         #expect(reports == ["1: pass"] + inGrace + ["7: pass", "8: fail 1"])
     }
 
-    @Test mutating func aCheckFromBeforeTheRestartOfAUnitDoesNotEndItsNewGracePeriod() {
+    @Test(
+        "a health check that began before a unit restarted does not end the unit's new grace period"
+    )
+    mutating func aCheckFromBeforeTheRestartOfAUnitDoesNotEndItsNewGracePeriod() {
         start(.unit)
         story.passes(to: 1_000)
         showUnit(.changing)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("The command's health check")
+@Suite("The service's health check")
 struct CheckTests {
     private let plan = GuardPlan(
         check: HealthCheckPlan(
@@ -11,98 +11,103 @@ struct CheckTests {
             grace: .milliseconds(250)), grace: .milliseconds(300))
 
     private func started() -> GuardStory {
-        var story = GuardStory(plan)
-        story.runs(until: 100_000)
-        return story
+        var rig = GuardStory(plan)
+        rig.runs(until: 100_000)
+        return rig
     }
 
     /// Runs the check that is due at `time` and ends it with `end`.
     private func check(
-        _ story: inout GuardStory, at time: UInt64, _ end: ProcessEnd
+        _ rig: inout GuardStory, at time: UInt64, _ end: ProcessEnd
     ) -> [GuardAction] {
-        story.passes(to: time)
-        #expect(story.deeds.last == GuardStory.Deed(at: time, action: .spawn(.check, Term(7))))
-        return story.happens(.taskEnded(.check, end))
+        rig.passes(to: time)
+        #expect(rig.deeds.last == GuardStory.Deed(at: time, action: .spawn(.check, Term(7))))
+        return rig.happens(.taskEnded(.check, end))
     }
 
-    @Test("the check runs at each interval, and only the first pass is reported")
+    @Test(
+        "the health check runs at each interval, and only the first of consecutive passes is reported"
+    )
     func passing() {
-        var story = started()
-        #expect(check(&story, at: 100, .status(0)) == [.report(.checked(.passing))])
-        #expect(check(&story, at: 200, .status(0)) == [])
+        var rig = started()
+        #expect(check(&rig, at: 100, .status(0)) == [.report(.checked(.passing))])
+        #expect(check(&rig, at: 200, .status(0)) == [])
     }
 
-    @Test("failures in the grace period are ignored, and enough in a row stop the command")
+    @Test(
+        "failed checks are ignored during the grace period, and afterwards two in a row stop the service"
+    )
     func failing() {
-        var story = started()
-        #expect(check(&story, at: 100, .status(1)) == [])
-        #expect(check(&story, at: 200, .status(1)) == [])
+        var rig = started()
+        #expect(check(&rig, at: 100, .status(1)) == [])
+        #expect(check(&rig, at: 200, .status(1)) == [])
         #expect(
-            check(&story, at: 300, .status(1))
+            check(&rig, at: 300, .status(1))
                 == [.report(.checked(.failing(inARow: 1, .ended(.status(1)))))])
         #expect(
-            check(&story, at: 400, .signal(11))
+            check(&rig, at: 400, .signal(11))
                 == [.report(.checked(.failing(inARow: 2, .ended(.signal(11))))), .terminateAll])
-        story.passes(to: 700)
-        #expect(story.time(of: .killAll) == 700)
-        story.happens(.taskEnded(.command, .signal(9)))
+        rig.passes(to: 700)
+        #expect(rig.time(of: .killAll) == 700)
+        rig.happens(.taskEnded(.command, .signal(9)))
         #expect(
-            story.happens(.descendantsGone)
+            rig.happens(.descendantsGone)
                 == [.report(.ended(Term(7), CommandEnd(.signal(9), because: .check)))])
     }
 
     @Test("a passing check resets the failure count")
     func row() {
-        var story = started()
-        story.passes(to: 50)
-        for time: UInt64 in [100, 200] { _ = check(&story, at: time, .status(0)) }
-        _ = check(&story, at: 300, .status(1))
-        #expect(check(&story, at: 400, .status(0)) == [.report(.checked(.passing))])
+        var rig = started()
+        rig.passes(to: 50)
+        for time: UInt64 in [100, 200] { _ = check(&rig, at: time, .status(0)) }
+        _ = check(&rig, at: 300, .status(1))
+        #expect(check(&rig, at: 400, .status(0)) == [.report(.checked(.passing))])
         #expect(
-            check(&story, at: 500, .status(1))
+            check(&rig, at: 500, .status(1))
                 == [.report(.checked(.failing(inARow: 1, .ended(.status(1)))))])
     }
 
-    @Test("a check that is stuck in the kernel fails again at each interval")
+    @Test("a health check that cannot be killed counts as another failure at each interval")
     func lingering() {
-        var story = started()
-        _ = check(&story, at: 100, .status(0))
-        _ = check(&story, at: 200, .status(0))
-        story.passes(to: 450)
+        var rig = started()
+        _ = check(&rig, at: 100, .status(0))
+        _ = check(&rig, at: 200, .status(0))
+        rig.passes(to: 450)
         let times = (UInt32(1)...2).map { count in
-            story.time(of: .report(.checked(.failing(inARow: count, .tookTooLong))))
+            rig.time(of: .report(.checked(.failing(inARow: count, .tookTooLong))))
         }
         #expect(times == [350, 450])
-        #expect(story.time(of: .terminateAll) == 450)
+        #expect(rig.time(of: .terminateAll) == 450)
     }
 
-    @Test("a check that times out is killed and fails, whatever its exit status")
+    @Test(
+        "a health check that times out is killed and counts as a failure, whatever its exit status")
     func timeout() {
-        var story = started()
-        _ = check(&story, at: 100, .status(0))
-        _ = check(&story, at: 200, .status(0))
-        story.passes(to: 351)
-        #expect(story.time(of: .kill(.check)) == 350)
-        #expect(story.time(of: .report(.checked(.failing(inARow: 1, .tookTooLong)))) == 350)
-        #expect(story.happens(.taskEnded(.check, .status(0))) == [])
+        var rig = started()
+        _ = check(&rig, at: 100, .status(0))
+        _ = check(&rig, at: 200, .status(0))
+        rig.passes(to: 351)
+        #expect(rig.time(of: .kill(.check)) == 350)
+        #expect(rig.time(of: .report(.checked(.failing(inARow: 1, .tookTooLong)))) == 350)
+        #expect(rig.happens(.taskEnded(.check, .status(0))) == [])
     }
 
     @Test("a check that cannot start is reported as a start failure, not a timeout")
     func unstartable() {
-        var story = started()
-        _ = check(&story, at: 100, .status(0))
-        _ = check(&story, at: 200, .status(0))
-        story.passes(to: 300)
+        var rig = started()
+        _ = check(&rig, at: 100, .status(0))
+        _ = check(&rig, at: 200, .status(0))
+        rig.passes(to: 300)
         #expect(
-            story.happens(.spawnFailed(.check, errno: 11))
+            rig.happens(.spawnFailed(.check, errno: 11))
                 == [.report(.checked(.failing(inARow: 1, .couldNotStart(errno: 11))))])
     }
 
-    @Test("a check that ends after the command is ignored")
+    @Test("the result of a health check that ends after the service has exited is ignored")
     func late() {
-        var story = started()
-        story.passes(to: 100)
-        story.happens(.taskEnded(.command, .status(0)))
-        #expect(story.happens(.taskEnded(.check, .status(1))) == [])
+        var rig = started()
+        rig.passes(to: 100)
+        rig.happens(.taskEnded(.command, .status(0)))
+        #expect(rig.happens(.taskEnded(.check, .status(1))) == [])
     }
 }

@@ -3,21 +3,28 @@ import Testing
 
 @testable import RaftGuard
 
-/// A guard, its clock in milliseconds, and what it has done.
+/// Drives a `Guard` with a manual clock in milliseconds, and records every action that it takes.
+///
+/// No real process is started.
 struct GuardStory {
+    /// The guard under test.
     private(set) var subject: Guard
     private(set) var now: UInt64 = 0
 
-    /// What it did, and when.
+    /// Every action that the guard has taken, in order.
     private(set) var deeds: [Deed] = []
 
+    /// An action of the guard, and the millisecond at which the guard took it.
     struct Deed: Hashable, CustomStringConvertible {
         let at: UInt64
         let action: GuardAction
         var description: String { "\(at): \(action)" }
     }
 
-    /// A new guard, which must clean up after a lost guard if `term` is given.
+    /// Creates a guard.
+    ///
+    /// If `term` is given, the guard replaces one that died in that term, and must run the cleanup
+    /// first.
     init(_ plan: GuardPlan = GuardPlan(), cleaningUpAfter term: Term? = nil) {
         subject = Guard(plan)
         happens(.guardStarted(cleaningUpAfter: term))
@@ -31,10 +38,11 @@ struct GuardStory {
         return actions
     }
 
+    /// Sends an order from `raftd` to the guard, and returns the immediate actions.
     @discardableResult
     mutating func ordered(_ order: GuardOrder) -> [GuardAction] { happens(.order(order)) }
 
-    /// Lets time pass, and calls the guard whenever it wants to be called.
+    /// Advances the clock to `end`, and calls the guard at each of its deadlines on the way.
     mutating func passes(to end: UInt64) {
         var calls = 0
         while let deadline = subject.deadline, deadline <= instant(end), !hasExited {
@@ -49,10 +57,10 @@ struct GuardStory {
         now = end
     }
 
-    /// Lets time pass while the guard stands still.
+    /// Advances the clock to `end` without calling the guard, as if its machine were frozen.
     mutating func pauses(to end: UInt64) { now = end }
 
-    /// Starts a command in term 7 with a lease that ends at `until`.
+    /// Starts the service in term 7 with a lease that ends at `until`.
     mutating func runs(until: UInt64) {
         #expect(
             ordered(.start(Term(7), leaseUntil: instant(until)))
@@ -64,13 +72,14 @@ struct GuardStory {
 
     private var hasExited: Bool { deeds.last?.action == .exit }
 
-    /// When the guard first took this action.
+    /// Returns when the guard first took this action, or `nil` if it never did.
     func time(of action: GuardAction) -> UInt64? { deeds.first { $0.action == action }?.at }
 
     /// The times at which the guard killed all processes.
     var killedOutright: [UInt64] { deeds.filter { $0.action == .killAll }.map(\.at) }
 
-    /// What it sent, and when.
+    /// The datagrams that the guard has sent, each in the form "40: free to 3" (time, content and
+    /// recipient).
     var sent: [String] {
         deeds.compactMap { deed in
             guard case .send(let bytes, let address) = deed.action else { return nil }
@@ -80,13 +89,14 @@ struct GuardStory {
     }
 }
 
-/// This many milliseconds on the machine's clock.
+/// Returns the instant at this many milliseconds on the machine's clock.
 func instant(_ milliseconds: UInt64) -> Instant { Instant(microseconds: milliseconds * 1_000) }
 
 extension LastWill {
-    /// A will for peer 2 at 0 and 5 ms, and for peer 3 at 40 ms.
+    /// Returns a last will that is sent to peer 2 after 0 and 5 ms, and to peer 3 after 40 ms.
     ///
-    /// It says "free" from `freeFrom` on if the command has ended, and "wait" otherwise.
+    /// Its content is "free" if the service has ended and `freeFrom` has been reached, and "wait"
+    /// otherwise.
     static func example(freeFrom: UInt64 = 0) -> LastWill {
         let versions = [
             Version(Array("free".utf8), validFrom: instant(freeFrom), requiresServiceEnd: true),

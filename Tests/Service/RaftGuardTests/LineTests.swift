@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("The line protocol between the daemon and its guard")
+@Suite("The line protocol between raftd and its guard process")
 struct LineTests {
     static let will = LastWill([
         LastWill.Message(
@@ -47,19 +47,21 @@ struct LineTests {
             .ended(Term(1), CommandEnd(.status(0), because: .itself, leavingOthers: true)),
         ]
 
-    @Test("every order is read back as it was written", arguments: orders)
+    @Test("every order to the guard survives encoding and decoding", arguments: orders)
     func order(_ order: GuardOrder) {
         var lines = GuardMessageReader<GuardOrder>()
         #expect(lines.decode(order.bytes) == [order])
     }
 
-    @Test("every report is read back as it was written", arguments: reports)
+    @Test("every report from the guard survives encoding and decoding", arguments: reports)
     func report(_ report: GuardReport) {
         var lines = GuardMessageReader<GuardReport>()
         #expect(lines.decode(report.bytes) == [report])
     }
 
-    @Test("a stream decodes the same however it is split", arguments: 1...7)
+    @Test(
+        "a stream of orders decodes to the same result however it is split into chunks",
+        arguments: 1...7)
     func cut(size: Int) {
         let bytes = Self.orders.flatMap(\.bytes)
         var lines = GuardMessageReader<GuardOrder>()
@@ -70,7 +72,7 @@ struct LineTests {
         #expect(read == Self.orders)
     }
 
-    @Test("an unterminated line is not decoded")
+    @Test("an order is not decoded until its final newline has arrived")
     func unfinished() {
         for order in Self.orders {
             var lines = GuardMessageReader<GuardOrder>()
@@ -112,10 +114,10 @@ struct LineTests {
     }
 }
 
-@Suite("The signal that asks a command to end")
+@Suite("The signal that asks the service to stop")
 struct StopSignalTests {
     @Test(
-        "a signal is given by name, as in Docker, or by number",
+        "a stop signal can be given by name, as in Docker, or by number",
         arguments: [
             ("SIGQUIT", UInt32(3), "SIGQUIT"), ("quit", 3, "SIGQUIT"), ("3", 3, "SIGQUIT"),
             ("SIGWINCH", 28, "SIGWINCH"), ("31", 31, "SIGSYS"), ("SIGRTMIN+3", 37, "SIGRTMIN+3"),

@@ -8,52 +8,58 @@ struct StandbyTests {
     private let cleanup = GuardAction.spawn(.cleanup, Term(6))
 
     private func standingBy(_ plan: GuardPlan = GuardPlan()) -> GuardStory {
-        var story = GuardStory(plan)
-        story.ordered(.lastWill(.example()))
-        #expect(story.ordered(.standBy(run: 9)) == [.spawnStandby(run: 9)])
+        var rig = GuardStory(plan)
+        rig.ordered(.lastWill(.example()))
+        #expect(rig.ordered(.standBy(run: 9)) == [.spawnStandby(run: 9)])
         #expect(
-            story.happens(.spawned(.command, process: 812))
+            rig.happens(.spawned(.command, process: 812))
                 == [.report(.started(.zero, process: 812))])
-        return story
+        return rig
     }
 
-    @Test("the orders for a standby survive the channel")
+    @Test("the standBy and lead orders survive encoding and decoding")
     func lines() {
         for order in [GuardOrder.standBy(run: 9), .lead(Term(7), leaseUntil: instant(300))] {
             #expect(GuardOrder(line: order.line[...]) == order)
         }
     }
 
-    @Test("a standby gets no check and no clean-up, and is looked at once a second")
+    @Test(
+        "the guard runs no health check or cleanup for a standby, but polls every second whether it is suspended"
+    )
     func unchecked() {
-        var story = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
-        let count = story.deeds.count
-        story.passes(to: 3_000)
+        var rig = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
+        let count = rig.deeds.count
+        rig.passes(to: 3_000)
         #expect(
-            story.deeds.dropFirst(count).map(\.action) == [
+            rig.deeds.dropFirst(count).map(\.action) == [
                 .findSuspendedProcess, .findSuspendedProcess, .findSuspendedProcess,
             ])
-        story.happens(.taskEnded(.command, .status(3)))
+        rig.happens(.taskEnded(.command, .status(3)))
         #expect(
-            story.happens(.descendantsGone)
+            rig.happens(.descendantsGone)
                 == [.report(.ended(.zero, CommandEnd(.status(3), because: .itself)))])
     }
 
-    @Test("after the order to lead, the command has its check, its lease and its clean-up")
+    @Test(
+        "a promoted standby gets health checks, is stopped at the end of its lease, and is cleaned up"
+    )
     func leads() {
-        var story = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
-        story.passes(to: 500)
+        var rig = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
+        rig.passes(to: 500)
         #expect(
-            story.ordered(.lead(Term(7), leaseUntil: instant(2_000)))
+            rig.ordered(.lead(Term(7), leaseUntil: instant(2_000)))
                 == [.report(.started(Term(7), process: 812))])
-        story.passes(to: 1_940)
-        #expect(story.time(of: .spawn(.check, Term(7))) == 1_500)
-        #expect(story.time(of: .terminateAll) == 1_890)
-        #expect(story.time(of: .killAll) == 1_940)
-        #expect(story.happens(.descendantsGone).last == .spawn(.cleanup, Term(7)))
+        rig.passes(to: 1_940)
+        #expect(rig.time(of: .spawn(.check, Term(7))) == 1_500)
+        #expect(rig.time(of: .terminateAll) == 1_890)
+        #expect(rig.time(of: .killAll) == 1_940)
+        #expect(rig.happens(.descendantsGone).last == .spawn(.cleanup, Term(7)))
     }
 
-    @Test("the guard confirms no lease that is about to end, and none for a standby that has ended")
+    @Test(
+        "the guard does not promote a standby if the lease is about to end or the standby has exited"
+    )
     func unconfirmed() {
         var late = standingBy()
         #expect(late.ordered(.lead(Term(7), leaseUntil: instant(60))) == [.terminateAll])
@@ -64,53 +70,59 @@ struct StandbyTests {
         #expect(ended.ordered(.lead(Term(7), leaseUntil: instant(300))) == [])
     }
 
-    @Test("a dead daemon's standby is killed, and the will does not wait for it")
+    @Test("when raftd dies, the guard kills the standby and sends the last will without waiting")
     func will() {
-        var story = standingBy()
-        #expect(story.happens(.daemonDied).first == .killAll)
-        #expect(story.sent == ["0: free to 2"])
+        var rig = standingBy()
+        #expect(rig.happens(.daemonDied).first == .killAll)
+        #expect(rig.sent == ["0: free to 2"])
     }
 
-    @Test("if the command ends after the will was sent, the will is sent again and frees the lease")
+    @Test(
+        "if the service ends after the last will was sent, the guard sends it again to release the lease"
+    )
     func laterWill() {
-        var story = standingBy()
-        story.ordered(.lead(Term(7), leaseUntil: instant(300)))
-        var endless = story
-        story.happens(.daemonDied)
-        story.passes(to: 90)
-        story.happens(.descendantsGone)
-        story.passes(to: 1_000)
+        var rig = standingBy()
+        rig.ordered(.lead(Term(7), leaseUntil: instant(300)))
+        var endless = rig
+        rig.happens(.daemonDied)
+        rig.passes(to: 90)
+        rig.happens(.descendantsGone)
+        rig.passes(to: 1_000)
         #expect(
-            story.sent == [
+            rig.sent == [
                 "40: wait to 2", "45: wait to 2", "80: wait to 3", "90: free to 2", "95: free to 2",
                 "130: free to 3",
             ])
-        #expect(story.time(of: .exit) == 130)
+        #expect(rig.time(of: .exit) == 130)
         endless.happens(.daemonDied)
         endless.passes(to: 1_000)
         #expect(endless.time(of: .closeSocket) == 300)
     }
 
-    @Test("a failed clean-up is repeated beside a standby, which gets no lease meanwhile")
+    @Test(
+        "the guard retries a failed cleanup while a standby runs, and does not promote the standby meanwhile"
+    )
     func repeated() {
-        var story = standingBy(GuardPlan(hasCleanup: true))
-        #expect(story.ordered(.cleanUp(after: Term(6))) == [cleanup])
-        #expect(story.ordered(.lead(Term(7), leaseUntil: instant(300))) == [])
-        story.passes(to: 10_000)
-        #expect(story.time(of: .kill(.cleanup)) == 10_000)
+        var rig = standingBy(GuardPlan(hasCleanup: true))
+        #expect(rig.ordered(.cleanUp(after: Term(6))) == [cleanup])
+        #expect(rig.ordered(.lead(Term(7), leaseUntil: instant(300))) == [])
+        rig.passes(to: 10_000)
+        #expect(rig.time(of: .kill(.cleanup)) == 10_000)
         #expect(
-            story.happens(.taskEnded(.cleanup, .signal(9))) == [
+            rig.happens(.taskEnded(.cleanup, .signal(9))) == [
                 .report(.cleanupFailed(.tookTooLong)),
                 .report(.cleanupRetryEnded(hasSucceeded: false)),
             ])
-        #expect(story.ordered(.cleanUp(after: Term(6))) == [cleanup])
+        #expect(rig.ordered(.cleanUp(after: Term(6))) == [cleanup])
         #expect(
-            story.happens(.taskEnded(.cleanup, .status(0)))
+            rig.happens(.taskEnded(.cleanup, .status(0)))
                 == [.report(.cleanupRetryEnded(hasSucceeded: true))])
-        #expect(story.killedOutright == [])
+        #expect(rig.killedOutright == [])
     }
 
-    @Test("the daemon kills a command whose guard hangs only after it has given it a lease")
+    @Test(
+        "if the guard hangs, raftd kills a standby only if the standby was promoted and its lease is ending"
+    )
     func watchdog() {
         var supervisor = GuardSupervisor(GuardPlan(), at: .zero)
         let lead = GuardOrder.lead(Term(7), leaseUntil: instant(300))

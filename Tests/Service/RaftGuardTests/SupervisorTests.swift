@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("The daemon's side of its guard")
+@Suite("How raftd supervises its guard process")
 struct SupervisorTests {
     private let start = GuardOrder.start(Term(7), leaseUntil: instant(300))
     private let will = GuardOrder.lastWill(
@@ -15,7 +15,7 @@ struct SupervisorTests {
 
     private let next = GuardSupervisor.Action.start(cleaningUpAfter: nil)
 
-    /// A supervisor whose guard reported ready at 1 ms.
+    /// Returns a supervisor whose guard reported ready at 1 ms, and then received these orders.
     private func supervisor(
         _ orders: GuardOrder..., hasCleanup: Bool = false
     ) -> GuardSupervisor {
@@ -28,7 +28,8 @@ struct SupervisorTests {
     }
 
     @Test(
-        "a lost guard is reported, then replaced, and the new guard gets the will first")
+        "a guard that dies is reported and replaced, and the new guard receives the last will first"
+    )
     func replaced() {
         var supervisor = supervisor(start, will)
         #expect(supervisor.handle(.guardLost, at: instant(5)) == [.killGuard, .killLeftovers])
@@ -39,7 +40,7 @@ struct SupervisorTests {
         #expect(supervisor.deadline == nil)
     }
 
-    @Test("a will written while there is no guard goes to the next guard")
+    @Test("a last will that is written while there is no guard is sent to the next guard")
     func willBetweenGuards() {
         var supervisor = supervisor(start)
         _ = supervisor.handle(.guardLost, at: instant(5))
@@ -48,7 +49,7 @@ struct SupervisorTests {
         #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .sendOrder(will)])
     }
 
-    @Test("a replacement guard runs the clean-up if it is still outstanding")
+    @Test("a replacement guard runs the cleanup only if the previous guard had not finished it")
     func cleansUp() {
         func next(_ reports: GuardReport...) -> [GuardSupervisor.Action] {
             var supervisor = supervisor(start, hasCleanup: true)
@@ -66,7 +67,7 @@ struct SupervisorTests {
         #expect(next(.ready) == [self.next], "another guard has done it")
     }
 
-    @Test("shutdown waits up to two seconds for a replacement guard's clean-up")
+    @Test("shutdown waits up to two seconds for a replacement guard's cleanup")
     func cleansUpOnTheWayOut() {
         var supervisor = supervisor(start, hasCleanup: true)
         _ = supervisor.handle(.guardLost, at: instant(5))
@@ -81,7 +82,7 @@ struct SupervisorTests {
         #expect(supervisor.hasShutDown)
     }
 
-    @Test("shutdown does not wait for the clean-up if no guard can be started")
+    @Test("shutdown does not wait for the cleanup if no guard can be started")
     func cannotCleanUpOnTheWayOut() {
         var supervisor = supervisor(start, hasCleanup: true)
         _ = supervisor.handle(.guardLost, at: instant(5))
@@ -103,7 +104,8 @@ struct SupervisorTests {
     }
 
     @Test(
-        "a lost guard's processes are killed repeatedly, and no new guard starts meanwhile")
+        "the processes that a dead guard left behind are killed repeatedly, and no new guard starts meanwhile"
+    )
     func clearing() {
         var supervisor = supervisor(start)
         #expect(supervisor.handle(.guardLost, at: instant(0)) == [.killGuard, .killLeftovers])
@@ -126,7 +128,7 @@ struct SupervisorTests {
         #expect(supervisor.handle(.order(start), at: instant(6)) == [.sendOrder(start)])
     }
 
-    @Test("a guard that hangs during a repeat of the clean-up gets no command, and is replaced")
+    @Test("a guard that hangs during a cleanup retry receives no start order, and is killed")
     func standsStillInRepeat() {
         var supervisor = supervisor(.cleanUp(after: Term(6)), hasCleanup: true)
         #expect(supervisor.handle(.order(start), at: instant(2)) == [])
@@ -136,7 +138,9 @@ struct SupervisorTests {
             supervisor.handle(.clockAdvanced, at: instant(10_601)) == [.killGuard, .killLeftovers])
     }
 
-    @Test("a hung guard is replaced like a lost one")
+    @Test(
+        "if the guard hangs, raftd kills the service before the lease ends, and the guard 500 ms later"
+    )
     func standsStill() {
         var supervisor = supervisor(start)
         #expect(supervisor.handle(.clockAdvanced, at: instant(295)) == [.killCommand])
@@ -150,14 +154,14 @@ struct SupervisorTests {
         _ = supervisor.handle(.guardLost, at: instant(0))
         _ = supervisor.handle(.leftoversGone, at: instant(0))
         let reasons = ["clone: again", "clone: again", "clone: memory"]
-        let told: [[GuardSupervisor.Action]] = [
+        let expectedActions: [[GuardSupervisor.Action]] = [
             [.reportStartFailure("clone: again")], [], [.reportStartFailure("clone: memory")],
         ]
-        for (second, (reason, said)) in zip(reasons, told).enumerated() {
+        for (second, (reason, expected)) in zip(reasons, expectedActions).enumerated() {
             let now = instant(UInt64(second) * 1_000)
             #expect(supervisor.deadline == now)
             #expect(supervisor.handle(.clockAdvanced, at: now) == [next])
-            #expect(supervisor.handle(.cannotStart(reason), at: now) == said)
+            #expect(supervisor.handle(.cannotStart(reason), at: now) == expected)
         }
         // A successful start resets the reported reason.
         for input in [.clockAdvanced, .report(.ready), .guardLost, .leftoversGone] as [Input] {
@@ -169,7 +173,7 @@ struct SupervisorTests {
                 == [.reportStartFailure("clone: memory")])
     }
 
-    @Test("at shutdown, the guard is told to quit and is not killed before it exits")
+    @Test("at shutdown, raftd orders the guard to quit and waits for it to exit")
     func quits() {
         var supervisor = supervisor()
         #expect(
@@ -184,7 +188,7 @@ struct SupervisorTests {
     }
 
     @Test(
-        "a guard that does not quit is killed 2 s after the lease and abandoned 1 s later"
+        "a guard that does not quit is killed 2 s after the lease ends, and raftd stops waiting 1 s later"
     )
     func doesNotQuit() {
         var supervisor = supervisor()
@@ -198,7 +202,7 @@ struct SupervisorTests {
         #expect(supervisor.hasShutDown)
     }
 
-    @Test("without a guard there is nothing to wait for")
+    @Test("shutdown finishes at once if no guard is running")
     func leavesAlone() {
         var supervisor = supervisor()
         _ = supervisor.handle(.guardLost, at: instant(0))

@@ -3,12 +3,15 @@ import Testing
 
 @testable import RaftGuard
 
-/// Failures that systemd hides behind an active unit, and units that a kill has to spare.
+/// Tests of failures that occur while systemd still reports a unit as active, and of spared units.
+///
+/// A spared unit is never killed, because only its `ExecStop=` can end its work.
 @Suite struct UnitFailureTests {
     private var story = GuardStory(GuardPlan(service: .units))
 
     init() { story.ordered(.start(Term(7), leaseUntil: instant(900_000))) }
 
+    /// Makes systemd signal a change, and reply to the resulting query with this status.
     private mutating func answer(_ status: UnitStatus) {
         story.happens(.unit(.changed))
         story.happens(.unit(.replied([status])))
@@ -33,13 +36,17 @@ import Testing
         return status
     }
 
+    /// Reports an empty control group twice, far enough apart for the guard to confirm it.
     private mutating func staysEmpty(isForking: Bool = true) {
         answer(active(.empty, isForking: isForking))
         wait(250)
         answer(active(.empty, isForking: isForking))
     }
 
-    @Test mutating func anEmptyControlGroupIsAnExitOnlyAfterALastingProcess() {
+    @Test(
+        "an active unit with an empty control group counts as exited only if it had a daemon or long-lived process"
+    )
+    mutating func anEmptyControlGroupIsAnExitOnlyAfterALastingProcess() {
         let cases: [(UnitStatus.ProcessSummary, isForking: Bool, lifetime: UInt64, isExit: Bool)] =
             [
                 (.daemon, true, 10, true), (.other, true, 5_000, true),
@@ -56,7 +63,9 @@ import Testing
         }
     }
 
-    @Test(arguments: [(500, false), (11_000, true)] as [(UInt64, Bool)])
+    @Test(
+        "with a health check, an empty control group counts as an exit only if the unit's daemon was long-lived",
+        arguments: [(500, false), (11_000, true)] as [(UInt64, Bool)])
     mutating func aHealthCheckDecidesAboutAShortLivedProcess(lifetime: UInt64, isExit: Bool) {
         story = GuardStory(GuardPlan(check: HealthCheckPlan(), service: .units))
         story.ordered(.start(Term(7), leaseUntil: instant(900_000)))
@@ -66,7 +75,9 @@ import Testing
         #expect(hasEnded == isExit)
     }
 
-    @Test mutating func aRunThatReachesItsTimeLimitIsNoCrash() {
+    @Test(
+        "a unit that systemd restarts because it reached RuntimeMaxSec= does not count as crashed")
+    mutating func aRunThatReachesItsTimeLimitIsNoCrash() {
         var status = UnitStatus("app.service", .active)
         answer(status)
         status.state = .awaitingRestart
@@ -76,7 +87,10 @@ import Testing
         #expect(reportedCrashes == 0)
     }
 
-    @Test mutating func aSetupScriptThatSucceedsIsNoDaemon() {
+    @Test(
+        "a unit whose main process succeeds after 30 s is treated as a setup script, not as a dead daemon"
+    )
+    mutating func aSetupScriptThatSucceedsIsNoDaemon() {
         var status = active(.other, isForking: false)
         status.process = 812
         answer(status)
@@ -85,7 +99,10 @@ import Testing
         #expect(!hasEnded)
     }
 
-    @Test mutating func aRestartMayEmptyTheControlGroupButMustBringTheDaemonBack() {
+    @Test(
+        "an empty control group is tolerated while a unit restarts, but counts as an exit afterwards"
+    )
+    mutating func aRestartMayEmptyTheControlGroupButMustBringTheDaemonBack() {
         answer(active(.daemon))
         answer(active(.empty))
         var restarting = active(.empty)
@@ -100,7 +117,8 @@ import Testing
         #expect(hasEnded)
     }
 
-    @Test mutating func aDeadDaemonIsNoExitUntilThePauseEnds() {
+    @Test("the death of a unit's daemon does not count as an exit until the operator's pause ends")
+    mutating func aDeadDaemonIsNoExitUntilThePauseEnds() {
         answer(active(.daemon))
         story.ordered(.pause(true))
         staysEmpty()
@@ -112,7 +130,8 @@ import Testing
         #expect(hasEnded)
     }
 
-    @Test mutating func controlGroupsAreInspectedWithoutAskingSystemd() {
+    @Test("the guard inspects control groups at growing intervals without querying systemd")
+    mutating func controlGroupsAreInspectedWithoutAskingSystemd() {
         var status = active(.other)
         status.needsInspection = true
         story.happens(.unit(.replied([status])))
@@ -122,8 +141,10 @@ import Testing
         #expect(story.time(of: .unit(.sendRequest(.queryStatus))) == nil)
     }
 
-    @Test mutating func crashesInARowEndTheServiceAndEachIsCountedOnce() {
-        // The service ends with the run of this number; 0 if it survives all five.
+    @Test("consecutive crashes of a unit end the service, and each crash is counted only once")
+    mutating func crashesInARowEndTheServiceAndEachIsCountedOnce() {
+        // `lastRun` is the number of the run that ends the service, or 0 if the service survives
+        // all five runs.
         let cases: [(run: UInt64, delay: UInt64, crashes: Bool, lastRun: Int, reported: Int)] = [
             (1_000, 30_000, true, 2, 1), (40_000, 100, true, 3, 2), (61_000, 30_000, true, 0, 5),
             (40_000, 100, false, 0, 0), (1_000, 30_000, false, 0, 0),
@@ -149,7 +170,8 @@ import Testing
         }
     }
 
-    @Test mutating func aCrashCountsEvenIfTheRestartIsOverBeforeSystemdAnswers() {
+    @Test("a crash is counted even if systemd has restarted the unit before it reports the status")
+    mutating func aCrashCountsEvenIfTheRestartIsOverBeforeSystemdAnswers() {
         var status = UnitStatus("app.service", .active)
         status.restartsOnlyAfterFailure = true
         answer(status)
@@ -165,7 +187,9 @@ import Testing
         return status
     }
 
-    @Test(arguments: [true, false])
+    @Test(
+        "the last will is not sent until a unit that must not be killed has stopped",
+        arguments: [true, false])
     mutating func noWillIsSentBeforeASparedUnitHasStopped(stopsInTime: Bool) {
         story.happens(.unit(.replied([spared(.active)])))
         story.ordered(.lastWill(.example()))
@@ -184,7 +208,8 @@ import Testing
         #expect(story.time(of: .exit) != nil)
     }
 
-    @Test mutating func theStopOfASparedUnitIsRepeatedIfAStartHasCancelledIt() {
+    @Test("the guard repeats the stop request if a unit that must not be killed is still active")
+    mutating func theStopOfASparedUnitIsRepeatedIfAStartHasCancelledIt() {
         story.happens(.unit(.replied([spared(.active)])))
         story.ordered(.stop(by: instant(100)))
         story.happens(.unit(.replied([spared(.active)])))

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
-/// Stops that systemd accepts, but would never finish.
+/// Tests of stop requests that systemd accepts, but would never finish.
 @Suite struct UnitStopTests {
     private var story = GuardStory(GuardPlan(service: .units))
 
@@ -26,13 +26,15 @@ import Testing
         return status
     }
 
-    /// Answers the open request, and lets the time pass until the next one.
+    /// Replies to the pending request with these statuses, and advances time until the next
+    /// request.
     private mutating func answer(_ units: UnitStatus...) {
         story.happens(.unit(.replied(units)))
         story.passes(to: story.now + 250)
     }
 
-    @Test mutating func aStopIsRepeatedOnlyIfAnotherJobHasCancelledIt() {
+    @Test("the guard repeats a stop request only if another systemd job has cancelled the stop")
+    mutating func aStopIsRepeatedOnlyIfAnotherJobHasCancelledIt() {
         let cases: [(UnitStatus, isRepeated: Bool)] = [
             (UnitStatus("app.service", .active), true),
             (UnitStatus("app.service", .active, hasJob: true), true),
@@ -51,7 +53,10 @@ import Testing
         }
     }
 
-    @Test mutating func signalsDoNotSpeedUpTheRepeats() {
+    @Test(
+        "change notifications from systemd do not make the guard repeat its stop request more often"
+    )
+    mutating func signalsDoNotSpeedUpTheRepeats() {
         story.ordered(.stop(by: instant(90_000)))
         for _ in 1...5 {
             story.happens(.unit(.replied([UnitStatus("app.service", .active)])))
@@ -60,7 +65,10 @@ import Testing
         #expect(requests.count { $0 == .stop(resets: true) } == 2)
     }
 
-    @Test mutating func onlyALastingDeadlockIsBrokenAndTheUnitsKeepTheirOwnOrder() {
+    @Test(
+        "if a stop stays deadlocked, the guard bypasses systemd's ordering but stops its own units in order"
+    )
+    mutating func onlyALastingDeadlockIsBrokenAndTheUnitsKeepTheirOwnOrder() {
         var database = stopping("db.service", isDeadlocked: true)
         database.stopsAfter = ["app.service", "network.target"]
         let app = stopping(isDeadlocked: true)
@@ -75,7 +83,10 @@ import Testing
         #expect(requests.last == .stopIgnoringOrder(["db.service"], resets: true))
     }
 
-    @Test func aStopIsDeadlockedIfOnlyPeersAreStopping() {
+    @Test(
+        "a waiting stop job counts as deadlocked if the only running stop jobs are those of raftd units"
+    )
+    func aStopIsDeadlockedIfOnlyPeersAreStopping() {
         let cases: [(running: [String], isDeadlocked: Bool)] = [
             (["own.service"], true), (["raftd@mail.service", "own.service"], true),
             (["own.service", "dependent.service"], false), (["dependent.service"], false),
@@ -91,7 +102,10 @@ import Testing
         }
     }
 
-    @Test mutating func aStopIsReportedAsSoonAsTheShutdownOrdersIt() {
+    @Test(
+        "a queued stop job is reported as the service stopping only if the machine is shutting down"
+    )
+    mutating func aStopIsReportedAsSoonAsTheShutdownOrdersIt() {
         for isShuttingDown in [false, true] {
             story.happens(.unit(.changed))
             story.happens(.unit(.replied([stopping()], isShuttingDown: isShuttingDown)))

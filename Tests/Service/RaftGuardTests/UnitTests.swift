@@ -3,6 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
+/// Tests of a guard whose service is a systemd unit.
 @Suite struct UnitTests {
     private var story = GuardStory(GuardPlan(service: .units))
 
@@ -15,7 +16,7 @@ import Testing
         #expect(sees(.active) == [.report(.started(Term(7), process: 0))])
     }
 
-    /// systemd says that something has changed, and answers the question that follows.
+    /// Makes systemd signal a change, and reply to the resulting query with this status.
     @discardableResult
     private mutating func sees(
         _ state: UnitStatus.State, hasJob: Bool = false, restarts: UInt32 = 0,
@@ -37,7 +38,7 @@ import Testing
         story.ordered(.start(Term(7), leaseUntil: instant(600_000)))
     }
 
-    /// Lets time pass, in which every check fails at once.
+    /// Advances time to `end`, and makes every health check fail at once.
     private mutating func failsChecks(until end: UInt64) {
         while story.now < end {
             story.passes(to: story.now + 1_000)
@@ -48,7 +49,9 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(
+        "the health check's grace period begins each time that the unit becomes active",
+        arguments: [false, true])
     mutating func theGraceOfTheCheckBeginsWheneverTheUnitBecomesActive(isRestart: Bool) {
         startsWithCheck()
         if isRestart { sees(.active) }
@@ -61,14 +64,17 @@ import Testing
         #expect(story.time(of: .unit(.kill)) == 62_000)
     }
 
-    @Test mutating func aPausedGuardNeitherChecksNorMissesItsUnitUntilItResumes() {
+    @Test(
+        "a paused guard runs no health checks and does not restart a stopped unit until it is resumed"
+    )
+    mutating func aPausedGuardNeitherChecksNorMissesItsUnitUntilItResumes() {
         startsWithCheck()
         sees(.active)
         story.ordered(.pause(true))
         failsChecks(until: 20_000)
         #expect(sees(.inactive) == [.report(.activating(Term(7)))])
         #expect(story.time(of: .spawn(.check, Term(7))) == nil)
-        // This question is still under way at the end of the pause.
+        // The query that follows this signal is still pending when the pause ends.
         story.happens(.unit(.changed))
         story.ordered(.pause(false))
         #expect(sees(.inactive) == [.unit(.sendRequest(.start))])
@@ -77,7 +83,10 @@ import Testing
         #expect(story.time(of: .unit(.shutGate)) == 32_000)
     }
 
-    @Test mutating func aPausedGuardKillsAtTheEndOfTheLeaseAndStartsNothingWithTheNext() {
+    @Test(
+        "a paused guard still kills the unit when the lease ends, and does not start it under the next lease"
+    )
+    mutating func aPausedGuardKillsAtTheEndOfTheLeaseAndStartsNothingWithTheNext() {
         story.ordered(.pause(true))
         story.passes(to: 600_000)
         #expect(story.time(of: .unit(.kill)) == 599_990)
@@ -91,14 +100,17 @@ import Testing
             ])
     }
 
-    @Test mutating func aRestartByHandIsNoExit() {
+    @Test("a manual restart of the unit does not count as an exit of the service")
+    mutating func aRestartByHandIsNoExit() {
         #expect(sees(.inactive, hasJob: true) == [.report(.activating(Term(7)))])
         #expect(!isStopping)
         sees(.inactive)
         #expect(isStopping)
     }
 
-    @Test(arguments: [(29_000, true), (31_000, false)] as [(UInt64, Bool)])
+    @Test(
+        "the third restart of a unit within a minute counts as an exit of the service",
+        arguments: [(29_000, true), (31_000, false)] as [(UInt64, Bool)])
     mutating func theThirdRestartWithinAMinuteIsAnExit(pause: UInt64, isExit: Bool) {
         for count in 0..<3 as Range<UInt32> {
             #expect(!isStopping)
@@ -109,7 +121,8 @@ import Testing
         #expect(isStopping == isExit)
     }
 
-    @Test mutating func theThirdStartInARowThatTimesOutIsAnExit() {
+    @Test("the third consecutive start timeout of a unit counts as an exit of the service")
+    mutating func theThirdStartInARowThatTimesOutIsAnExit() {
         for count in 0..<3 as Range<UInt32> {
             #expect(!isStopping)
             sees(.changing, hasJob: true, restarts: count)
@@ -119,7 +132,10 @@ import Testing
         #expect(story.time(of: .report(.deactivating)) == 270_000)
     }
 
-    @Test mutating func aUnitThatFinishesItsStopCommandHoldsTheHandOverUp() {
+    @Test(
+        "the guard keeps waiting for a unit that must finish its ExecStop=, and does not report it as stuck"
+    )
+    mutating func aUnitThatFinishesItsStopCommandHoldsTheHandOverUp() {
         story.ordered(.stop(by: instant(100)))
         var status = UnitStatus("app.service", .changing, hasJob: true)
         status.isSpared = true
@@ -129,13 +145,15 @@ import Testing
         #expect(story.time(of: .report(.lingers(Term(7)))) == nil)
     }
 
-    @Test mutating func aRestartWhoseJobIsQueuedCountsOnce() {
+    @Test("a restart whose job systemd has already queued is counted only once")
+    mutating func aRestartWhoseJobIsQueuedCountsOnce() {
         sees(.active, restarts: 1)
         sees(.awaitingRestart, hasJob: true, restarts: 2)
         #expect(!isStopping)
     }
 
-    @Test mutating func aStopDuringTheShutdownIsNoExit() {
+    @Test("a unit that stops because the machine is shutting down is reported with that reason")
+    mutating func aStopDuringTheShutdownIsNoExit() {
         sees(.inactive, isShuttingDown: true)
         sees(.inactive)
         story.happens(.unit(.killed(isEmpty: true)))
@@ -148,7 +166,10 @@ import Testing
                 ])
     }
 
-    @Test mutating func aKilledUnitIsGoneOnlyWhenItIsInactiveAndEmptyAfterThat() {
+    @Test(
+        "a killed unit counts as gone only after it is inactive and its control group is then found empty"
+    )
+    mutating func aKilledUnitIsGoneOnlyWhenItIsInactiveAndEmptyAfterThat() {
         #expect(
             story.happens(.daemonDied) == [
                 .unit(.kill), .killAll, .unit(.sendRequest(.stop(resets: true))),
@@ -165,7 +186,10 @@ import Testing
         #expect(!story.subject.isBusy)
     }
 
-    @Test mutating func anAnswerFromBeforeTheGateWasShutDoesNotCount() {
+    @Test(
+        "a status that was requested before the stop order does not count as proof that the unit has stopped"
+    )
+    mutating func anAnswerFromBeforeTheGateWasShutDoesNotCount() {
         story.happens(.unit(.changed))
         story.ordered(.stop(by: instant(100)))
         #expect(sees(.inactive) == [.unit(.sendRequest(.stop(resets: true)))])

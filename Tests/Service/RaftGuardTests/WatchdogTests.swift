@@ -3,9 +3,10 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("A hung guard")
+@Suite("How raftd detects a hung guard process")
 struct WatchdogTests {
-    /// A watchdog whose guard was ordered at 0 ms to start a command, with a lease until 300 ms.
+    /// Returns a watchdog whose guard was ordered at 0 ms to start the service, with a lease until
+    /// 300 ms.
     private func watchdog(_ orders: GuardOrder...) -> LeaseWatchdog {
         var watchdog = LeaseWatchdog(GuardPlan(), at: instant(0))
         watchdog.recordReport(.ready, at: instant(0))
@@ -16,7 +17,8 @@ struct WatchdogTests {
 
     private let ended = GuardReport.ended(Term(7), CommandEnd(.status(0), because: .lease))
 
-    @Test("the daemon kills the command itself 5 ms before the extended lease expires")
+    @Test(
+        "if the guard hangs, raftd kills the service itself 5 ms before the extended lease expires")
     func lease() {
         var watchdog = watchdog(.extend(until: instant(400)), .extend(until: instant(350)))
         #expect(watchdog.deadline == instant(395))
@@ -24,7 +26,9 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(395)) == .killCommand)
     }
 
-    @Test("the daemon kills the command 100 ms after the grace period, then replaces the guard")
+    @Test(
+        "if the guard hangs, raftd kills the service 100 ms after the grace period and then replaces the guard"
+    )
     func grace() {
         var watchdog = watchdog(
             .extend(until: instant(9_000)), .stop(by: instant(100)), .stop(by: instant(150)))
@@ -34,7 +38,9 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(700)) == .replaceGuard)
     }
 
-    @Test("at lease expiry the daemon kills every millisecond, because one kill can miss a process")
+    @Test(
+        "at lease expiry, raftd repeats the kill every millisecond, because a single kill can miss a process"
+    )
     func killsAgain() {
         var watchdog = watchdog()
         for time: UInt64 in stride(from: 295, to: 795, by: 1) {
@@ -46,7 +52,7 @@ struct WatchdogTests {
     }
 
     @Test(
-        "a clean-up that starts after the grace period gets its full ten seconds")
+        "a cleanup that starts after the grace period gets its full ten seconds")
     func cleanup() {
         var watchdog = watchdog(.extend(until: instant(20_000)), .stop(by: instant(100)))
         watchdog.recordReport(.cleaning(Term(7)), at: instant(101))
@@ -56,7 +62,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(10_701)) == .replaceGuard)
     }
 
-    @Test("a clean-up gets ten seconds even if the daemon had to kill the command")
+    @Test("a cleanup gets ten seconds even if raftd had to kill the service")
     func lateCleanup() {
         var watchdog = watchdog(.extend(until: instant(9_000)), .stop(by: instant(100)))
         #expect(watchdog.advance(at: instant(200)) == .killCommand)
@@ -65,7 +71,7 @@ struct WatchdogTests {
         #expect(watchdog.deadline == instant(10_302))
     }
 
-    @Test("a clean-up is killed at lease expiry, and a late extension does not save it")
+    @Test("a cleanup is killed at lease expiry, even if the lease is extended just afterwards")
     func cleanupEnds() {
         var watchdog = watchdog(.stop(by: instant(100)))
         watchdog.recordReport(.cleaning(Term(7)), at: instant(101))
@@ -76,7 +82,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(895)) == .replaceGuard)
     }
 
-    @Test("a guard that reports the end in time is left alone")
+    @Test("the watchdog takes no action if the guard reports the service's end in time")
     func punctual() {
         var watchdog = watchdog(.stop(by: instant(100)))
         watchdog.recordReport(ended, at: instant(100))
@@ -84,7 +90,9 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(9_000)) == .nothing)
     }
 
-    @Test("a guard that reports the end late is not replaced")
+    @Test(
+        "a guard that reports the service's end just after raftd has killed the service is not replaced"
+    )
     func late() {
         var watchdog = watchdog()
         #expect(watchdog.advance(at: instant(295)) == .killCommand)
@@ -92,7 +100,9 @@ struct WatchdogTests {
         #expect(watchdog.deadline == nil)
     }
 
-    @Test("a guard that does not start the command in five seconds is replaced, despite a lease")
+    @Test(
+        "a guard that does not start the service within five seconds is replaced, even under a valid lease"
+    )
     func notStarted() {
         var watchdog = watchdog(.extend(until: instant(9_000)))
         #expect(watchdog.deadline == instant(5_000))
@@ -102,7 +112,9 @@ struct WatchdogTests {
         #expect(cleaning.deadline == instant(15_000))
     }
 
-    @Test("a guard that has started the command is left alone while the lease lasts")
+    @Test(
+        "once the guard has started the service, the watchdog takes no action until the lease is about to end"
+    )
     func started() {
         var watchdog = watchdog(.extend(until: instant(9_000)))
         watchdog.recordReport(.started(Term(7), process: 812), at: instant(3))
@@ -118,7 +130,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(5_000)) == .replaceGuard)
     }
 
-    @Test("there is no deadline without a start order")
+    @Test("the watchdog has no deadline while the guard has not been ordered to start the service")
     func idle() {
         var watchdog = LeaseWatchdog(GuardPlan(), at: instant(0))
         watchdog.recordReport(.ready, at: instant(1))

@@ -6,7 +6,8 @@ private typealias Settings = [String: BusValue]
 
 private func texts(_ texts: String...) -> BusValue { .list(texts.map(BusValue.text)) }
 
-/// Commands as in the property `ExecStart`: the program, its arguments, and the prefix `-`.
+/// Returns commands in the format of systemd's `ExecStart` property: the program, its arguments,
+/// and whether it has the prefix `-`.
 private func commands(_ programs: String..., ignoringFailure: Bool = false) -> BusValue {
     .list(programs.map { .list([.text($0), texts($0), .number(ignoringFailure ? 1 : 0)]) })
 }
@@ -25,7 +26,7 @@ private let rootPreparation = BusValue.list([
     .list([.text("/bin/mkdir"), texts("/bin/mkdir"), texts("privileged")])
 ])
 
-/// The conditions of a gate that systemd has loaded.
+/// Returns the `ExecCondition` properties of a unit whose gate systemd has loaded.
 private func loadedGate(asRoot: Bool) -> Settings {
     let condition = [.text("/usr/bin/test"), texts("/usr/bin/test", "-e", gatePath)]
     return [
@@ -34,21 +35,23 @@ private func loadedGate(asRoot: Bool) -> Settings {
     ]
 }
 
-/// The unit `app` of the user `app`, with these settings.
+/// Returns the unit `app`, which runs as the user `app` and has these settings.
 private func unit(_ settings: Settings...) throws -> GatedUnit {
     let name = try #require(UnitName("app"))
     let usual: Settings = ["LoadState": .text("loaded"), "User": .text("app")]
     let all = settings.reduce(usual) { $0.merging($1) { $1 } }
-    let rules = UnitSettings(name, .list(all.map { .list([.text($0), $1]) }))
-    return GatedUnit(gate: UnitGate(name, cluster: "web"), settings: rules)
+    let unitSettings = UnitSettings(name, .list(all.map { .list([.text($0), $1]) }))
+    return GatedUnit(gate: UnitGate(name, cluster: "web"), settings: unitSettings)
 }
 
 extension GatedUnit {
     fileprivate var writesGateAsRoot: Bool { dropIn.contains("ExecCondition=+") }
 }
 
+/// Tests of the gate, which is an `ExecCondition=` that lets a systemd unit start only on the
+/// leader.
 struct GatedUnitTests {
-    @Test("the gate runs as the unit's user wherever the sandbox lets it open")
+    @Test("the gate's ExecCondition= runs as the unit's user if the unit's sandbox allows that")
     func unprivileged() throws {
         let harmless: [Settings] = [
             [:],
@@ -69,7 +72,7 @@ struct GatedUnitTests {
         }
     }
 
-    @Test("the gate runs as root in a sandbox that could keep it shut")
+    @Test("the gate's ExecCondition= runs as root if the unit's sandbox could make it fail")
     func privileged() throws {
         let blocking: [Settings] = [
             sandbox,
@@ -91,7 +94,9 @@ struct GatedUnitTests {
         #expect(hidden.writesGateAsRoot)
     }
 
-    @Test("a gate is outdated if it runs as root without need, or as the user where it cannot open")
+    @Test(
+        "an installed gate is outdated if it runs as root needlessly, or as a user whom the sandbox blocks"
+    )
     func outdated() throws {
         #expect(try unit(loadedGate(asRoot: true)).hasOutdatedGate)
         #expect(try !unit(loadedGate(asRoot: true), sandbox).hasOutdatedGate)
@@ -99,7 +104,9 @@ struct GatedUnitTests {
         #expect(try unit(loadedGate(asRoot: false), sandbox).hasOutdatedGate)
     }
 
-    @Test("a gate as root gets a warning if another user can steer its loader")
+    @Test(
+        "a gate that runs as root is flagged if another user can control what its dynamic loader loads"
+    )
     func exposure() throws {
         // Everybody may write to /tmp, and only root to /etc and /usr.
         let cases: [(Settings, path: String?)] = [
@@ -123,7 +130,9 @@ struct GatedUnitTests {
         }
     }
 
-    @Test("a follower knows why its unit could not start")
+    @Test(
+        "the reason why a unit would fail to start is reported, such as a masked unit or a missing program"
+    )
     func obstacles() throws {
         let gone = "/opt/no-such-app/server"
         let cases: [(Settings, String)] = [
@@ -138,19 +147,20 @@ struct GatedUnitTests {
             ),
             (sandbox, "NoExecPaths= keeps its gate shut"),
         ]
-        for (settings, obstacle) in cases {
+        for (settings, reason) in cases {
             let unit = try unit(loadedGate(asRoot: false), settings)
-            #expect(unit.reasonStartWouldFail(isAlone: true) == obstacle)
+            #expect(unit.reasonStartWouldFail(isAlone: true) == reason)
         }
-        var needy = try unit()
-        needy.brokenRequirement = GatedUnit.Requirement(name: "db.service", loadState: "masked")
-        #expect(needy.reasonStartWouldFail(isAlone: true) == "the required db.service is masked")
+        var dependent = try unit()
+        dependent.brokenRequirement = GatedUnit.Requirement(name: "db.service", loadState: "masked")
+        #expect(
+            dependent.reasonStartWouldFail(isAlone: true) == "the required db.service is masked")
     }
 
-    @Test("a program that may be there at the start is no obstacle")
+    @Test("a missing program is not reported if it might exist by the time that the unit starts")
     func noFalseAlarm() throws {
         let gone: Settings = ["ExecStart": commands("/opt/no-such-app/server")]
-        let doubts: [Settings] = [
+        let uncertainCases: [Settings] = [
             ["ExecStart": commands("/bin/sh"), "AppArmorProfile": texts("", "app")].merging(
                 loadedGate(asRoot: false)
             ) { $1 },
@@ -163,7 +173,7 @@ struct GatedUnitTests {
             ["ExecStart": commands("/tmp/no-such-app/server")],
             ["ExecStart": commands("/opt/no-such-app/server", ignoringFailure: true)],
         ]
-        for settings in doubts {
+        for settings in uncertainCases {
             #expect(
                 try unit(gone, settings).reasonStartWouldFail(isAlone: true) == nil, "\(settings)")
         }

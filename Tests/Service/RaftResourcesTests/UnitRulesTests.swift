@@ -13,7 +13,9 @@ struct UnitRulesTests {
         UnitSettings(app, .list(properties.map { .list([.text($0), $1]) }))
     }
 
-    @Test("a timer's job is refused, and a server that a timer starts late is not")
+    @Test(
+        "a oneshot or timer-driven job is refused as the service, but a server that a timer starts is accepted"
+    )
     func timer() {
         let timer = Self.texts("app.timer")
         #expect(
@@ -24,18 +26,22 @@ struct UnitRulesTests {
         #expect(server.reasonToRefuse(among: []) == nil)
     }
 
-    @Test("an umbrella is refused unless its workers belong to the service")
+    @Test(
+        "a unit that only groups other units is accepted if its worker units are also part of the service"
+    )
     func umbrella() throws {
-        let rules = rules([
+        let settings = rules([
             "Type": .text("oneshot"), "RemainAfterExit": .number(1),
             "Wants": Self.texts("work.service", "log.service"),
             "ConsistsOf": Self.texts("work.service"),
         ])
-        #expect(rules.workerUnits(besides: [app]) == ["work.service"])
-        #expect(rules.reasonToRefuse(among: [app, try #require(UnitName("work"))]) == nil)
+        #expect(settings.workerUnits(besides: [app]) == ["work.service"])
+        #expect(settings.reasonToRefuse(among: [app, try #require(UnitName("work"))]) == nil)
     }
 
-    @Test("a unit that no gate can hold is refused", arguments: [[1], [254], [1, 254]])
+    @Test(
+        "a unit is refused if SuccessExitStatus= includes both 1 and 254, because no gate could block it",
+        arguments: [[1], [254], [1, 254]])
     func statuses(_ statuses: [UInt64]) {
         let rules = rules(["SuccessExitStatus": .list([.list(statuses.map(BusValue.number))])])
         #expect((rules.reasonToRefuse(among: []) == nil) == (statuses.count == 1))

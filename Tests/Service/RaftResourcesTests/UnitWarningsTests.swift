@@ -4,9 +4,11 @@ import Testing
 @testable import RaftResources
 
 struct UnitWarningsTests {
-    /// A machine, and a part of each warning that it should cause.
+    /// A machine's units, flags and files, with a substring of each warning that they should cause.
     struct Case: Sendable, CustomTestStringConvertible {
-        /// The settings of each unit, separated by ` | `; a name without a suffix is a service.
+        /// The settings of each unit, separated by ` | `.
+        ///
+        /// A name without a suffix stands for a service.
         let units: [String: String]
         var flags = "--unit app"
         var files: [String: String] = [:]
@@ -18,7 +20,8 @@ struct UnitWarningsTests {
     private static let oneshot = "Type=oneshot | RemainAfterExit=1"
     private static let unlimited = "TimeoutStartUSec=\(UInt64.max)"
 
-    /// A unit with this `ExecStart=`, and an `ExecStop=`.
+    /// Returns a case whose unit has this `ExecStart=`, and an `ExecStop=` that stops the
+    /// container.
     private static func docker(
         _ start: String, files: [String: String] = [:], _ expected: String...
     ) -> Case {
@@ -141,7 +144,7 @@ struct UnitWarningsTests {
             ], expected: ["the flags --unit app.service --unit b.service --unit c.service"]),
     ]
 
-    /// The units `a`, `b` and `c`, of which `b` starts after `a`.
+    /// Returns a case with the units `a`, `b` and `c`, in which `b` starts after `a`.
     private static func order(c: String, others: [String: String] = [:], warns: Bool) -> Case {
         let units = [
             "a": "ExecStart=a", "b": "ExecStart=b | After=a.service", "c": "ExecStart=c | \(c)",
@@ -160,7 +163,7 @@ struct UnitWarningsTests {
     ]
 
     @Test(
-        "a unit gets the warnings that apply to it, and no others",
+        "each unit configuration produces exactly the expected warnings",
         arguments: [restartPolicies, composeFiles, singleUnits, relatedUnits, orders].flatMap { $0 }
     )
     func warnings(_ machine: Case) throws {
@@ -186,7 +189,9 @@ struct UnitWarningsTests {
         return try ServiceOptions(arguments)
     }
 
-    /// The settings as systemd reports them; the first of two equal keys counts.
+    /// Converts settings to the form in which systemd reports them.
+    ///
+    /// If a key occurs twice, the first value counts.
     private static func properties(_ settings: String) -> BusValue {
         let all = settings.split(separator: " | ") + ["Type=simple", "LoadState=loaded"]
         return .list(
@@ -204,7 +209,9 @@ struct UnitWarningsTests {
         return key == "EnvironmentFiles" ? .list([list]) : list
     }
 
-    /// Splits at spaces; the last word may be in single quotes.
+    /// Splits the text at spaces.
+    ///
+    /// The last word may be in single quotes.
     private static func words(_ text: String) -> [String] {
         let parts = text.split(separator: "'")
         return ((parts.first ?? "").split(separator: " ") + parts.dropFirst()).map(String.init)

@@ -6,12 +6,14 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("When the command has ended")
+@Suite("What a leader does after its service has ended")
 struct CommandEndTests {
-    @Test("a command that exits is restarted after 100 ms, doubling up to 10 s")
+    @Test(
+        "a service that keeps exiting is restarted after a backoff that doubles from 100 ms to 10 s"
+    )
     func restart() {
         var rig = Rig.running()
-        var pauses: [Int64] = []
+        var backoffs: [Int64] = []
         for _ in 1...9 {
             rig.take(.commandEnded(3, .itself))
             #expect(rig.state()?.command?.state == .backingOff)
@@ -21,13 +23,13 @@ struct CommandEndTests {
             {
                 rig.leadOn(for: .milliseconds(1))
             }
-            pauses.append((rig.now - ended).milliseconds)
+            backoffs.append((rig.now - ended).milliseconds)
             rig.take(.guardReport(.started(Term(5), process: 900)))
         }
-        for (pause, expected) in zip(
-            pauses, [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000])
+        for (backoff, expected) in zip(
+            backoffs, [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000])
         {
-            #expect(expected...expected + 2 ~= Int(pause))
+            #expect(expected...expected + 2 ~= Int(backoff))
         }
         let report = rig.state()?.command
         #expect(report?.exits == 9)
@@ -37,7 +39,8 @@ struct CommandEndTests {
                 == "./svc exited with status 3; restarting in 100 ms")
     }
 
-    @Test("the state says whether its health check has ended the last run")
+    @Test(
+        "the state report says whether the service's last run was stopped by a failed health check")
     func failedCheck() {
         var rig = Rig.running()
         for reason in [CommandEnd.Reason.check, .itself] {
@@ -48,7 +51,7 @@ struct CommandEndTests {
         }
     }
 
-    @Test("the state and the metrics show the time until the next attempt")
+    @Test("the state report and the metrics show the time until the service is restarted")
     func nextTry() {
         var rig = Rig.running()
         #expect(rig.state()?.command?.timeUntilRestart == nil)
@@ -65,7 +68,7 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(200))
     }
 
-    @Test("a peer that is deposed or shutting down does not retry the command")
+    @Test("a peer that is deposed or shutting down schedules no restart of its crashed service")
     func noNextTry() {
         var deposed = Rig.running()
         deposed.take(.commandEnded(3, .itself))
@@ -78,7 +81,7 @@ struct CommandEndTests {
         }
     }
 
-    @Test("the backoff resets after the command has run for a minute")
+    @Test("the restart backoff returns to 100 ms after the service has run for a minute")
     func healthy() {
         var rig = Rig.running()
         rig.take(.commandEnded(3, .itself))
@@ -89,7 +92,7 @@ struct CommandEndTests {
         #expect(rig.messages(of: "commandEnded").last?.hasSuffix("restarting in 100 ms") == true)
     }
 
-    @Test("a command stopped by lease expiry restarts without a backoff")
+    @Test("a service that was stopped because the lease expired is restarted without a backoff")
     func endedByLease() {
         var rig = Rig.running()
         rig.take(.commandEnded(143, .lease))
@@ -100,7 +103,9 @@ struct CommandEndTests {
                 == ["./svc exited with status 143 (SIGTERM sent: lease not renewed)"])
     }
 
-    @Test("lost leases cause the shortest pause, and leave the pause after a crash as it is")
+    @Test(
+        "repeated lease expiries delay each restart by only 100 ms and do not increase the crash backoff"
+    )
     func endedByLeaseAgain() {
         var rig = Rig.running()
         for _ in 1...4 {
@@ -108,9 +113,9 @@ struct CommandEndTests {
             rig.leadOn(for: .seconds(1))
             rig.take(.guardReport(.started(Term(5), process: 900)))
         }
-        let words = "./svc exited with status 143 (SIGTERM sent: lease not renewed)"
-        let pauses = [100, 100, 100].map { "\(words); restarting in \($0) ms" }
-        #expect(rig.messages(of: "commandEnded") == [words] + pauses)
+        let message = "./svc exited with status 143 (SIGTERM sent: lease not renewed)"
+        let delayedRestarts = [100, 100, 100].map { "\(message); restarting in \($0) ms" }
+        #expect(rig.messages(of: "commandEnded") == [message] + delayedRestarts)
         #expect(rig.state()?.command?.exits == 0)
         #expect(rig.state()?.command?.failures == nil)
         rig.take(.commandEnded(3, .itself))
@@ -118,7 +123,7 @@ struct CommandEndTests {
     }
 
     @Test(
-        "a command keeps failing until a run lasts twice as long as the last, and at least 5 s",
+        "a service that crashed twice is reported as failing until a run lasts twice as long, and at least 5 s",
         arguments: [(1, 5), (4, 8)])
     func keepsFailing(length: Int, probation: Int) {
         var rig = Rig.running()
@@ -137,14 +142,16 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.failures == nil, "the next run has a clean record")
     }
 
-    @Test("a leader without a socket stops its command and hands over, but not again at once")
+    @Test(
+        "a leader that cannot create the store's socket hands over once, but runs the service if re-elected"
+    )
     func withoutSocket() {
         var rig = Rig.running()
         rig.take(.socketFailed("mkdir /a: Read-only file system"))
         #expect(rig.state()?.command?.state == .stopping)
         rig.take(.commandEnded())
         #expect(rig.messages(of: "transferStarted").count == 1)
-        // No other peer takes over, so this one is elected again.
+        // No other peer takes over, so peer 1 is elected again.
         rig.run(for: .seconds(1))
         rig.lead()
         rig.take(.guardReport(.started(rig.server.node.durable.term, process: 900)))
@@ -154,7 +161,9 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.reason == nil)
     }
 
-    @Test("a failure to start is logged once and shown with its reason")
+    @Test(
+        "a repeated failure to start the service is logged once, and the state report shows the reason"
+    )
     func cannotStart() {
         var rig = Rig.commanding()
         rig.isWillingToLead = false
@@ -172,7 +181,9 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.reason == "permission denied (is it executable?)")
     }
 
-    @Test("the error names the missing interpreter of a script")
+    @Test(
+        "the log and the state report name the missing interpreter of a script that cannot be started"
+    )
     func missingInterpreter() {
         var rig = Rig.commanding()
         rig.lead()
@@ -184,7 +195,7 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.reason == reason)
     }
 
-    @Test("a program that daemonizes is reported, with advice")
+    @Test("if the service forks into the background, the log advises running it in the foreground")
     func background() {
         var rig = Rig.running()
         let end = CommandEnd(.status(0), because: .itself, leavingOthers: true)
@@ -199,7 +210,7 @@ struct CommandEndTests {
                 == "it goes into the background; start it in the foreground")
     }
 
-    @Test("the log names the signal that was sent")
+    @Test("the log names the configured stop signal that was sent to the service")
     func stopSignal() throws {
         let plan = GuardPlan(stopSignal: try #require(StopSignal("SIGQUIT")))
         var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: .restart, plan: plan))
@@ -209,7 +220,9 @@ struct CommandEndTests {
         #expect(rig.messages(of: "commandEnded") == ["./svc exited with status 0 (SIGQUIT sent)"])
     }
 
-    @Test("the peer exits with 1 after a failed check, even if the command exits with 0")
+    @Test(
+        "with --on-exit exit, raftd exits with 1 after a failed health check, even if the service exited with 0"
+    )
     func exitAfterCheck() {
         var rig = Rig.running(.exit)
         rig.take(.commandEnded(0, .check))
@@ -217,7 +230,9 @@ struct CommandEndTests {
         #expect(rig.actions.exitStatus == 1)
     }
 
-    @Test("resign: the peer hands over, but leads again if its successor dies")
+    @Test(
+        "with --on-exit resign, the leader hands over after a crash, but leads again if its successor dies"
+    )
     func resign() {
         var rig = Rig.running(.resign)
         rig.take(.commandEnded(1, .itself))
@@ -231,7 +246,9 @@ struct CommandEndTests {
         #expect(rig.server.node.isLeader)
     }
 
-    @Test("resign: without a willing successor, the peer keeps leading and restarts the command")
+    @Test(
+        "with --on-exit resign, a leader without a willing successor keeps leading and restarts the service"
+    )
     func resignToNobody() {
         var rig = Rig.running(.resign)
         rig.isWillingToLead = false
@@ -245,7 +262,9 @@ struct CommandEndTests {
         #expect(starts == 2)
     }
 
-    @Test("exit: the peer hands over and exits with the command's status")
+    @Test(
+        "with --on-exit exit, raftd hands over leadership and then exits with the service's exit status"
+    )
     func exit() {
         var rig = Rig.running(.exit)
         rig.take(.commandEnded(7, .itself))

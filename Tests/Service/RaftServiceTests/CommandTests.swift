@@ -6,9 +6,11 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("When the command runs")
+@Suite("Starting the service and keeping it under the leader's lease")
 struct CommandTests {
-    @Test("the command starts once when the lease begins, and each round extends its deadline")
+    @Test(
+        "the service starts when the leader gains its lease, and each lease renewal extends its deadline"
+    )
     func start() throws {
         var rig = Rig.commanding()
         rig.lead()
@@ -38,7 +40,9 @@ struct CommandTests {
         #expect(rig.metric("raft_command_state", ",state=\"running\"") == "1")
     }
 
-    @Test("a lease that is too short for a clean-up is logged, with the setting to change")
+    @Test(
+        "if the lease is too short to allow for a cleanup, the log suggests a longer election timeout"
+    )
     func shortLease() {
         let plan = GuardPlan(hasCleanup: true)
         var rig = Rig(
@@ -54,7 +58,9 @@ struct CommandTests {
             ])
     }
 
-    @Test("a lone peer renews its lease continuously but notifies the guard only periodically")
+    @Test(
+        "a single-peer cluster sends lease extensions to the guard process periodically, not on every input"
+    )
     func aloneInTheCluster() {
         let command = CommandSettings(name: "./svc", exitPolicy: .restart)
         var rig = Rig(Rig.settings(peers: [Rig.peer(1)]), command: command)
@@ -74,7 +80,7 @@ struct CommandTests {
         #expect(until > rig.now + GuardPlan().noticeBeforeEnd)
     }
 
-    @Test("the command is not started if the lease is about to expire")
+    @Test("the leader does not start the service while its lease is about to expire")
     func endOfLease() {
         let plan = GuardPlan(hasCleanup: true)
         var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: .restart, plan: plan))
@@ -90,7 +96,9 @@ struct CommandTests {
         #expect(rig.orders.count > orders)
     }
 
-    @Test("the end of a backoff remains the deadline until the server is called")
+    @Test(
+        "the server's deadline stays at the end of the restart backoff until a tick restarts the service"
+    )
     func endOfPause() {
         var rig = Rig.running()
         rig.take(.commandEnded(1, .itself))
@@ -108,7 +116,7 @@ struct CommandTests {
         #expect(rig.server.deadline > end)
     }
 
-    @Test("no order is sent until the guard is ready")
+    @Test("the leader does not order the service to start until the guard process is ready")
     func unguarded() {
         var rig = Rig.commanding()
         while rig.server.node.lease(at: rig.now) == nil {
@@ -121,7 +129,7 @@ struct CommandTests {
         #expect(rig.orders.count == 1)
     }
 
-    @Test("a leader that loses its quorum stops extending the lease and stops the command")
+    @Test("a leader that loses its quorum stops extending the lease and stops the service")
     func lostLease() {
         var rig = Rig.running()
         rig.leadOn(for: .milliseconds(300))
@@ -139,7 +147,7 @@ struct CommandTests {
         }
     }
 
-    @Test("a leader that sees a later term stops the command by the end of the lease")
+    @Test("a leader that sees a later term stops the service by the end of the lease")
     func laterTerm() {
         var rig = Rig.running()
         rig.leadOn(for: .milliseconds(300))
@@ -152,7 +160,9 @@ struct CommandTests {
         #expect(rig.orders.last == .stop(by: until))
     }
 
-    @Test("history remembers when the command was first started under each leadership")
+    @Test(
+        "the history of leader changes records when the service first started in the peer's own term"
+    )
     func firstStart() {
         var rig = Rig.commanding()
         rig.lead()
@@ -173,7 +183,9 @@ struct CommandTests {
         #expect(page.changes.filter { $0.leader != NodeID(1) }.allSatisfy { $0.commandAge == nil })
     }
 
-    @Test("a follower whose command is missing says so at its start, in its log and its state")
+    @Test(
+        "a follower reports at startup, in its log and its state, that the service's program is missing"
+    )
     func missing() {
         var rig = Rig.commanding()
         rig.take(.prepared(commandProblem: "no such file", cleanupProblem: nil))
@@ -183,7 +195,7 @@ struct CommandTests {
         #expect(rig.state()?.command?.state == .cannotStart)
     }
 
-    @Test("a follower that could not start the service is no spare until that is repaired")
+    @Test("a follower reports that it is unfit to lead for as long as its unit cannot be started")
     func obstacleOnFollower() {
         var rig = Rig.commanding()
         rig.take(.inspected(ServiceInspection(startBlocker: "app.service is masked")))
@@ -198,7 +210,7 @@ struct CommandTests {
         #expect(rig.messages(of: "commandFound").count == 1)
     }
 
-    @Test("a service that runs is not disturbed when its program is removed")
+    @Test("a running service is not affected when its program is removed from the disk")
     func obstacleOnLeader() {
         var rig = Rig.commanding()
         rig.lead()
@@ -208,7 +220,7 @@ struct CommandTests {
         #expect(rig.server.peer.fitness.reason == nil)
     }
 
-    @Test("a command is reported as unchecked until it has passed its health check")
+    @Test("a service is reported as unchecked until it has passed its health check")
     func unchecked() {
         let check = HealthCheckPlan(
             interval: .seconds(1), timeout: .seconds(1), failures: 3, grace: .seconds(9))
@@ -222,7 +234,7 @@ struct CommandTests {
         #expect(rig.state()?.command?.isUnchecked == false)
     }
 
-    @Test("a clean-up that fails before startup is logged like any other")
+    @Test("the log reports a cleanup that failed while raftd was starting")
     func cleanupBeforeTheStart() {
         var rig = Rig.commanding()
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))

@@ -6,14 +6,14 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("A clean-up that has failed")
+@Suite("Retrying a cleanup that has failed")
 struct FailedCleanupTests {
     private let failure = ServiceInput.guardReport(.cleanupFailed(.tookTooLong))
     private let failed = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: false))
     private let succeeded = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: true))
     private let repetition = GuardOrder.cleanUp(after: Term(5))
 
-    /// A former leader whose clean-up has just missed the end of its lease.
+    /// Returns a former leader whose cleanup has just been killed at the end of its lease.
     private func deposed() -> Rig {
         var rig = Rig.running(hasCleanup: true)
         rig.heartbeat(from: 2, term: 6)
@@ -21,7 +21,7 @@ struct FailedCleanupTests {
         return rig
     }
 
-    /// A leader whose command has crashed, and whose clean-up is being repeated.
+    /// Returns a leader whose service has crashed, and which is retrying the failed cleanup.
     private func crashed() -> Rig {
         var rig = Rig.running(hasCleanup: true)
         rig.take([failure, .commandEnded(1, .itself)])
@@ -29,7 +29,10 @@ struct FailedCleanupTests {
         return rig
     }
 
-    /// Lets time pass until the next order, for at most 20 s; returns the milliseconds.
+    /// Advances time until the next order to the guard process, and returns the elapsed
+    /// milliseconds.
+    ///
+    /// Returns `nil` if there is no order within 20 s.
     private func awaitOrder(_ rig: inout Rig) -> Int64? {
         let start = rig.now
         let count = rig.orders.count
@@ -42,11 +45,11 @@ struct FailedCleanupTests {
         return ordered.map { ($0 - start).milliseconds }
     }
 
-    @Test("is shown, and repeated after growing pauses until it succeeds")
+    @Test("a failed cleanup is reported, and is retried with a growing backoff until it succeeds")
     func repeated() {
         var rig = deposed()
-        for pause: Int64 in [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000] {
-            #expect(awaitOrder(&rig) == pause)
+        for backoff: Int64 in [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000] {
+            #expect(awaitOrder(&rig) == backoff)
             #expect(rig.orders.last == repetition)
             rig.take([failure, failed])
         }
@@ -61,7 +64,9 @@ struct FailedCleanupTests {
         #expect(awaitOrder(&rig) == nil)
     }
 
-    @Test("at the start is repeated without a term, as soon as there is a guard")
+    @Test(
+        "a cleanup that failed at startup is retried with term 0 as soon as the guard process is ready"
+    )
     func atStart() {
         var rig = Rig.commanding(hasCleanup: true)
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
@@ -72,7 +77,9 @@ struct FailedCleanupTests {
         #expect(rig.orders == [.cleanUp(after: .zero)])
     }
 
-    @Test("gets one more attempt before the command, which waits for it and starts anyway")
+    @Test(
+        "a failed cleanup is retried once before the service restarts, which happens even if the retry fails"
+    )
     func beforeCommand() {
         var rig = crashed()
         rig.leadOn(for: .seconds(2))
@@ -85,7 +92,7 @@ struct FailedCleanupTests {
         #expect(rig.state()?.command?.cleanupFailure == nil)
     }
 
-    @Test("is still repeated if the command cannot be started")
+    @Test("a failed cleanup is still retried after the service has failed to start")
     func cannotStart() {
         var rig = crashed()
         rig.leadOn(for: .seconds(1))
@@ -96,7 +103,9 @@ struct FailedCleanupTests {
         #expect(rig.orders.last == repetition)
     }
 
-    @Test("is repeated by the next guard if the guard dies during a repeat")
+    @Test(
+        "if the guard process dies while it retries a cleanup, the next guard retries the cleanup again"
+    )
     func guardLost() {
         var rig = deposed()
         _ = awaitOrder(&rig)
@@ -106,7 +115,7 @@ struct FailedCleanupTests {
         #expect(rig.orders.suffix(2) == [repetition, repetition])
     }
 
-    @Test("makes a leader hand over if a repeat cannot be killed")
+    @Test("a leader hands over if a cleanup retry hangs and cannot be killed")
     func stuck() {
         var rig = crashed()
         rig.leadOn(for: .milliseconds(10_999))
@@ -116,7 +125,9 @@ struct FailedCleanupTests {
         #expect(rig.orders.last == repetition)
     }
 
-    @Test("delays the exit for one attempt, but not the hand-over", arguments: [false, true])
+    @Test(
+        "at shutdown, a failed cleanup delays the exit for one retry, but does not delay the hand-over",
+        arguments: [false, true])
     func stopping(isHurried: Bool) {
         var rig = Rig.running(hasCleanup: true)
         rig.take(.signal(.terminate))

@@ -6,8 +6,10 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("The service goes to a machine where it works")
+@Suite("Leadership moves to a peer on which the service works")
 struct FitnessTests {
+    /// Returns a peer that manages only a floating address, and runs the health check even as a
+    /// follower.
     private func checking(_ peers: [ClusterFile.Peer] = Rig.peers(1, 1, 1)) -> Rig {
         let plan = GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true)
         var command = CommandSettings(name: "10.0.1.99", exitPolicy: .restart, plan: plan)
@@ -17,6 +19,7 @@ struct FitnessTests {
         return rig
     }
 
+    /// Returns a leader that holds the floating address, and whose followers report this fitness.
     private func holder(beside fitness: [UInt64: Fitness]) -> Rig {
         var rig = checking()
         rig.fitness = fitness
@@ -30,18 +33,25 @@ struct FitnessTests {
         .guardReport(.checked(.failing(inARow: count, .ended(.status(7)))))
     }
 
+    /// Returns the peers to which the last step sent a TimeoutNow.
     private func ordered(by rig: Rig) -> [UInt64] {
         rig.sent.filter { if case .timeoutNow = $0.message { true } else { false } }.map(\.to)
     }
 
-    @Test func everyPeerExceptAWitnessChecksItsMachineAndTellsEachNewGuard() {
+    @Test(
+        "with --check-on all, every peer except a witness orders each new guard process to run the health check"
+    )
+    func everyPeerExceptAWitnessChecksItsMachineAndTellsEachNewGuard() {
         #expect(checking(Rig.peers(0, 1, 1)).orders == [])
         var rig = checking()
         rig.take([.guardGone, .guardReport(.ready)])
         #expect(rig.orders == [.checkMachine(true), .checkMachine(true)])
     }
 
-    @Test func aSpareIsFailingFromItsFirstFailureUntilItsCheckPasses() {
+    @Test(
+        "a follower is reported as failing from its first failed health check until the check passes"
+    )
+    func aSpareIsFailingFromItsFirstFailureUntilItsCheckPasses() {
         var rig = checking()
         for count in UInt32(1)...9 {
             rig.take(failure(count))
@@ -52,7 +62,10 @@ struct FitnessTests {
         #expect(rig.server.peer.fitness == Fitness(.ready))
     }
 
-    @Test func theHolderReleasesTheAddressAfterThreeFailuresAndSkipsADeadSpare() {
+    @Test(
+        "after three failed health checks, the leader releases the address and hands over to a healthy follower"
+    )
+    func theHolderReleasesTheAddressAfterThreeFailuresAndSkipsADeadSpare() {
         var rig = holder(beside: [2: .unable(.check), 3: Fitness(.ready)])
         rig.take([failure(1), failure(2)])
         #expect(rig.state()?.command?.state == .failingCheck)
@@ -62,7 +75,10 @@ struct FitnessTests {
         #expect(ordered(by: rig) == [3])
     }
 
-    @Test func theHolderKeepsTheAddressUntilAnotherCheckPasses() {
+    @Test(
+        "a leader whose health check fails keeps the floating address until a follower's check passes"
+    )
+    func theHolderKeepsTheAddressUntilAnotherCheckPasses() {
         var rig = holder(beside: [2: .unable(.check), 3: Fitness(.warming)])
         rig.take(failure(3))
         rig.leadOn(for: .seconds(2))
@@ -72,7 +88,9 @@ struct FitnessTests {
         #expect(rig.state()?.command?.state == .stopping)
     }
 
-    @Test(arguments: [nil, NodeID(2)])
+    @Test(
+        "a leader refuses to transfer leadership to a peer whose health check fails",
+        arguments: [nil, NodeID(2)])
     func aTransferDoesNotGoToAPeerWhoseCheckFails(target: NodeID?) {
         var rig = holder(beside: [2: .unable(.check), 3: .unable(.check)])
         #expect(
@@ -83,7 +101,9 @@ struct FitnessTests {
                         reason: "the check fails on peer 2")))
     }
 
-    @Test(arguments: [true, false])
+    @Test(
+        "a leader that lacks the service's program hands over only if a follower has the program",
+        arguments: [true, false])
     func aLeaderWithoutTheProgramHandsOverOnlyIfAnotherPeerHasIt(hasIt: Bool) {
         var rig = Rig.commanding(.restart)
         let lacking = Fitness(failure: .init(.start))
@@ -93,7 +113,10 @@ struct FitnessTests {
         #expect(ordered(by: rig) == (hasIt ? [3] : []))
     }
 
-    @Test func aNewLeaderHearsItsOtherFollowerBeforeItResignsToAFailingOne() {
+    @Test(
+        "a new leader that resigns waits to hear from its other follower instead of choosing a failing one"
+    )
+    func aNewLeaderHearsItsOtherFollowerBeforeItResignsToAFailingOne() {
         var rig = Rig.commanding(.resign)
         rig.fitness[2] = Fitness(failure: .init(.run, in: Term(4)))
         rig.prepareWork()
@@ -110,7 +133,8 @@ struct FitnessTests {
         #expect(successors.first == 3)
     }
 
-    @Test func aPeerIsFailingUntilItsServiceWorks() {
+    @Test("a peer reports a crash of its service until the restarted service has run for 5 s")
+    func aPeerIsFailingUntilItsServiceWorks() {
         var rig = Rig.running()
         rig.take(.commandEnded(1, .itself))
         rig.leadOn(for: .milliseconds(300))
@@ -121,6 +145,8 @@ struct FitnessTests {
         #expect(rig.server.peer.fitness.failure == nil)
     }
 
+    /// Returns a leader whose service has a health check, and whose follower 3 reports this
+    /// fitness.
     private func checkedLeader(priorityOfPeer3: Int = 1, beside fitness: Fitness = Fitness()) -> Rig
     {
         let plan = GuardPlan(check: HealthCheckPlan())
@@ -133,11 +159,13 @@ struct FitnessTests {
         return rig
     }
 
-    @Test(arguments: [
-        (Fitness.Failure(.run, in: Term(4)), 1, true), (.init(.start, in: Term(4)), 1, true),
-        (.init(.start, in: Term(4)), 0, false), (.init(.start), 1, false),
-        (.init(.network), 1, false),
-    ])
+    @Test(
+        "a passing health check does not end the grace period early if the service has failed on a follower",
+        arguments: [
+            (Fitness.Failure(.run, in: Term(4)), 1, true), (.init(.start, in: Term(4)), 1, true),
+            (.init(.start, in: Term(4)), 0, false), (.init(.start), 1, false),
+            (.init(.network), 1, false),
+        ])
     func aRunKeepsItsGracePeriodBesideAFailingPeer(
         failure: Fitness.Failure, priority: Int, isKept: Bool
     ) {
@@ -145,12 +173,15 @@ struct FitnessTests {
         #expect(rig.orders.contains(.keepGrace(true)) == isKept)
     }
 
-    @Test func aRunKeepsItsGracePeriodAfterAFailureOnItsOwnMachineAndIsNotGreenWhileItFails() {
+    @Test(
+        "after a failed run, the next run keeps its whole grace period, but a failing health check is still shown"
+    )
+    func aRunKeepsItsGracePeriodAfterAFailureOnItsOwnMachineAndIsNotGreenWhileItFails() {
         var rig = checkedLeader()
         #expect(!rig.orders.contains(.keepGrace(true)))
         rig.take(.commandEnded(143, .check))
         rig.take([.guardGone, .guardReport(.ready)])
-        #expect(rig.orders.count { $0 == .keepGrace(true) } == 2, "each guard is told")
+        #expect(rig.orders.count { $0 == .keepGrace(true) } == 2, "each guard gets the order")
         rig.leadOn(for: .milliseconds(300))
         rig.take(.guardReport(.started(Term(5), process: 813)))
         rig.take(.guardReport(.checked(.passing)))
@@ -160,7 +191,9 @@ struct FitnessTests {
         #expect(rig.server.leadResponse(at: rig.now) == .granted(Term(5)))
     }
 
-    @Test(arguments: [ExitPolicy.exit, .resign])
+    @Test(
+        "with --on-exit exit, a leader that takes over by a transfer keeps the health check's whole grace period",
+        arguments: [ExitPolicy.exit, .resign])
     func aRunKeepsItsGracePeriodAfterAHandOverIfAFailingPeerWouldHaveExited(policy: ExitPolicy) {
         let plan = GuardPlan(check: HealthCheckPlan())
         var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
@@ -172,7 +205,8 @@ struct FitnessTests {
         #expect(rig.orders.contains(.keepGrace(true)) == (policy == .exit))
     }
 
-    /// A drained leader that had no successor, and has lost its majority.
+    /// Returns a peer that was drained as the leader, found no successor, and then lost its
+    /// majority.
     private func cutOff() -> Rig {
         var rig = Rig()
         rig.isWillingToLead = false
@@ -182,7 +216,10 @@ struct FitnessTests {
         return rig
     }
 
-    @Test func aPeerWhoseDrainHasFailedServesAgainAfterEachCut() {
+    @Test(
+        "a drained leader that found no successor leads again each time that it regains its majority"
+    )
+    func aPeerWhoseDrainHasFailedServesAgainAfterEachCut() {
         var rig = cutOff()
         for _ in 1...2 {
             #expect(!rig.server.node.isLeader)
@@ -192,7 +229,9 @@ struct FitnessTests {
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(
+        "a drained peer does not lead again if the drain is repeated or if another peer may have led",
+        arguments: [true, false])
     func aDrainIsFinalIfItIsRepeatedOrAnotherPeerMayHaveLed(isRepeated: Bool) {
         var rig = cutOff()
         if isRepeated { _ = rig.steer() } else { rig.hear(.probe(Probe(term: Term(6))), from: 2) }

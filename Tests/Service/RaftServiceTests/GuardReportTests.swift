@@ -6,23 +6,26 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("What the guard reports")
+@Suite("How raftd handles the reports of its guard process")
 struct GuardReportTests {
-    @Test("a command is not shown as running during its clean-up")
+    @Test("the service is reported as stopping, without a process id, while its cleanup runs")
     func cleaning() {
         var rig = Rig.running()
         #expect(rig.state()?.command?.state == .running)
         rig.take(.guardReport(.cleaning(Term(4))))
-        #expect(rig.state()?.command?.state == .running, "that was another run")
+        #expect(rig.state()?.command?.state == .running, "the report was about an earlier run")
         rig.take(.guardReport(.cleaning(Term(5))))
         let report = rig.state()?.command
         #expect(report?.state == .stopping)
         #expect(report?.processID == nil)
         rig.take(.signal(.terminate))
-        #expect(rig.state()?.command?.processID == nil, "nor does it if it is told to end")
+        #expect(
+            rig.state()?.command?.processID == nil, "SIGTERM does not bring the process id back")
     }
 
-    @Test("the log distinguishes a check or clean-up that timed out from one that failed to start")
+    @Test(
+        "the log distinguishes a health check or cleanup that timed out from one that failed to start"
+    )
     func failures() {
         var rig = Rig.running()
         rig.take(.guardReport(.checked(.failing(inARow: 1, .tookTooLong))))
@@ -41,7 +44,9 @@ struct GuardReportTests {
             ])
     }
 
-    @Test("a failing check is shown, and the resulting stop counts as an exit of the command")
+    @Test(
+        "a failing health check is reported, and the resulting stop counts as an exit of the service"
+    )
     func check() {
         var rig = Rig.running()
         rig.take(.guardReport(.checked(.failing(inARow: 2, .ended(.status(1))))))
@@ -56,7 +61,9 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.state == .backingOff)
     }
 
-    @Test("a failing check's output appears in the log, and truncated in the state")
+    @Test(
+        "a failing health check's output appears in full in the log, and truncated in the state report"
+    )
     func output() {
         var rig = Rig.running()
         let output =
@@ -72,7 +79,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.reason == nil)
     }
 
-    @Test("a command that a signal has suspended is reported until it resumes")
+    @Test("a service that a signal has suspended is reported as suspended until it resumes")
     func stopped() {
         var rig = Rig.running()
         #expect(rig.metric("raft_command_stopped") == "0")
@@ -92,7 +99,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.reason == nil)
     }
 
-    @Test("the time spent failing counts from the first failed check, not the last")
+    @Test("the time for which a service has been failing counts from its first failed health check")
     func failingSince() {
         var rig = Rig.running()
         for failures in UInt32(1)...3 {
@@ -102,7 +109,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.timeInState == .seconds(3))
     }
 
-    @Test("a command that was ordered too late is logged as not started")
+    @Test("the log says that the service was not started if its lease was about to end")
     func tooLate() {
         var rig = Rig.commanding()
         rig.lead()
@@ -112,14 +119,14 @@ struct GuardReportTests {
                 == ["./svc was not started: its lease was about to end"])
     }
 
-    @Test("the log says that no command was running when an idle guard is lost")
+    @Test("if the guard process dies while idle, the log says that no service was running")
     func idleGuardGone() {
         var rig = Rig()
         rig.take(.guardGone)
         #expect(rig.messages(of: "guardLost") == ["the guard has ended; no command was running"])
     }
 
-    @Test("the command dies with its guard and does not restart until there is a new guard")
+    @Test("the service dies with its guard process and is not restarted until a new guard is ready")
     func guardGone() {
         var rig = Rig.running()
         rig.take(.guardGone)
@@ -132,7 +139,7 @@ struct GuardReportTests {
         #expect(rig.orders.count == before + 1)
     }
 
-    @Test("the command restarts after its guard is replaced, whatever the exit policy")
+    @Test("the service restarts after its guard process is replaced, regardless of --on-exit")
     func guardKilled() {
         for policy in CommandSettings.ExitPolicy.allCases {
             var rig = Rig.running(policy)
@@ -145,24 +152,26 @@ struct GuardReportTests {
         }
     }
 
-    @Test("a command that repeatedly dies with its guard backs off")
+    @Test("the restart backoff grows if the service repeatedly dies with its guard process")
     func dyingWithItsGuard() {
         var rig = Rig.running()
-        var pauses: [Int64] = []
+        var backoffs: [Int64] = []
         for _ in 1...4 {
             rig.take(.guardGone)
             rig.take(.guardReport(.ready))
             let lost = rig.now
             let before = rig.orders.count
             while rig.orders.count == before { rig.leadOn(for: .milliseconds(50)) }
-            pauses.append((rig.now - lost).milliseconds)
+            backoffs.append((rig.now - lost).milliseconds)
             rig.take(.guardReport(.started(Term(5), process: 813)))
         }
-        #expect(pauses == pauses.sorted(), "\(pauses)")
-        #expect(pauses[3] >= 800, "\(pauses)")
+        #expect(backoffs == backoffs.sorted(), "\(backoffs)")
+        #expect(backoffs[3] >= 800, "\(backoffs)")
     }
 
-    @Test("a leader without a guard hands over once a new guard has cleaned up or failed to start")
+    @Test(
+        "a leader whose guard process died hands over only after a new guard has cleaned up or failed to start"
+    )
     func cleansUpBeforeHandingOver() {
         for input in [ServiceInput.guardReport(.ready), .guardFailed("clone: no room")] {
             var rig = Rig.running(hasCleanup: true)
@@ -175,7 +184,7 @@ struct GuardReportTests {
         }
     }
 
-    /// A leader whose guard is gone and cannot be restarted.
+    /// Returns a leader whose guard process has died and cannot be restarted.
     private func unguarded(_ policy: CommandSettings.ExitPolicy) -> Rig {
         var rig = Rig.running(policy)
         rig.take(.guardGone)
@@ -184,7 +193,7 @@ struct GuardReportTests {
         return rig
     }
 
-    @Test("a leader that cannot start a guard logs and shows that its command cannot start")
+    @Test("a leader that cannot start a guard process reports that the service cannot be started")
     func noGuard() {
         var rig = unguarded(.restart)
         #expect(rig.state()?.command?.state == .cannotStart)
@@ -195,10 +204,10 @@ struct GuardReportTests {
             rig.messages(of: "commandCannotStart")
                 == ["cannot start ./svc: \(reason); retrying, at most every 10 s"])
         rig.take(.guardReport(.ready))
-        #expect(rig.state()?.command?.state == .starting, "it starts as soon as there is one")
+        #expect(rig.state()?.command?.state == .starting, "the service starts with the new guard")
     }
 
-    @Test("a leader that cannot start a guard follows --on-exit")
+    @Test("a leader that cannot start a guard process resigns or exits, as --on-exit specifies")
     func noGuardPolicy() {
         let resigning = unguarded(.resign)
         #expect(!resigning.messages(of: "transferStarted").isEmpty)
@@ -207,22 +216,23 @@ struct GuardReportTests {
         #expect(leaving.actions.exitStatus == 127)
     }
 
-    @Test("a process that cannot be killed is logged, and shown until the next run starts")
+    @Test(
+        "a process that cannot be killed is logged, and is reported until the service starts again")
     func survivor() {
         var rig = Rig.running()
         rig.take(.guardReport(.cannotEnd(process: 815, errno: 1)))
         #expect(rig.messages(of: "commandCannotEnd").count == 1)
-        let words = "process 815 cannot be ended: it has other rights than raftd"
-        #expect(rig.state()?.command?.reason == words)
+        let reason = "process 815 cannot be ended: it has other rights than raftd"
+        #expect(rig.state()?.command?.reason == reason)
         rig.take(.commandEnded(143, .ordered))
-        #expect(rig.state()?.command?.reason == words, "it lives on")
+        #expect(rig.state()?.command?.reason == reason, "the process is still alive")
         rig.leadOn(for: .seconds(2))
         rig.take(.guardReport(.started(Term(5), process: 816)))
         #expect(rig.state()?.command?.state == .running)
         #expect(rig.state()?.command?.reason == nil)
     }
 
-    @Test("a guard that cannot be started again is an error in the log")
+    @Test("a failure to restart the guard process is logged with its reason")
     func guardFailed() {
         var rig = Rig.running()
         rig.take(.guardGone)
@@ -234,7 +244,7 @@ struct GuardReportTests {
             ])
     }
 
-    @Test("a report about an earlier run changes nothing")
+    @Test("a guard report about the service's run in an earlier term is ignored")
     func oldReport() {
         var rig = Rig.running()
         rig.take(.guardReport(.ended(Term(4), CommandEnd(.status(1), because: .itself))))

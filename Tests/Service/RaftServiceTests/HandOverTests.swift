@@ -6,7 +6,7 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("A leader ends its command before it hands over")
+@Suite("A leader stops its service before it hands over")
 struct HandOverTests {
     private func leader(
         _ peers: [ClusterFile.Peer] = [Rig.peer(1), Rig.peer(2), Rig.peer(3)],
@@ -24,7 +24,9 @@ struct HandOverTests {
         if case .timeoutNow = message { true } else { false }
     }
 
-    @Test("a request that is shorter than its reply is refused, and changes nothing")
+    @Test(
+        "an operator's request that is shorter than its reply would be is dropped and has no effect"
+    )
     func short() {
         for query in [Query.drain, .undrain, .vouch, .transfer(to: NodeID(2))] {
             var rig = leader()
@@ -41,7 +43,8 @@ struct HandOverTests {
         }
     }
 
-    @Test("a drained leader ends its command, and hands over only then")
+    @Test(
+        "a drained leader stops its service, and sends TimeoutNow only after the service has ended")
     func drainedLeader() {
         var rig = leader()
         #expect(rig.steer()?.isAccepted == true)
@@ -53,7 +56,9 @@ struct HandOverTests {
         #expect(rig.sent.allSatisfy { isTimeoutNow($0.message) })
     }
 
-    @Test("a drained leader hands over although its command's last write makes the followers lag")
+    @Test(
+        "a drained leader hands over even if its followers have not yet saved the service's last write"
+    )
     func lastWrite() {
         var rig = leader()
         _ = rig.steer()
@@ -63,7 +68,9 @@ struct HandOverTests {
         #expect(rig.server.node.transferRefusal(to: nil, at: rig.now) == .underWay(to: NodeID(2)))
     }
 
-    @Test("a leader that is handing over accepts a Transfer only to the same peer")
+    @Test(
+        "a leader that is already handing over accepts a transfer request only for the same successor"
+    )
     func directedWhileGivingWay() {
         var rig = leader()
         _ = rig.steer()
@@ -76,7 +83,9 @@ struct HandOverTests {
         }
     }
 
-    @Test("a leader that is undrained before its command ends keeps leading and restarts it")
+    @Test(
+        "a leader that is undrained before its service has ended keeps leading and restarts the service"
+    )
     func undrainedLeader() {
         var rig = leader()
         _ = rig.steer()
@@ -87,7 +96,9 @@ struct HandOverTests {
         #expect(rig.state()?.command?.state == .starting)
     }
 
-    @Test("a deaf leader hands over only after its command has ended with the lease")
+    @Test(
+        "a leader that receives no replies hands over only after the lease expiry has stopped its service"
+    )
     func deafLeader() {
         var rig = leader()
         rig.leadOn(for: .milliseconds(300))
@@ -101,7 +112,9 @@ struct HandOverTests {
         #expect(rig.sent.filter { isTimeoutNow($0.message) }.map(\.to) == [2])
     }
 
-    @Test("a drained leader keeps leading and running its command while no follower is willing")
+    @Test(
+        "a drained leader keeps leading and running its service while no follower is willing to lead"
+    )
     func nobodyElse() {
         var rig = leader()
         rig.isWillingToLead = false
@@ -122,14 +135,16 @@ struct HandOverTests {
             rig.leadOn(for: .seconds(29))
             #expect(rig.messages(of: "givesWay").isEmpty)
             rig.leadOn(for: .seconds(3))
-            let words = ["hands over to peer 3: that peer has a higher priority"]
-            #expect(rig.messages(of: "givesWay") == (isPreempting ? words : []))
+            let expected = ["hands over to peer 3: that peer has a higher priority"]
+            #expect(rig.messages(of: "givesWay") == (isPreempting ? expected : []))
             let stops = rig.orders.count { if case .stop = $0 { true } else { false } }
             #expect(stops == (isPreempting ? 1 : 0))
         }
     }
 
-    @Test("a leader that has to restart for a new service does not hand over for a priority")
+    @Test(
+        "a leader does not yield to a higher-priority peer while a changed service setting awaits a restart"
+    )
     func preemptionWaitsForTheRestart() {
         var rig = leader(Rig.peers(1, 1, 2), isPreempting: true)
         rig.take(.configurationRead(.init(restartKeys: ["service"])))
@@ -140,14 +155,14 @@ struct HandOverTests {
         #expect(rig.messages(of: "givesWay").count == 1)
     }
 
-    @Test("the time for which a peer reports a failed command doubles with each failure")
+    @Test("the time before a peer may preempt the leader doubles each time that its service fails")
     func failsAgain() {
         var rig = Rig.running(.resign)
-        var spans: [Duration] = []
+        var delays: [Duration] = []
         for _ in 1...3 {
             let end = CommandEnd(.status(1), because: .itself)
             rig.take(.guardReport(.ended(rig.server.node.durable.term, end)))
-            spans.append(rig.server.remainingPreemptionDelay(at: rig.now))
+            delays.append(rig.server.remainingPreemptionDelay(at: rig.now))
             rig.heartbeat(from: 2, term: rig.server.node.durable.term.number + 1)
             guard case .appendEntriesReply(let reply)? = rig.sent.last?.message else {
                 Issue.record("\(rig.sent)")
@@ -159,6 +174,6 @@ struct HandOverTests {
             rig.lead()
             rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
         }
-        #expect(spans == [.seconds(10), .seconds(20), .seconds(40)])
+        #expect(delays == [.seconds(10), .seconds(20), .seconds(40)])
     }
 }

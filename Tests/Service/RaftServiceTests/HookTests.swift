@@ -27,7 +27,9 @@ struct HookTests {
             ])
     }
 
-    @Test("of three changes during a run, the first and the last are reported, in that order")
+    @Test(
+        "if three leader changes occur while the hook runs, the hook then runs for the first and the last"
+    )
     func queue() {
         var rig = rig()
         for (leader, term) in [(2, 5), (3, 6), (2, 7), (3, 8)] as [(UInt64, UInt64)] {
@@ -49,7 +51,7 @@ struct HookTests {
         #expect(rig.notices.count == 2)
     }
 
-    @Test("nothing is run if no hook is configured")
+    @Test("a leader change runs no command if no hook is configured")
     func none() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -57,7 +59,7 @@ struct HookTests {
     }
 
     @Test(
-        "a lone follower tells log, service manager and hook that its leader is gone, and back",
+        "an isolated follower notifies the service manager and the hook when it loses and regains its leader",
         arguments: [200, 3_333], [false, true])
     func lone(timeout: Int, isProbing: Bool) {
         var timing = Timing(shortestTimeout: .milliseconds(timeout))
@@ -77,7 +79,7 @@ struct HookTests {
         #expect(rig.notices.map(\.leader) == [NodeID(2), nil, NodeID(2)])
     }
 
-    @Test("a follower that was paused does not tell its hook that the leader is gone")
+    @Test("a follower that was frozen for a minute does not report a lost leader to its hook")
     func paused() {
         var rig = rig()
         rig.heartbeat(from: 2)

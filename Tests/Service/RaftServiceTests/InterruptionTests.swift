@@ -6,18 +6,21 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("A lapsed lease that ends the service")
+@Suite("Interruptions of the service by an expired lease")
 struct InterruptionTests {
     private let metric = "raft_command_interruptions_total"
 
-    @Test("a lapse is counted, and reported for an hour with a timeout that survives it")
+    @Test(
+        "a lease expiry that stops the service is reported for an hour, with a suggested election timeout"
+    )
     func counted() {
         var rig = Rig.running()
         rig.leadOn(for: .milliseconds(250), [])
         rig.take(.commandEnded(143, .lease))
         #expect(rig.state()?.command?.interruptions == 1)
         #expect(rig.state()?.command?.suggestedElectionTimeout == nil)
-        // The leader tries to hand over in vain, and is elected again after about 0.6 s of silence.
+        // The leader's attempt to hand over fails, and it is elected again after about 0.6 s of
+        // silence.
         rig.leadOn(for: .seconds(1))
         let report = rig.server.state(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)
@@ -28,7 +31,7 @@ struct InterruptionTests {
     }
 
     @Test(
-        "a lapse counts after a pause that has cost the leadership, whoever ends the service",
+        "a freeze that costs the leadership counts as an interruption, however the service ends",
         arguments: [CommandEnd.Reason.lease, .ordered, .itself], [1, 10])
     func paused(reason: CommandEnd.Reason, seconds: Int) {
         var rig = Rig.running()
@@ -40,7 +43,9 @@ struct InterruptionTests {
         #expect(report?.suggestedElectionTimeout == (seconds == 1 ? .milliseconds(1_800) : nil))
     }
 
-    @Test("a planned end is no interruption, even if it outlasts the lease", arguments: 0...2)
+    @Test(
+        "a planned stop does not count as an interruption, even if it outlasts the lease",
+        arguments: 0...2)
     func planned(way: Int) {
         var rig = Rig.running()
         if way == 0 { rig.take(.signal(.terminate)) }
@@ -51,7 +56,7 @@ struct InterruptionTests {
         #expect(rig.metric(metric) == "0")
     }
 
-    @Test("neither a crash nor a start that came too late is an interruption")
+    @Test("neither a crash nor a start that was ordered too late counts as a lease interruption")
     func others() {
         var crashed = Rig.running()
         var late = Rig.commanding()

@@ -6,7 +6,7 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("A killed command that is stuck in the kernel")
+@Suite("A killed service whose process does not exit")
 struct LingeringTests {
     private static let lingers = ServiceInput.guardReport(.lingers(Term(5)))
 
@@ -19,7 +19,7 @@ struct LingeringTests {
         return leases
     }
 
-    @Test("if the command lingers, the leader hands over without releasing its lease")
+    @Test("if a killed service does not exit, the leader hands over without releasing its lease")
     func byItself() {
         var rig = Rig.running()
         rig.leadOn(for: .seconds(1))
@@ -30,11 +30,13 @@ struct LingeringTests {
         #expect(rig.state()?.command?.reason?.hasPrefix("it was killed") == true)
     }
 
-    @Test("the log gives the guard's reason for a lingering process and does not guess one")
+    @Test(
+        "the log says why a killed process has not exited only if the guard process has reported a reason"
+    )
     func reason() {
-        let words = "process 815 (svc) is held by a debugger"
+        let explanation = "process 815 (svc) is held by a debugger"
         let cases = [
-            (words, "something of it is still there: \(words)"),
+            (explanation, "something of it is still there: \(explanation)"),
             ("", "something of it is still there"),
         ]
         for (reason, remainder) in cases {
@@ -49,7 +51,9 @@ struct LingeringTests {
         }
     }
 
-    @Test("without a successor, the leader stays and starts nothing until the process is gone")
+    @Test(
+        "a leader without a successor does not restart the service until the killed process has exited"
+    )
     func alone() {
         var rig = Rig.running()
         rig.isWillingToLead = false
@@ -66,7 +70,7 @@ struct LingeringTests {
     }
 
     @Test(
-        "a transfer waits for the grace period and the clean-up, plus one second",
+        "a transfer waits for a stuck service for the grace period, the cleanup timeout and one more second",
         arguments: [false, true])
     func transfer(hasCleanup: Bool) {
         var rig = Rig.running(hasCleanup: hasCleanup)
@@ -79,7 +83,7 @@ struct LingeringTests {
         #expect(rig.messages(of: "commandLingers").count == 1)
     }
 
-    @Test("a lingering command does not block shutdown")
+    @Test("raftd shuts down even if its killed service does not exit")
     func stop() {
         var rig = Rig.running()
         rig.leadOn(for: .seconds(1))

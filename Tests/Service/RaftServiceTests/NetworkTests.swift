@@ -22,7 +22,7 @@ struct NetworkTests {
         rig.orders.contains { if case .stop = $0 { true } else { false } }
     }
 
-    @Test("a network that blinks, even again and again, does not end the command")
+    @Test("repeated short losses of the network link do not stop the service")
     mutating func blink() {
         for _ in 1...3 {
             rig.take(loss)
@@ -34,7 +34,9 @@ struct NetworkTests {
         #expect(rig.messages(of: "floatingIPUnusable") == [])
     }
 
-    @Test("a problem counts after five sixths of the timeout, even if its words change")
+    @Test(
+        "a network problem stops the service after 5/6 of the election timeout, even if its description changes"
+    )
     mutating func lasting() {
         rig.take(loss)
         rig.leadOn(for: .milliseconds(249))
@@ -45,7 +47,9 @@ struct NetworkTests {
         #expect(isStopping)
     }
 
-    @Test("an address is stray when the kernel has had it for a second without the guard")
+    @Test(
+        "a floating address is reported as stray after it has been assigned for a second without the guard process"
+    )
     mutating func stray() {
         rig.take(.addressChanged(isPresent: true))
         rig.leadOn(for: .seconds(2))
@@ -63,7 +67,9 @@ struct NetworkTests {
         #expect(rig.state()?.command?.hasStrayAddress == false)
     }
 
-    @Test("a problem counts at once when the machine no longer has the address")
+    @Test(
+        "a network problem makes the peer unfit to lead at once if the floating address is no longer held"
+    )
     mutating func released() {
         rig.take(loss)
         rig.take(.guardReport(.address(isHeld: false)))

@@ -6,7 +6,11 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-/// The service has crashed twice on peer 1, the second time after 10 s, so its probation is 20 s.
+/// Tests of when a peer forgets a series of crashes, which makes it report the service as failing
+/// and lengthens its backoff.
+///
+/// At the start of each test, the service has crashed twice on peer 1. The second run lasted 10 s,
+/// so the next run must last 20 s to end the series.
 @Suite struct OldFailureTests {
     private var rig = Rig.running()
 
@@ -26,7 +30,7 @@ import Testing
         rig.take(.guardReport(.ended(term, CommandEnd(.status(3), because: .itself))))
     }
 
-    /// Another peer takes over in the next term, and leads for this long.
+    /// Makes another peer take over in the next term, and lead for this long.
     private mutating func follow(_ leader: UInt64, seconds: Int) {
         let heartbeat = AppendEntries(
             term: term.next, leader: NodeID(leader), previous: .zero, commit: .zero,
@@ -38,7 +42,10 @@ import Testing
         rig.hear(.appendEntries(heartbeat), from: leader)
     }
 
-    /// Peer 1 leads again, on the order of this peer or else after a timeout, and starts the service.
+    /// Makes peer 1 the leader again, and starts the service.
+    ///
+    /// The election follows a TimeoutNow from `leader`, or an election timeout if `leader` is
+    /// `nil`.
     private mutating func takeOver(from leader: UInt64?) {
         if let leader {
             let order = TimeoutNow(term: term, leader: NodeID(leader), lease: .zero)
@@ -51,20 +58,25 @@ import Testing
         #expect(rig.state()?.command?.state == .running)
     }
 
-    @Test(arguments: [
-        (Fitness(), true), (Fitness(.ready), true), (Fitness(.warming), false), (failed, false),
-    ])
+    @Test(
+        "a peer forgets its earlier crashes when a leader on which the service works hands over to it",
+        arguments: [
+            (Fitness(), true), (Fitness(.ready), true), (Fitness(.warming), false), (failed, false),
+        ])
     mutating func aHandOverWithoutAFailureEndsTheSeries(other: Fitness, isForgotten: Bool) {
         rig.fitness[2] = other
         follow(2, seconds: 3)
         takeOver(from: 2)
         #expect(rig.state()?.command?.failures == (isForgotten ? nil : 2))
-        #expect(rig.server.peer.fitness.failure == .init(.run, in: Term(5)), "the order is kept")
+        #expect(
+            rig.server.peer.fitness.failure == .init(.run, in: Term(5)),
+            "the last failure is still reported")
         crash()
         #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(isForgotten ? 100 : 400))
     }
 
-    @Test mutating func aHandOverBetweenTwoOtherPeersEndsTheSeriesToo() {
+    @Test("a peer forgets its earlier crashes when a healthy leader hands over to a third peer")
+    mutating func aHandOverBetweenTwoOtherPeersEndsTheSeriesToo() {
         rig.fitness[3] = Self.failed
         follow(2, seconds: 3)
         follow(3, seconds: 3)
@@ -72,7 +84,7 @@ import Testing
         #expect(rig.state()?.command?.failures == nil)
     }
 
-    @Test(arguments: [50, 61])
+    @Test("a peer forgets its earlier crashes a minute after the last crash", arguments: [50, 61])
     mutating func aSeriesEndsWhenItIsAMinuteOld(seconds: Int) {
         follow(2, seconds: seconds)
         takeOver(from: nil)
@@ -81,7 +93,10 @@ import Testing
         #expect(rig.state()?.command?.failures == nil)
     }
 
-    @Test mutating func aServiceThatCrashesEverywhereKeepsItsSeriesAndBackoffInALongRound() {
+    @Test(
+        "a peer keeps its crash count and backoff beyond a minute if the service fails on every peer"
+    )
+    mutating func aServiceThatCrashesEverywhereKeepsItsSeriesAndBackoffInALongRound() {
         rig.fitness = [2: Self.failed, 3: Self.failed]
         for leader: UInt64 in [2, 3, 2, 3, 2, 3, 2] { follow(leader, seconds: 10) }
         takeOver(from: 2)
@@ -91,7 +106,10 @@ import Testing
         #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(400))
     }
 
-    @Test mutating func forgettingASeriesKeepsTheDelayBeforeAPreemption() {
+    @Test(
+        "the delay before a peer may preempt the leader keeps growing after its crashes are forgotten"
+    )
+    mutating func forgettingASeriesKeepsTheDelayBeforeAPreemption() {
         follow(2, seconds: 61)
         takeOver(from: 2)
         rig.take(.guardReport(.cannotStart(term, errno: 2)))

@@ -22,7 +22,10 @@ import Testing
         return rig
     }
 
-    @Test func aPauseIsSavedAndToldToTheGuardOnce() {
+    @Test(
+        "a pause or resume is saved and sent to the guard process once, even if the request is repeated"
+    )
+    func aPauseIsSavedAndToldToTheGuardOnce() {
         var rig = paused()
         for isPaused in [true, false, false] {
             #expect(rig.steer(.pause(isPaused))?.isAccepted == true)
@@ -31,7 +34,10 @@ import Testing
         #expect(rig.orders.suffix(2) == [.pause(true), .pause(false)])
     }
 
-    @Test func aPauseEndsWhenAnotherPeerLeadsAndAFollowerRefusesBothRequests() {
+    @Test(
+        "a paused peer that becomes a follower ends the pause, and refuses requests to pause or resume"
+    )
+    func aPauseEndsWhenAnotherPeerLeadsAndAFollowerRefusesBothRequests() {
         var rig = peer { $0.isPaused = true }
         #expect(rig.state()?.isPaused == true)
         rig.heartbeat(from: 2)
@@ -41,7 +47,8 @@ import Testing
         }
     }
 
-    @Test func everyNewGuardHearsOfThePauseBeforeItsFirstStart() {
+    @Test("a paused leader sends the pause order to each new guard process before the start order")
+    func everyNewGuardHearsOfThePauseBeforeItsFirstStart() {
         var rig = peer { $0.isPaused = true }
         rig.lead()
         #expect(rig.state()?.command?.state == .idle)
@@ -51,13 +58,17 @@ import Testing
         #expect(verbs.filter { $0 != "extend" } == ["pause", "start", "pause", "start"])
     }
 
-    @Test func anExitJustBeforeThePauseMovesNothing() {
+    @Test(
+        "a paused leader does not resign when it learns that the service exited just before the pause"
+    )
+    func anExitJustBeforeThePauseMovesNothing() {
         var rig = paused()
         rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(1), because: .itself))))
         #expect(rig.server.node.lease(at: rig.now) != nil)
     }
 
-    @Test func aPausedLeaderIsNotPreempted() {
+    @Test("a paused leader does not yield to a higher-priority peer until the pause ends")
+    func aPausedLeaderIsNotPreempted() {
         var rig = paused(isPreempting: true)
         rig.leadOn(for: .seconds(32))
         #expect(rig.server.peer.wantsWork)
@@ -65,7 +76,10 @@ import Testing
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
     }
 
-    @Test func aDrainDuringAPauseGivesTheUnitItsOwnTimeUnderARenewedLease() {
+    @Test(
+        "a leader that is drained while paused keeps renewing its lease while the unit takes its time to stop"
+    )
+    func aDrainDuringAPauseGivesTheUnitItsOwnTimeUnderARenewedLease() {
         var rig = paused()
         _ = rig.steer()
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))

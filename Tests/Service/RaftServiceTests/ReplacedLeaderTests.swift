@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A leader that is replaced long before the end of its lease, and its successor")
+@Suite("A leader that is replaced long before its lease ends, and its successor")
 struct ReplacedLeaderTests {
     private static let timeout = Timing.recommendedTimeout
     private var rig: Rig
@@ -28,7 +28,7 @@ struct ReplacedLeaderTests {
     private func count(_ order: GuardOrder) -> Int { rig.orders.count { $0 == order } }
 
     @Test(
-        "it releases the address at once, and gives the service the notice of a lease's end",
+        "a leader that hears from a successor releases the address at once and gives the service 500 ms to stop",
         arguments: [false, true])
     mutating func replaced(duringPlannedStop: Bool) {
         if duringPlannedStop { rig.take(.signal(.terminate)) }
@@ -40,7 +40,9 @@ struct ReplacedLeaderTests {
         #expect(rig.messages(of: "leaseAbandoned").count == 1)
     }
 
-    @Test("a later term leaves the service the rest of the lease, until a successor is heard")
+    @Test(
+        "a leader that sees a later term lets the service use the rest of the lease until a successor appears"
+    )
     mutating func laterTerm() {
         let digest = rig.server.peer.settings.digest
         rig.hear(.probe(Probe(term: Term(6))), from: 3, configuration: digest)
@@ -50,7 +52,9 @@ struct ReplacedLeaderTests {
         #expect(rig.orders.suffix(2) == [.releaseAddress, .stop(by: rig.now + .milliseconds(500))])
     }
 
-    @Test("a peer that is shutting down gives up at a later term, and lets every peer hear it")
+    @Test(
+        "a leader that sees a later term during shutdown releases the address and sends a message to every peer"
+    )
     mutating func laterTermDuringShutdown() {
         rig.take(.signal(.terminate))
         let digest = rig.server.peer.settings.digest
@@ -59,7 +63,9 @@ struct ReplacedLeaderTests {
         #expect(Set(rig.sent.map(\.to)) == [2, 3])
     }
 
-    @Test("a leader with a working clock keeps the address until its service has ended")
+    @Test(
+        "a leader that is replaced near the end of its lease does not release the floating address early"
+    )
     mutating func replacedAtEndOfLease() {
         rig.run(for: .milliseconds(2_600))
         hearSuccessor()
@@ -68,7 +74,7 @@ struct ReplacedLeaderTests {
     }
 
     @Test(
-        "an ordinary hand-over keeps the address, even for a service that cannot be killed",
+        "an ordinary hand-over does not release the floating address early, even if the service cannot be killed",
         arguments: [ServiceInput.commandEnded(), .guardReport(.lingers(Term(5)))])
     mutating func handOver(report: ServiceInput) {
         rig.take(.signal(.terminate))
@@ -79,7 +85,8 @@ struct ReplacedLeaderTests {
         #expect(rig.messages(of: "leaseAbandoned") == [])
     }
 
-    @Test("a leader announces again when a peer returns, but not after a shorter silence")
+    @Test(
+        "a leader announces the floating address again when a follower returns from a long silence")
     mutating func peerReturns() {
         rig.leadOn(for: .seconds(2), [2])
         rig.leadOn(for: .seconds(1))

@@ -5,7 +5,7 @@ import RaftGuard
 @testable import RaftService
 
 extension Rig {
-    /// A peer that has a command.
+    /// Returns a peer that is configured to run the service `./svc`.
     static func commanding(
         _ policy: CommandSettings.ExitPolicy = .restart, grace: Duration = .seconds(2),
         hasCleanup: Bool = false
@@ -14,7 +14,7 @@ extension Rig {
         return Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
     }
 
-    /// A leader whose command runs as process 812.
+    /// Returns a leader whose service is running as process 812.
     static func running(
         _ policy: CommandSettings.ExitPolicy = .restart, hasCleanup: Bool = false
     ) -> Rig {
@@ -26,7 +26,7 @@ extension Rig {
 }
 
 extension ServiceInput {
-    /// The command of term 5 has ended with this status.
+    /// Returns the guard's report that the service's run in term 5 has ended with this status.
     static func commandEnded(
         _ status: UInt32 = 0, _ reason: CommandEnd.Reason = .ordered
     ) -> ServiceInput {

@@ -3,7 +3,7 @@ import RaftGuard
 import RaftStore
 
 @testable import RaftServer
-// The shared files of the rig cannot name this module.
+// The rig's files that are shared with RaftServerTests cannot import this module themselves.
 @_exported @testable import RaftService
 
 typealias RigServer = ServiceServer<Store>
@@ -11,17 +11,18 @@ typealias RigInput = ServiceInput
 typealias RigActions = ServiceActions
 
 extension Rig {
-    /// What the service has done since the start.
+    /// A record of the guard orders and hook runs that the server has produced since the start.
     struct Work {
+        /// The last wills that the server has sent to the guard process.
         var wills: [LastWill] = []
 
         /// All other orders to the guard.
         var orders: [GuardOrder] = []
 
-        /// The runs of the hook.
+        /// The leader changes for which the hook was run.
         var notices: [LeaderChangeEvent] = []
 
-        /// Notes the actions of a turn, and returns the results of its jobs.
+        /// Records the actions of a step, and returns the results of its jobs.
         mutating func note(_ actions: ServiceActions) -> [ServiceInput] {
             for order in actions.guardOrders {
                 if case .lastWill(let will) = order {
@@ -45,19 +46,20 @@ extension Rig {
         hasHook: Bool = false, restoring durable: DurableState = voter
     ) {
         self.init(starting: { now, generator in
-            // An empty data directory has no record.
+            // An empty data directory has no membership record.
             ServiceServer(
                 durable.isEmpty ? settings.fixed : settings, command: command, hasHook: hasHook,
                 restoring: durable, at: now, using: &generator)
         })
     }
 
-    /// Starts a guard.
+    /// Reports that the guard process is ready, unless the server has already started a run of the
+    /// service.
     mutating func prepareWork() { if server.runNumber == nil { take(.guardReport(.ready)) } }
 }
 
 extension KeyedRig {
-    /// The versions of the will for a peer, best first.
+    /// Returns the versions of the last will's message to a peer, best first.
     func message(to id: UInt64) -> [[UInt8]] {
         let address = Array("\(Rig.endpoint(id))".utf8)
         let message = rig.wills.last?.messages.first { $0.address == address }

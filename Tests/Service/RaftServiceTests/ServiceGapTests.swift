@@ -6,7 +6,7 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("A leader remembers the gaps in its service")
+@Suite("A leader records the periods in which its service was down")
 struct ServiceGapTests {
     private func gaps(_ rig: inout Rig) -> [ServiceGap] {
         guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else { return [] }
@@ -19,7 +19,7 @@ struct ServiceGapTests {
         rig.take(.guardReport(.started(Term(5), process: 813)))
     }
 
-    @Test("a crash loop is one gap, and a later lapse of the lease is another")
+    @Test("a crash loop is recorded as one outage, and a later lease expiry as a second outage")
     func crashLoop() {
         var rig = Rig.running()
         for _ in 1...3 { restart(&rig, because: .itself) }
@@ -31,7 +31,7 @@ struct ServiceGapTests {
         #expect(lengths == [.milliseconds(1_500), .milliseconds(500)])
     }
 
-    @Test("a leader that was paused dates the gap from the end of its lease")
+    @Test("a leader that was frozen records the outage as beginning when its lease ended")
     func paused() throws {
         var rig = Rig.running()
         rig.now = rig.now + .seconds(5)
@@ -41,7 +41,7 @@ struct ServiceGapTests {
         #expect(gap.until == nil)
     }
 
-    @Test("only the last gaps are kept, so that the reply fits into a datagram")
+    @Test("a leader keeps only a limited number of outages, so that its reply fits into a datagram")
     func capacity() {
         var rig = Rig.running()
         for _ in 1...30 {

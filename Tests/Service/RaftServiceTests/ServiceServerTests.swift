@@ -6,9 +6,9 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("What the service adds to its peer")
+@Suite("What ServiceServer adds to a Raft peer")
 struct ServiceServerTests {
-    @Test("the service manager is notified of the start, and of the leader")
+    @Test("the service manager is notified when raftd is ready and when the leader becomes known")
     func status() {
         var rig = Rig()
         rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
@@ -17,7 +17,8 @@ struct ServiceServerTests {
         #expect(rig.actions.notifications == [.status("follows peer 2 in term 5")])
     }
 
-    @Test("a new cluster with a command warns that the fencing token begins at 1")
+    @Test(
+        "a peer that bootstraps a cluster with a service warns that the fencing token starts at 1")
     func newCluster() {
         for command in [nil, CommandSettings(name: "./svc", exitPolicy: .restart)] {
             var rig = Rig(command: command, restoring: .empty)
@@ -30,7 +31,9 @@ struct ServiceServerTests {
         }
     }
 
-    @Test("a reply omits fields to be no larger than its query, says so, and keeps the members")
+    @Test(
+        "a state reply drops optional fields so that it is no larger than its query, but keeps the members"
+    )
     func room() throws {
         let command = CommandSettings(
             name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: .seconds(1)))
@@ -38,7 +41,7 @@ struct ServiceServerTests {
         let state = rig.state()
         let report = try #require(state)
         #expect(report.command?.state == .idle)
-        /// The reply to a query that is one byte too short for this report.
+        /// Returns the reply to a query that is one byte shorter than this report.
         func shortened(_ report: StateReport) throws -> StateReport {
             let whole = try Rig.codec.encode(.reply(.state(report), from: NodeID(1), sequence: 9))
             let reply = rig.ask(.state, bytes: whole.count - 1)
@@ -49,12 +52,12 @@ struct ServiceServerTests {
         #expect(!report.isShortened)
         #expect(withoutTimer.electionTimer == nil)
         #expect(withoutTimer.configuration == Rig.settings().introduction(of: 1))
-        let withoutStanding = try shortened(withoutTimer)
-        #expect(withoutStanding.configuration == Rig.settings().digest)
-        #expect(withoutStanding.command?.state == .idle)
-        let least = try shortened(withoutStanding)
+        let withoutHeader = try shortened(withoutTimer)
+        #expect(withoutHeader.configuration == Rig.settings().digest)
+        #expect(withoutHeader.command?.state == .idle)
+        let least = try shortened(withoutHeader)
         #expect(least.command == nil)
-        for reply in [withoutTimer, withoutStanding, least] {
+        for reply in [withoutTimer, withoutHeader, least] {
             #expect(reply.isShortened)
             #expect(reply.members.count == 3)
         }
@@ -62,7 +65,9 @@ struct ServiceServerTests {
         #expect(rig.dropped(.shortQuery) == "1")
     }
 
-    @Test("a guard order is sent at once, and only once, while its step waits for the disk")
+    @Test(
+        "an order to the guard process is sent at once and only once, while other actions wait for the disk"
+    )
     func guardOrders() {
         var commit = GroupCommit<ServiceActions>()
         var output = ServiceOutput(durableChange: DurableChange(state: Rig.voter, log: nil))

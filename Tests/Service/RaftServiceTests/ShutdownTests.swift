@@ -36,7 +36,7 @@ struct ShutdownTests {
         #expect(rig.messages(of: "stopped").count == 1)
     }
 
-    @Test("a follower exits at once with status 0")
+    @Test("a follower exits at once with status 0 on SIGTERM")
     func follower() {
         var rig = rig()
         rig.heartbeat(from: 2)
@@ -47,7 +47,7 @@ struct ShutdownTests {
         #expect(rig.orders.isEmpty)
     }
 
-    @Test("a leader waits for its command to end, then hands over, then exits")
+    @Test("on SIGTERM, a leader waits for its service to end, then hands over, and then exits")
     func commandFirst() {
         var rig = leader()
         rig.take(.signal(.terminate))
@@ -66,7 +66,7 @@ struct ShutdownTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a requested transfer also waits for the command to end")
+    @Test("a requested leadership transfer waits for the service to end")
     func transfer() {
         var rig = leader()
         guard case .transfer(let report)? = rig.ask(.transfer(to: NodeID(3))) else {
@@ -82,7 +82,9 @@ struct ShutdownTests {
         #expect(starts == 1)
     }
 
-    @Test("the command runs on if the followers cannot take over, because they save nothing")
+    @Test(
+        "a transfer is refused, and the service keeps running, if the followers cannot save new entries"
+    )
     func transferToFullDisk() {
         var rig = leader()
         rig.take(.event(.proposed(command: [0])))
@@ -102,7 +104,9 @@ struct ShutdownTests {
         #expect(!rig.orders.contains { if case .stop = $0 { true } else { false } })
     }
 
-    @Test("a follower whose disk is full asks not to be preferred for its priority")
+    @Test(
+        "a follower whose disk is full reports a recent failure, so that it does not preempt the leader"
+    )
     func fullFollower() {
         var rig = Rig()
         rig.take(.diskFull("no room"))
@@ -117,7 +121,7 @@ struct ShutdownTests {
         #expect(flags == [true])
     }
 
-    @Test("a second SIGTERM kills the command, and the hook still runs for the last change")
+    @Test("a second SIGTERM kills the service, but the hook still runs for the last leader change")
     func second() {
         var rig = leader(hasHook: true)
         rig.take(.signal(.terminate))
@@ -135,7 +139,7 @@ struct ShutdownTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a second SIGTERM does not wait for a hook that hangs")
+    @Test("a second signal during shutdown kills a hook that hangs")
     func secondForHook() {
         var rig = rig(hasHook: true)
         rig.heartbeat(from: 2)
@@ -166,7 +170,7 @@ struct ShutdownTests {
         #expect(staying.notices.map(\.term) == [Term(5), Term(6)])
     }
 
-    @Test("only a SIGTERM after the hand-over kills a hung hook")
+    @Test("a repeated SIGTERM kills a hung hook only after the hand-over has finished")
     func secondWhileHandingOver() {
         var rig = rig(hasHook: true)
         rig.lead()
@@ -193,7 +197,7 @@ struct ShutdownTests {
         #expect(!rig.server.node.isWillingToLead(at: rig.now))
     }
 
-    @Test("a hung hook is killed after ten seconds, and the peer exits")
+    @Test("during shutdown, a hung hook is killed after ten seconds, and the peer exits")
     func hangingHook() {
         var rig = rig(hasHook: true)
         rig.heartbeat(from: 2)
@@ -216,7 +220,9 @@ struct ShutdownTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a leader that is waiting for its hook hands over if a follower becomes willing")
+    @Test(
+        "a stopping leader that is waiting for its hook hands over if a follower becomes willing to lead"
+    )
     func lateSuccessor() {
         var rig = rig(hasHook: true)
         rig.isWillingToLead = false
@@ -229,7 +235,9 @@ struct ShutdownTests {
             rig.server.node.transferRefusal(to: nil, at: rig.now) == .underWay(to: NodeID(2)))
     }
 
-    @Test("a leader without a live follower tells the hook that there is no leader, then exits")
+    @Test(
+        "the leader of a single-peer cluster reports to the hook that there is no leader before it exits"
+    )
     func alone() {
         var rig = Rig(Rig.settings(peers: [Rig.peer(1)]), hasHook: true, restoring: Rig.voter)
         rig.lead([])
@@ -273,7 +281,7 @@ struct ShutdownTests {
                     + "restart to use what has changed in the configuration: peers"
             ),
         ])
-    func configurationRead(_ change: ConfigurationChange, _ level: LogLevel, _ words: String) {
+    func configurationRead(_ change: ConfigurationChange, _ level: LogLevel, _ message: String) {
         var rig = rig()
         rig.heartbeat(from: 2)
         var expected = rig.server
@@ -283,7 +291,7 @@ struct ShutdownTests {
         #expect(expected.peer.reloadState.restartKeys == change.restartKeys)
         #expect(rig.actions.peer.logLevel == change.logLevel)
         #expect(rig.log.last?.level == level)
-        #expect(rig.log.last?.message == words)
+        #expect(rig.log.last?.message == message)
     }
 
     @Test("an invalid configuration is logged and changes nothing")
@@ -300,7 +308,7 @@ struct ShutdownTests {
                 == "configuration refused, the old one stays: cluster.json: no such file")
     }
 
-    @Test("the reply with a vote is not released before that vote is saved")
+    @Test("a reply that grants a vote is not sent before the vote is saved")
     func persistence() throws {
         var rig = rig()
         rig.pass(.seconds(1))
@@ -318,7 +326,8 @@ struct ShutdownTests {
         #expect(commit.beginWrite()?.state?.vote == NodeID(3))
     }
 
-    @Test("the same inputs give the same server, and the same output")
+    @Test(
+        "two servers that receive the same inputs reach the same state and produce the same output")
     func deterministic() {
         var one = leader()
         var other = leader()

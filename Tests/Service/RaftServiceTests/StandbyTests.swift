@@ -7,8 +7,10 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("A standby starts on every peer, and gets its term only under a confirmed lease")
+@Suite("A standby process runs on every peer, and is promoted only under a confirmed lease")
 struct StandbyTests {
+    /// Returns a peer whose standby has started, but has not yet sent its request to lead (`POST
+    /// /lead`).
     private func warming(
         _ policy: CommandSettings.ExitPolicy = .restart, hasCleanup: Bool = false,
         _ settings: ServerSettings = Rig.settings()
@@ -23,6 +25,7 @@ struct StandbyTests {
         return rig
     }
 
+    /// Returns a leader whose standby has been promoted in term 5.
     private func answered() -> Rig {
         var rig = warming()
         rig.askToLead()
@@ -35,7 +38,7 @@ struct StandbyTests {
         .guardReport(.ended(.zero, CommandEnd(.status(status), because: reason)))
     }
 
-    @Test("it starts at once, except on a witness")
+    @Test("a standby process starts at once on every peer except a witness")
     func starts() {
         #expect(warming().orders == [.standBy(run: 1_000_000_000)])
         let witness = ClusterFile.Peer(
@@ -45,7 +48,9 @@ struct StandbyTests {
         #expect(rig.state()?.command?.standby == nil)
     }
 
-    @Test("the answer needs a question, the lease and the guard's confirmation")
+    @Test(
+        "a standby's request to lead is granted only after the guard process has confirmed the lease"
+    )
     func answer() throws {
         var rig = warming()
         rig.lead()
@@ -60,7 +65,9 @@ struct StandbyTests {
         #expect(rig.server.leadResponse(at: rig.now + lease - .milliseconds(60)) == .fenced)
     }
 
-    @Test("a peer is ready only while a question waits, and it is neither stopped nor drained")
+    @Test(
+        "a standby is reported as ready only while it is asking to lead and is neither suspended nor drained"
+    )
     func readiness() {
         var rig = warming()
         var seen = [rig.state()?.command?.standby]
@@ -78,7 +85,9 @@ struct StandbyTests {
         #expect(rig.messages(of: "standbyReady").count == 1)
     }
 
-    @Test("a standby that withdraws its question just before the answer is ended")
+    @Test(
+        "a standby is fenced if it withdraws its request to lead just before the request is granted"
+    )
     func lateWithdrawal() {
         var rig = warming()
         rig.askToLead()
@@ -88,24 +97,24 @@ struct StandbyTests {
         #expect(rig.answer == .fenced)
     }
 
-    @Test("a follower tells its leader whether it is ready")
+    @Test("a follower reports to its leader whether its standby is ready")
     func tells() {
         var rig = warming()
         for readiness in [Fitness.Readiness.warming, .ready] {
             rig.heartbeat(from: 2)
-            let told = rig.sent.compactMap { sent in
+            let reported = rig.sent.compactMap { sent in
                 if case .appendEntriesReply(let reply) = sent.message {
                     reply.fitness.readiness
                 } else {
                     nil
                 }
             }
-            #expect(told == [readiness])
+            #expect(reported == [readiness])
             rig.askToLead()
         }
     }
 
-    @Test("a hand-over neither ends a standby nor waits for it")
+    @Test("a hand-over neither stops nor waits for a standby that has not been promoted")
     func survives() {
         var rig = warming()
         rig.lead()
@@ -116,7 +125,8 @@ struct StandbyTests {
     }
 
     @Test(
-        "after the answer, a lost leadership ends the command, and the next standby starts at once")
+        "a promoted standby is fenced when leadership is lost, and a new standby starts as soon as it exits"
+    )
     func next() {
         var rig = answered()
         rig.heartbeat(from: 2, term: 6)
@@ -127,7 +137,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "a standby that exits is restarted after a pause, whatever --on-exit says, and raises no alarm"
+        "a standby that exits is restarted after a backoff, regardless of --on-exit, and has its own exit counter"
     )
     func exits() {
         var rig = warming(.exit)
@@ -141,7 +151,7 @@ struct StandbyTests {
         #expect(rig.orders.dropFirst() == [.standBy(run: due.microseconds)])
     }
 
-    @Test("a standby that has ended before its guard read the order to lead counts as a standby")
+    @Test("a standby that exits just before its promotion does not trigger --on-exit")
     func race() {
         var rig = warming(.exit)
         rig.askToLead()
@@ -150,7 +160,7 @@ struct StandbyTests {
         #expect(rig.server.runNumber == nil)
     }
 
-    @Test("a standby that never asks is reported once")
+    @Test("the log warns once about a standby that has not asked to lead after a minute")
     func slow() {
         var rig = warming()
         rig.pass(.seconds(59))
@@ -159,7 +169,9 @@ struct StandbyTests {
         #expect(rig.messages(of: "standbySlow").count == 1)
     }
 
-    @Test("SIGTERM gives a standby its grace, a second one kills it, and raftd waits for its end")
+    @Test(
+        "raftd waits for its standby to stop after SIGTERM, and kills the standby after a second SIGTERM"
+    )
     func stops() {
         var rig = warming()
         rig.askToLead()
@@ -171,7 +183,7 @@ struct StandbyTests {
         #expect(rig.take(ended(0, .ordered)).exitStatus == 0)
     }
 
-    @Test("a failed clean-up is repeated beside the standby")
+    @Test("a failed cleanup is retried while the standby is running")
     func cleanup() {
         var rig = warming(hasCleanup: true)
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 1"))
@@ -179,7 +191,9 @@ struct StandbyTests {
         #expect(rig.orders.dropFirst() == [.cleanUp(after: .zero)])
     }
 
-    @Test("a standby may read its peer's copy only after that has caught up once")
+    @Test(
+        "a standby may read the local copy of the store only after the peer has caught up with a leader"
+    )
     func reads() {
         var rig = warming()
         rig.server = ServiceServer(

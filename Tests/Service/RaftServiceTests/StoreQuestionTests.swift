@@ -7,12 +7,13 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("Store queries over UDP")
+@Suite("Store requests over UDP")
 struct StoreQuestionTests {
+    /// The address of a client on a machine that does not belong to the cluster.
     private static let stranger = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
     private static let key = StoreKey("a") ?? { preconditionFailure("it is a key") }()
 
-    /// Peer 1, as a leader with a lease or as a follower.
+    /// Returns peer 1, as a leader with a lease or as a follower.
     private func peer(leads: Bool = true) -> Rig {
         var rig = Rig()
         rig.server = ServiceServer(
@@ -29,12 +30,12 @@ struct StoreQuestionTests {
                 idempotencyToken: once, term: nil, changes: [.put(Self.key, value: value)]))
     }
 
-    /// The reply to one piece of a question.
+    /// Sends one piece of a request, and returns the immediate reply.
     private func ask(
-        _ question: StoreRequest, _ rig: inout Rig, _ number: UInt64 = 1, at offset: Int = 0,
+        _ request: StoreRequest, _ rig: inout Rig, _ number: UInt64 = 1, at offset: Int = 0,
         from client: SocketAddress = Rig.client
     ) -> StoreReply? {
-        let part = StoreDatagram.Part.request(Piece(of: question.encoded, at: offset))
+        let part = StoreDatagram.Part.request(Piece(of: request.encoded, at: offset))
         return ask(part, &rig, number, from: client)
     }
 
@@ -46,7 +47,7 @@ struct StoreQuestionTests {
         return if case .store(let report)? = reply { report } else { nil }
     }
 
-    /// The replies to the client in the last step.
+    /// Returns the replies that the last step sent to the client.
     private func told(_ rig: Rig) -> [StoreReply] {
         rig.actions.datagrams.filter { $0.destination == Rig.client }.compactMap { datagram in
             guard case .reply(.store(let report), _, _)? = try? Rig.codec.decode(datagram.bytes)
@@ -55,14 +56,14 @@ struct StoreQuestionTests {
         }
     }
 
-    private func answer(_ answer: StoreResponse) -> StoreReply {
-        .response(Piece(of: answer.encoded, at: 0))
+    private func answer(_ response: StoreResponse) -> StoreReply {
+        .response(Piece(of: response.encoded, at: 0))
     }
 
     private func done(_ index: UInt64) -> StoreReply { answer(.outcome(.done(LogIndex(index)))) }
 
     @Test(
-        "a change is confirmed once a majority has it, and applied once despite retries"
+        "a change is confirmed once a majority has saved it, and is applied only once despite retries"
     )
     func change() {
         var leader = peer()
@@ -73,7 +74,7 @@ struct StoreQuestionTests {
         #expect(told(leader) == [done(1)])
         #expect(ask(put(), &leader) == done(1))
         #expect(leader.server.node.log.last.index == LogIndex(1))
-        // The leader has forgotten the question and treats it as new, but the store remembers it.
+        // The leader has forgotten the request and treats it as new, but the store remembers it.
         leader.leadOn(for: StoreDatagramHandler.retention)
         #expect(ask(put(), &leader) == nil)
         leader.oblige([2])
@@ -93,7 +94,9 @@ struct StoreQuestionTests {
         #expect(ask(.position, &leader, 5) == answer(.position(LogIndex(1))))
     }
 
-    @Test("a new leader tells the position only after it has applied the entries of earlier terms")
+    @Test(
+        "a new leader reports the store's log position only after it has applied the entries of earlier terms"
+    )
     func positionAfterRestart() {
         let request = StoreTransaction(term: nil, changes: [.put(Self.key, value: [7])])
         let command = [EntryKind.command.rawValue] + request.encoded
@@ -113,22 +116,24 @@ struct StoreQuestionTests {
         #expect(ask(.position, &leader) == answer(.position(LogIndex(1))))
     }
 
-    @Test("keys are listed beside the loop, for datagrams and the socket in the order of arrival")
+    @Test(
+        "key listings are built in the background one at a time, in order of arrival, for UDP and socket clients"
+    )
     func listing() throws {
         var leader = peer()
-        let question = StoreRequest.keys(withPrefix: "", hasValues: false)
+        let request = StoreRequest.keys(withPrefix: "", hasValues: false)
         let empty = answer(.keys(StoreListing(revision: .zero, elements: [])))
         func socket(_ ticket: UInt64, in term: UInt64 = 5) -> SocketListingRequest {
-            SocketListingRequest(question, in: Term(term), ticket: ticket, prefixWithSpaces: nil)
+            SocketListingRequest(request, in: Term(term), ticket: ticket, prefixWithSpaces: nil)
         }
         func finish() throws {
             try #require(leader.jobs.count == 1, "one list at a time")
             leader.take(leader.jobs.removeFirst())
         }
-        #expect(ask(question, &leader, 1) == nil)
-        #expect(ask(question, &leader, 1) == .pending)
+        #expect(ask(request, &leader, 1) == nil)
+        #expect(ask(request, &leader, 1) == .pending)
         leader.take([.list(socket(7)), .list(socket(8)), .list(socket(9, in: 4))])
-        #expect(ask(question, &leader, 2) == nil)
+        #expect(ask(request, &leader, 2) == nil)
         leader.take([.list(socket(1)), .withdrawn(socket(8))])
         #expect(ask(.position, &leader, 3) == answer(.position(.zero)))
         try finish()
@@ -142,20 +147,21 @@ struct StoreQuestionTests {
         #expect(leader.jobs.isEmpty)
     }
 
-    @Test("mutated questions never trap, hold bounded memory, and leave the leader able to answer")
+    @Test(
+        "randomly corrupted requests do not crash the leader, leak memory or block later requests")
     func fuzz() {
         var leader = peer()
         var generator = SplitMix64(seed: 1)
-        let questions = [
+        let requests = [
             put(), put([UInt8](repeating: 3, count: 1_500)), .position,
             .value(Self.key, unless: LogIndex(1)), .keys(withPrefix: "a", hasValues: true),
         ]
         var kinds: Set<String> = []
         for round in 0..<3_000 {
-            var bytes = questions[round % questions.count].encoded
+            var bytes = requests[round % requests.count].encoded
             for _ in 0..<Int.random(in: 0..<3, using: &generator) {
-                let place = Int.random(in: 0..<min(bytes.count, 40), using: &generator)
-                bytes[place] = UInt8.random(in: .min ... .max, using: &generator)
+                let index = Int.random(in: 0..<min(bytes.count, 40), using: &generator)
+                bytes[index] = UInt8.random(in: .min ... .max, using: &generator)
             }
             if round.isMultiple(of: 7) { bytes.removeLast(bytes.count / 2) }
             let number = UInt64.random(in: 1...UInt64(round + 1), using: &generator)
@@ -181,14 +187,15 @@ struct StoreQuestionTests {
     func pieces() {
         var leader = peer()
         let value = (0..<65_536).map { UInt8(truncatingIfNeeded: $0 / 7) }
-        let question = put(value)
-        let offsets = Piece.offsets(of: question.encoded.count).reversed()
+        let request = put(value)
+        let offsets = Piece.offsets(of: request.encoded.count).reversed()
         for offset in offsets.dropLast() {
-            #expect(ask(question, &leader, at: offset) == .incomplete)
-            #expect(ask(question, &leader, at: offset) == .incomplete)
+            #expect(ask(request, &leader, at: offset) == .incomplete)
+            #expect(ask(request, &leader, at: offset) == .incomplete)
         }
-        #expect(ask(question, &leader, at: 0) == nil)
-        // The rig answers only the last datagrams, so the leader has to repeat the others.
+        #expect(ask(request, &leader, at: 0) == nil)
+        // The rig replies only to the latest datagrams, so the leader has to resend the earlier
+        // ones.
         for _ in 0..<100 where leader.server.peer.pendingRequests.bytes > 0 {
             leader.leadOn(for: .milliseconds(100))
         }
@@ -210,7 +217,9 @@ struct StoreQuestionTests {
         #expect(entry?.value == value)
     }
 
-    @Test("a peer that does not lead names the one that does, and one without a store says so")
+    @Test(
+        "a follower redirects a client to the leader, and a peer without a store reports that it has none"
+    )
     func elsewhere() {
         var follower = peer(leads: false)
         #expect(ask(put(), &follower) == .notLeader(NodeID(2)))
@@ -219,7 +228,7 @@ struct StoreQuestionTests {
         #expect(ask(put(), &other) == .noStore)
     }
 
-    @Test("a change stays undecided if leadership ends before it commits")
+    @Test("a change is reported as undecided if the leader is deposed before the change commits")
     func undecided() {
         var leader = peer()
         _ = ask(put(), &leader)
@@ -230,20 +239,22 @@ struct StoreQuestionTests {
         #expect(ask(put(), &leader, 3) == .notLeader(NodeID(2)))
     }
 
-    @Test("without keys, only peers' hosts are served, and no reply is larger than its query")
+    @Test(
+        "without keys, the store serves only the cluster's machines, and drops a query shorter than its reply"
+    )
     func strangers() {
         var leader = peer()
         let other = SocketAddress(.ipv4(0x0A00_0002), port: 4_000)
         #expect(ask(put(), &leader, from: Self.stranger) == .forbidden)
         #expect(ask(.position, &leader, from: Self.stranger) == .forbidden)
         #expect(ask(.position, &leader, from: other) == answer(.position(.zero)))
-        let inquiry = StoreDatagram(
+        let datagram = StoreDatagram(
             requestID: 9, .request(Piece(of: StoreRequest.position.encoded, at: 0)))
-        #expect(leader.ask(.store(inquiry), bytes: 120) == nil)
+        #expect(leader.ask(.store(datagram), bytes: 120) == nil)
         #expect(leader.dropped(.shortQuery) == "1")
     }
 
-    @Test("with keys, one challenge covers many queries, and a replayed read reveals nothing")
+    @Test("with keys, one challenge authenticates many queries, and a replayed read gets no data")
     func keys() {
         var keyed = KeyedRig()
         keyed.rig.server = ServiceServer(
@@ -260,16 +271,18 @@ struct StoreQuestionTests {
         let opening = client.sign(query(1))
         #expect(client.receive(keyed.ask(opening).first ?? []) == .challenged)
         for number in 1...UInt64(100) {
-            let question = client.sign(query(number))
-            let answer = keyed.ask(question).first ?? []
-            #expect(client.receive(answer) == .reply)
-            #expect(answer.count <= question.count)
-            let replayed = keyed.ask(question).first ?? []
+            let signedQuery = client.sign(query(number))
+            let reply = keyed.ask(signedQuery).first ?? []
+            #expect(client.receive(reply) == .reply)
+            #expect(reply.count <= signedQuery.count)
+            let replayed = keyed.ask(signedQuery).first ?? []
             #expect(replayed.isEmpty || client.receive(replayed) == .challenged)
         }
     }
 
-    @Test("at most 256 questions are open at a time, and answered ones free their slots")
+    @Test(
+        "the leader tracks at most 256 unfinished requests, and answered or expired requests free their slots"
+    )
     func room() {
         var leader = peer()
         let long = put([UInt8](repeating: 0, count: 1_000))
@@ -285,7 +298,7 @@ struct StoreQuestionTests {
         #expect(ask(.response(from: 0), &leader, 1_001) == .unknownRequest)
     }
 
-    @Test("a malformed question is rejected and not appended to the log")
+    @Test("a malformed request is rejected and not appended to the log")
     func nonsense() {
         var leader = peer()
         let piece = Piece(of: [9, 9], at: 0)

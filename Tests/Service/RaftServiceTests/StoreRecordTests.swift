@@ -23,7 +23,7 @@ struct StoreRecordTests {
         return StoreTransaction(term: term, changes: [.put(key, value: [1, 2])]).encoded
     }
 
-    @Test("the state includes the store once the log has an entry")
+    @Test("the state report includes the store's statistics once the log has an entry")
     func state() throws {
         var leader = leader()
         #expect(leader.server.state(at: leader.now).store == nil)
@@ -37,7 +37,8 @@ struct StoreRecordTests {
                     logBytes: UInt64(entry.command.count + 24)))
     }
 
-    @Test("the metrics count changes by outcome, commits, and the size of the store")
+    @Test(
+        "the metrics show the changes by outcome, the number of commits and the size of the store")
     func changes() throws {
         var leader = leader()
         for (ticket, term) in [5, 4].enumerated() {
@@ -55,27 +56,27 @@ struct StoreRecordTests {
         #expect(lines.contains { $0.hasPrefix("raft_store_bytes{") && $0.hasSuffix(" 67") })
     }
 
-    @Test("a change that finds the store full is logged, but only once a minute")
+    @Test("a change that is refused because the store is full is logged at most once a minute")
     func full() throws {
-        var alarm = StoreHealthMonitor()
+        var monitor = StoreHealthMonitor()
         func answers(_ outcome: StoreOutcome) -> [ClientResponse] {
             [ClientResponse(ticket: 1, outcome: .applied(.zero, response: outcome.encoded))]
         }
-        let turns: [(StoreOutcome, Int)] = [
+        let steps: [(StoreOutcome, Int)] = [
             (.done(.zero), 0), (.full, 1), (.full, 60), (.full, 61),
         ]
-        let logged = turns.map {
-            alarm.shouldLogFullStore(given: answers($0), at: .zero + .seconds($1))
+        let logged = steps.map {
+            monitor.shouldLogFullStore(given: answers($0), at: .zero + .seconds($1))
         }
         #expect(logged == [false, true, false, true])
     }
 
-    @Test("a leader says once that no majority saves its entries, and says when that is over")
+    @Test("a leader logs once when its entries stop committing, and once when they commit again")
     func stalled() throws {
         var leader = leader()
-        var alarm = StoreHealthMonitor()
+        var monitor = StoreHealthMonitor()
         func watch(at seconds: Int) -> String? {
-            alarm.checkCommitProgress(leader.server.node, at: .zero + .seconds(seconds))?.event
+            monitor.checkCommitProgress(leader.server.node, at: .zero + .seconds(seconds))?.event
         }
         #expect([0, 10].map(watch) == [nil, nil])
         leader.take(.command(try put("a", in: Term(5)), ticket: 1))
@@ -84,7 +85,7 @@ struct StoreRecordTests {
         #expect([21, 30].map(watch) == ["storeResumed", nil])
     }
 
-    @Test("requests that carry changes do not count as heartbeats")
+    @Test("AppendEntries requests that carry entries are not counted as heartbeats in the metrics")
     func heartbeats() throws {
         var leader = leader()
         let before = try #require(leader.metric("raft_heartbeats_sent_total").flatMap(Int.init))

@@ -7,11 +7,13 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-/// A follower whose machine boots or shuts down.
+/// Tests of a follower whose machine is booting or shutting down.
 @Suite struct SystemStateTests {
-    /// Shuts down the machine of a follower of peer 2, and returns the seconds until its exit.
+    /// Shuts down the machine of a follower of peer 2, and returns the seconds until the follower
+    /// exits.
     ///
-    /// `leader` gives the leader's state for each second; if it gives `nil`, no answer arrives.
+    /// `leader` returns the leader's state report for each second, or `nil` if the leader does not
+    /// reply.
     private func secondsUntilExit(
         of rig: inout Rig, leader: (Int) -> StateReport?
     ) -> Int {
@@ -35,7 +37,10 @@ import Testing
         return seconds
     }
 
-    @Test func aFollowerStaysOnlyWhileTheLeaderStopsTheService() {
+    @Test(
+        "a follower whose machine is shutting down keeps running while the leader stops the service"
+    )
+    func aFollowerStaysOnlyWhileTheLeaderStopsTheService() {
         var leader = Rig.running()
         let running = leader.state()
         leader.take(.signal(.terminate))
@@ -67,7 +72,10 @@ import Testing
         #expect(rig.messages(of: "shutdownDelayed").count == 1)
     }
 
-    @Test func aNewLeaderRenewsTheWaitAndASecondSignalEndsIt() {
+    @Test(
+        "a follower's wait during a machine shutdown restarts for a new leader, and ends at a second SIGTERM"
+    )
+    func aNewLeaderRenewsTheWaitAndASecondSignalEndsIt() {
         var rig = Rig.commanding()
         rig.heartbeat(from: 2)
         rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
@@ -78,7 +86,10 @@ import Testing
         #expect(rig.take(.signal(.terminate)).exitStatus == 0)
     }
 
-    @Test func withKeysTheQueryIsSignedAndAnUnsignedAnswerIsIgnored() throws {
+    @Test(
+        "with keys, a follower that is shutting down signs its query to the leader and ignores an unsigned reply"
+    )
+    func withKeysTheQueryIsSignedAndAnUnsignedAnswerIsIgnored() throws {
         var keyed = KeyedRig()
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
         keyed.rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
@@ -96,7 +107,10 @@ import Testing
         #expect(keyed.rig.actions.exitStatus == nil)
     }
 
-    @Test func aBootPreventsPreemptionForALimitedTimeAndNothingElse() {
+    @Test(
+        "a follower whose machine is booting is willing to lead, but does not preempt for up to 150 s"
+    )
+    func aBootPreventsPreemptionForALimitedTimeAndNothingElse() {
         let cases: [(SystemState, after: Int, isHeldBack: Bool)] = [
             (.starting, 149, true), (.starting, 150, false), (.running, 1, false),
         ]

@@ -6,7 +6,7 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-/// What clients learn about a unit that crashes, or that is slow to stop.
+/// Tests of what clients learn about a systemd unit that crashes or is slow to stop.
 @Suite struct UnitReportTests {
     private func leader() -> Rig {
         let plan = GuardPlan(hasCleanup: true, service: .units)
@@ -16,7 +16,10 @@ import Testing
         return rig
     }
 
-    @Test func aCrashThatSystemdHandlesIsCountedButMovesNothing() {
+    @Test(
+        "a crash after which systemd restarts the unit is counted, but the service stays on the leader"
+    )
+    func aCrashThatSystemdHandlesIsCountedButMovesNothing() {
         var rig = leader()
         let crash = CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")
         rig.take(.guardReport(.crashed(Term(5), crash)))
@@ -26,7 +29,10 @@ import Testing
         #expect(rig.metric("raft_command_exits_total") == "1")
     }
 
-    @Test func aUnitThatSystemdRestartsAgainAndAgainKeepsFailingUntilARunLasts() {
+    @Test(
+        "a unit that systemd keeps restarting is reported as failing until a run lasts twice as long as the last"
+    )
+    func aUnitThatSystemdRestartsAgainAndAgainKeepsFailingUntilARunLasts() {
         var rig = leader()
         let crash = CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")
         for expected: UInt64? in [nil, 2] {
@@ -40,7 +46,10 @@ import Testing
         #expect(rig.state()?.command?.failures == nil)
     }
 
-    @Test func aFormerLeaderReportsAUnitAsSoonAsItOutlivesItsLease() {
+    @Test(
+        "a former leader reports its unit as stuck if the unit is still running after the lease has ended"
+    )
+    func aFormerLeaderReportsAUnitAsSoonAsItOutlivesItsLease() {
         var rig = leader()
         rig.hear(.probe(Probe(term: Term(9))), from: 2, sequence: 1)
         #expect(rig.state()?.command?.failing == nil)

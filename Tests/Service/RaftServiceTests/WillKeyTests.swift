@@ -7,9 +7,11 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("Keys and wills")
+@Suite("Signing the last will")
 struct WillKeyTests {
-    @Test("the will is signed for the follower's session, and signed again for a new session")
+    @Test(
+        "the last will is signed for the follower's session, and is signed again when the follower restarts"
+    )
     func will() throws {
         var keyed = KeyedRig(.accepted)
         keyed.rig.lead()
@@ -31,7 +33,9 @@ struct WillKeyTests {
         }
     }
 
-    @Test("the will is signed again only if the signing key changes")
+    @Test(
+        "after the keys are reloaded, the last will is signed again only if the signing key has changed"
+    )
     func willOfAnotherKey() throws {
         var keyed = KeyedRig(.accepted)
         keyed.rig.lead()

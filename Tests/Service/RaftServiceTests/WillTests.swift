@@ -6,9 +6,10 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("The will that a leader leaves with its guard")
+@Suite("The last will, which the guard process sends if the leader's raftd dies")
 struct WillTests {
-    @Test("a follower leaves no will, and a leader leaves an order for its best successor")
+    @Test(
+        "a leader's last will is addressed to its best successor, and a follower has no last will")
     func successors() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -19,10 +20,10 @@ struct WillTests {
         #expect(
             leader.wills.last?.messages.map(\.delays) == [
                 [.zero, .milliseconds(5), .milliseconds(15)]
-            ], "then the guard lets go of the socket, and the others notice by themselves")
+            ], "the guard then closes the socket, which the other peers detect by probing")
     }
 
-    @Test("with probing off, the will also notifies the second-best successor after a delay")
+    @Test("with probing off, the last will also notifies the second-best successor after a delay")
     func nextBest() {
         var leader = Rig(Rig.settings(timing: Timing(isProbing: false)))
         leader.lead()
@@ -36,7 +37,7 @@ struct WillTests {
     }
 
     @Test(
-        "each version is a TimeoutNow with the current term, the dead flag and the digest"
+        "each version of the last will is a TimeoutNow for the current term that says that the leader is dead"
     )
     func content() throws {
         var rig = Rig()
@@ -57,7 +58,7 @@ struct WillTests {
         }
     }
 
-    @Test("a leader that steps down revokes its will")
+    @Test("a leader that steps down revokes its last will")
     func revoked() {
         var rig = Rig()
         rig.lead()
@@ -65,7 +66,9 @@ struct WillTests {
         #expect(rig.wills.last?.messages.isEmpty == true)
     }
 
-    @Test("the will covers a lease by the time a client is told of it")
+    @Test(
+        "a leader that reports its lease to a client updates its last will so as not to release that lease early"
+    )
     func told() throws {
         var rig = Rig()
         rig.lead()
@@ -80,7 +83,7 @@ struct WillTests {
         #expect(rig.wills.count == before + 1, "many queries do not mean many wills")
     }
 
-    @Test("the will covers every lease that is reported to a polling client")
+    @Test("the last will never releases a lease early, however often a client polls for the lease")
     func toldAgain() throws {
         var rig = Rig()
         rig.lead()
@@ -92,7 +95,7 @@ struct WillTests {
         }
     }
 
-    @Test("a new leader's will releases the lease only after all earlier leases have expired")
+    @Test("a new leader's last will releases the lease only after all earlier leases have expired")
     func earlierLeader() throws {
         var rig = Rig()
         rig.lead()
@@ -101,7 +104,7 @@ struct WillTests {
         #expect(free.validFrom == rig.server.node.leaseFreeFrom)
     }
 
-    @Test("a plain state query gets no lease and does not delay a successor")
+    @Test("a plain state query is not promised any lease time, and leaves the last will unchanged")
     func onlyAsked() {
         var rig = Rig()
         rig.lead()
@@ -114,30 +117,30 @@ struct WillTests {
 
     @Test("a leader that hands over says how long clients may still rely on its lease")
     func transfer() throws {
-        for isTold in [false, true] {
+        for isLeaseReported in [false, true] {
             var rig = Rig()
             rig.lead()
             rig.leadOn(for: .seconds(1))
-            let lease = try #require(isTold ? rig.lease()?.lease : .zero)
+            let lease = try #require(isLeaseReported ? rig.lease()?.lease : .zero)
             rig.now = rig.now + .milliseconds(10)
             rig.take(.signal(.terminate))
             guard case .timeoutNow(let order)? = rig.sent.first?.message else {
                 Issue.record("\(rig.sent)")
                 return
             }
-            let told = try #require(order.lease)
-            #expect(isTold ? told >= lease - .milliseconds(10) : told == .zero)
-            #expect(order.isLeaseFree != isTold)
+            let remaining = try #require(order.lease)
+            #expect(isLeaseReported ? remaining >= lease - .milliseconds(10) : remaining == .zero)
+            #expect(order.isLeaseFree != isLeaseReported)
             #expect(!order.isLeaderDead)
             // Each repeat of the order reports less remaining time.
             rig.pass(.milliseconds(20))
             guard case .timeoutNow(let next)? = rig.sent.first?.message else { continue }
-            #expect(isTold ? try #require(next.lease) < told : next.lease == .zero)
+            #expect(isLeaseReported ? try #require(next.lease) < remaining : next.lease == .zero)
         }
     }
 
     @Test(
-        "the second-best successor is notified two round trips after the best, at any latency",
+        "the last will notifies the second-best successor about two round trips after the best successor",
         arguments: [Duration.milliseconds(90), .milliseconds(150)])
     func distance(_ roundTrip: Duration) throws {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
@@ -163,7 +166,7 @@ struct WillTests {
         #expect(messages.last?.delays == [first, first + .milliseconds(10)])
     }
 
-    @Test("an idle leader writes no new will")
+    @Test("an idle leader does not rewrite its last will")
     func rest() {
         var rig = Rig()
         rig.lead()

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftStoreClient
 
-@Suite("A conversation about the store")
+@Suite("Sending one store request in datagrams and receiving its response")
 struct StoreConversationTests {
     private var generator = SplitMix64(seed: 7)
 
@@ -19,7 +19,7 @@ struct StoreConversationTests {
         .reply(.store(report), from: request.peerIndex, sequence: request.sequence)
     }
 
-    @Test("all peers are asked, and non-leaders are retried until the leader answers")
+    @Test("a request is sent to all peers, and is resent to non-leaders until the leader responds")
     mutating func search() {
         var conversation = conversation(10, to: [0, 1, 2])
         let first = conversation.requests(at: instant(0))
@@ -35,7 +35,7 @@ struct StoreConversationTests {
     }
 
     @Test(
-        "an answer that claims an enormous length ends the conversation at once",
+        "a response that claims an enormous length ends the conversation at once",
         arguments: [(8 << 20) + 1, 1 << 52])
     mutating func enormous(bytes: Int) {
         var conversation = conversation(10, to: [0])
@@ -45,28 +45,30 @@ struct StoreConversationTests {
         #expect(conversation.outcome == .response([]))
     }
 
-    @Test("a long exchange survives loss and duplication, with at most 32 datagrams in flight")
+    @Test(
+        "a large request and response survive loss and duplication, with at most 32 datagrams in flight"
+    )
     mutating func loss() {
         var conversation = conversation(100_000, to: [0])
         let answer = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 / 3) }
-        var question = PieceAssembler(totalBytes: 100_000)
+        var assembler = PieceAssembler(totalBytes: 100_000)
         var now: UInt64 = 0
         while conversation.outcome == nil, now < 60_000 {
             now += 10
             let requests = conversation.requests(at: instant(now))
             #expect(requests.count <= 32)
             for request in requests {
-                guard case .store(let inquiry) = request.query else { continue }
-                let generator = UInt64.random(in: 0..<3, using: &generator)
-                guard generator > 0 else { continue }
+                guard case .store(let datagram) = request.query else { continue }
+                let copies = UInt64.random(in: 0..<3, using: &generator)
+                guard copies > 0 else { continue }
                 var report = StoreReply.incomplete
-                switch inquiry.part {
+                switch datagram.part {
                 case .request(let piece):
-                    question.add(piece)
-                    if question.payload != nil { report = .response(Piece(of: answer, at: 0)) }
+                    assembler.add(piece)
+                    if assembler.payload != nil { report = .response(Piece(of: answer, at: 0)) }
                 case .response(let from): report = .response(Piece(of: answer, at: from))
                 }
-                for _ in 0..<generator {
+                for _ in 0..<copies {
                     conversation.handle(reply(report, to: request), at: instant(now))
                 }
             }
@@ -75,21 +77,23 @@ struct StoreConversationTests {
     }
 
     @Test(
-        "a long answer fills a link of 2 Mbit/s, and keeps its queue short",
+        "a large response uses most of a 2 Mbit/s link without building up a long queue",
         arguments: [0, 60] as [UInt64])
     mutating func slowLink(roundTrip: UInt64) {
         var conversation = conversation(10, to: [0])
         let answer = [UInt8](repeating: 3, count: 200 * Limits.pieceBytes)
         var replies: [(at: UInt64, event: PeerQuery.Event)] = []
-        var (now, linkFree, longestQueue): (UInt64, UInt64, UInt64) = (0, 0, 0)
+        var now: UInt64 = 0
+        var linkFree: UInt64 = 0
+        var longestQueue: UInt64 = 0
         while conversation.outcome == nil, now < 60_000 {
             now += 1
             while let first = replies.first, first.at <= now {
                 conversation.handle(replies.removeFirst().event, at: instant(now))
             }
             for request in conversation.requests(at: instant(now)) {
-                guard case .store(let inquiry) = request.query else { continue }
-                let offset = if case .response(let from) = inquiry.part { from } else { 0 }
+                guard case .store(let datagram) = request.query else { continue }
+                let offset = if case .response(let from) = datagram.part { from } else { 0 }
                 linkFree = max(linkFree, now) + 5
                 longestQueue = max(longestQueue, linkFree - now)
                 let event = reply(.response(Piece(of: answer, at: offset)), to: request)
@@ -101,7 +105,9 @@ struct StoreConversationTests {
         #expect(now < 200 * 5 * 3 / 2)
     }
 
-    @Test("a conversation with one peer ends when that peer declines")
+    @Test(
+        "a request that is sent to a single peer ends as declined if that peer is busy or is not the leader"
+    )
     mutating func declined() {
         for (report, attempts) in [
             (StoreReply.notLeader(nil), 1), (.busy, 1), (.notLeader(nil), 2), (.undecided, 1),
@@ -119,7 +125,7 @@ struct StoreConversationTests {
         }
     }
 
-    @Test("the conversation ends as soon as all peers have refused")
+    @Test("a request ends as refused as soon as all peers have replied that it is forbidden")
     mutating func refused() {
         var conversation = conversation(10, to: [0, 1])
         let requests = conversation.requests(at: instant(0))

@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftStoreClient
 
-@Suite("A change of the store, from the first question to the answer")
+@Suite("A change of the store, from finding the leader to the outcome")
 struct StoreExchangeTests {
     private var generator = SplitMix64(seed: 7)
 
@@ -18,22 +18,24 @@ struct StoreExchangeTests {
     }
 
     private func answer(
-        _ answer: StoreResponse, to request: PeerQuery.Request
+        _ response: StoreResponse, to request: PeerQuery.Request
     ) -> PeerQuery.Event {
         .reply(
-            .store(.response(Piece(of: answer.encoded, at: 0))), from: request.peerIndex,
+            .store(.response(Piece(of: response.encoded, at: 0))), from: request.peerIndex,
             sequence: request.sequence)
     }
 
-    /// The change that a request carries.
+    /// Returns the transaction that a request carries.
     private func change(in request: PeerQuery.Request) -> StoreTransaction? {
-        guard case .store(let inquiry) = request.query, case .request(let piece) = inquiry.part,
+        guard case .store(let datagram) = request.query, case .request(let piece) = datagram.part,
             case .change(let change)? = StoreRequest(piece.data)
         else { return nil }
         return change
     }
 
-    @Test("the leader is found first, and the change carries the log position that it reported")
+    @Test(
+        "the client finds the leader first, and sends the change with the log position that the leader reported"
+    )
     mutating func position() throws {
         var exchange = try change()
         let search = exchange.requests(at: instant(0))
@@ -49,7 +51,7 @@ struct StoreExchangeTests {
     }
 
     @Test(
-        "a refused change stays undecided, because a copy may arrive later",
+        "a change that the leader declined is reported as undecided, because a duplicate may still be applied",
         arguments: [StoreReply.busy, .notLeader(nil)])
     mutating func lateCopy(refusal: StoreReply) throws {
         var exchange = try change()
@@ -62,7 +64,8 @@ struct StoreExchangeTests {
         #expect(exchange.result == .failure(.noAnswer(isUndecided: true)))
     }
 
-    @Test("a machine that a majority does not serve learns that, even while a peer is down")
+    @Test(
+        "a client that a majority forbids reports the refusal, even if the remaining peer is down")
     mutating func forbidden() throws {
         for (refusals, end) in [
             (1, StoreExchange.Failure.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),
@@ -78,7 +81,8 @@ struct StoreExchangeTests {
         }
     }
 
-    @Test("if the leader dies, the same request goes to the next one, and may stay undecided")
+    @Test(
+        "if the leader goes silent, the client sends the identical transaction to the next leader")
     mutating func secondLeader() throws {
         var exchange = try change()
         let search = exchange.requests(at: instant(0))

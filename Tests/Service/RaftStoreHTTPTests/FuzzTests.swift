@@ -31,7 +31,7 @@ private struct FuzzingClient {
 
     mutating func below(_ limit: Int) -> Int { Int(generator.next() % UInt64(limit)) }
 
-    /// One or two requests with some corrupted bytes.
+    /// Returns one or two requests with some corrupted bytes.
     mutating func next() -> [UInt8] {
         var bytes: [UInt8] = []
         for _ in 0...below(2) { bytes += Array(Self.requests[below(Self.requests.count)].utf8) }
@@ -61,30 +61,30 @@ extension StoreDesk {
 @Suite("Fuzzing the HTTP interface")
 struct FuzzTests {
     @Test(
-        "corrupted and fragmented requests leak nothing and do not block other clients",
+        "corrupted and fragmented requests leave no state behind and do not block other clients",
         arguments: [1, 2, 3, 4] as [UInt64])
     func nonsense(seed: UInt64) {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         var client = FuzzingClient(seed: seed)
         var statuses: Set<Int> = []
         for _ in 0..<150 {
             var bytes = client.next()[...]
-            let number = desk.send([])
+            let number = rig.send([])
             while !bytes.isEmpty {
                 let piece = bytes.prefix(1 + client.below(200))
                 bytes = bytes.dropFirst(piece.count)
-                desk.service.server.receive(Array(piece), from: number, at: desk.now)
-                desk.unanswered += desk.service.takeRequests(at: desk.now)
-                desk.answer()
+                rig.service.server.receive(Array(piece), from: number, at: rig.now)
+                rig.unanswered += rig.service.takeRequests(at: rig.now)
+                rig.answer()
             }
-            statuses.formUnion(desk.pass(.milliseconds(client.below(1_000))))
+            statuses.formUnion(rig.pass(.milliseconds(client.below(1_000))))
         }
         #expect(statuses.isSuperset(of: [200, 204, 304, 400, 404, 412]))
         #expect(statuses.isDisjoint(with: [500, 503, 504, 507]))
-        #expect(desk.ask("PUT /store/last", content: "1")?.status == 204)
-        for _ in 0..<3 { _ = desk.pass(.seconds(60)) }
-        #expect(desk.service.server.connectionNumbers.isEmpty)
-        #expect(desk.service.requests.isEmpty)
-        #expect(desk.service.deadline == nil)
+        #expect(rig.ask("PUT /store/last", content: "1")?.status == 204)
+        for _ in 0..<3 { _ = rig.pass(.seconds(60)) }
+        #expect(rig.service.server.connectionNumbers.isEmpty)
+        #expect(rig.service.requests.isEmpty)
+        #expect(rig.service.deadline == nil)
     }
 }

@@ -6,18 +6,18 @@ import Testing
 
 private typealias Answer = StoreDesk.Answer
 
-@Suite("A key over HTTP")
+@Suite("Reading and writing a single key over HTTP")
 struct KeyTests {
-    @Test("a value is put, read and deleted, and its ETag is its revision")
+    @Test("a value can be written, read and deleted, and its ETag is its revision")
     func value() {
-        var desk = StoreDesk()
-        #expect(desk.ask("PUT /store/cursor", content: "42") == Answer(204, tag: "\"1\""))
-        #expect(desk.ask("GET /store/cursor") == Answer(200, tag: "\"1\"", "42"))
-        #expect(desk.ask("HEAD /store/cursor") == Answer(200, tag: "\"1\""))
-        #expect(desk.ask("GET /store/cursor", "If-None-Match: \"1\"") == Answer(304, tag: "\"1\""))
-        #expect(desk.ask("DELETE /store/cursor") == Answer(204))
-        #expect(desk.ask("DELETE /store/cursor") == Answer(204))
-        let missing = desk.ask("GET /store/cursor")
+        var rig = StoreDesk()
+        #expect(rig.ask("PUT /store/cursor", content: "42") == Answer(204, tag: "\"1\""))
+        #expect(rig.ask("GET /store/cursor") == Answer(200, tag: "\"1\"", "42"))
+        #expect(rig.ask("HEAD /store/cursor") == Answer(200, tag: "\"1\""))
+        #expect(rig.ask("GET /store/cursor", "If-None-Match: \"1\"") == Answer(304, tag: "\"1\""))
+        #expect(rig.ask("DELETE /store/cursor") == Answer(204))
+        #expect(rig.ask("DELETE /store/cursor") == Answer(204))
+        let missing = rig.ask("GET /store/cursor")
         #expect(missing?.status == 404)
         #expect(
             missing?.body
@@ -34,15 +34,15 @@ struct KeyTests {
             ("DELETE", "If-Match: \"0\"", false),
         ])
     func refused(method: String, field: String, isThere: Bool) {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
-        let entries = desk.store.entries
-        let answer = desk.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
+        let entries = rig.store.entries
+        let answer = rig.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
         #expect(answer?.status == 412)
         #expect(answer?.error == "conflict")
         #expect(answer?.tag == (isThere ? "\"1\"" : nil))
         #expect(answer?.body.contains("\"revision\":\(isThere ? 1 : 0)}") == true)
-        #expect(desk.store.entries == entries)
+        #expect(rig.store.entries == entries)
     }
 
     @Test(
@@ -53,18 +53,18 @@ struct KeyTests {
             ("DELETE", "If-Match: 1", true), ("DELETE", "If-Match: *", true),
         ])
     func accepted(method: String, field: String, isThere: Bool) {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
-        let answer = desk.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
+        let answer = rig.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
         #expect(answer == Answer(204, tag: method == "PUT" ? "\"2\"" : nil))
-        #expect(desk.store.revision == LogIndex(2))
+        #expect(rig.store.revision == LogIndex(2))
     }
 
     @Test("a key in a path is percent-decoded, and a plus sign stays literal")
     func encoding() {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/a%2Fb+c%20%C3%A9/%25", content: "1")
-        #expect(desk.store.keys().map(\.description) == ["a/b+c é/%"])
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/a%2Fb+c%20%C3%A9/%25", content: "1")
+        #expect(rig.store.keys().map(\.description) == ["a/b+c é/%"])
     }
 
     @Test(
@@ -84,40 +84,40 @@ struct KeyTests {
             ("TRACE /store/a", 405, "methodNotAllowed"), ("GET /a b", 400, "badRequest"),
         ])
     func refusals(line: String, status: Int, error: String) {
-        var desk = StoreDesk()
-        let answer = desk.ask(line)
+        var rig = StoreDesk()
+        let answer = rig.ask(line)
         #expect(answer?.status == status)
         #expect(answer?.error == error)
-        #expect(desk.store.entries.isEmpty)
+        #expect(rig.store.entries.isEmpty)
     }
 
     @Test("invalid conditional headers are refused and change nothing")
     func fields() {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         for value in ["x", "", "\"1", "\"1\" \"2\"", "*, \"1\"", "w/\"1\"", "1x"] {
             for name in ["If-Match", "If-None-Match"] {
-                #expect(desk.ask("PUT /store/a", "\(name): \(value)", content: "1")?.status == 400)
+                #expect(rig.ask("PUT /store/a", "\(name): \(value)", content: "1")?.status == 400)
             }
         }
         for field in ["If-Match: \"1\"", "If-None-Match: *"] {
             let content = #"{"do":[{"put":"a","value":"1"}]}"#
-            #expect(desk.ask("POST /store", field, content: content)?.status == 400)
+            #expect(rig.ask("POST /store", field, content: content)?.status == 400)
         }
-        #expect(desk.store.entries.isEmpty)
+        #expect(rig.store.entries.isEmpty)
     }
 
     @Test("the longest key and value fit, and one more byte gets a 413 with the limit")
     func limits() {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         let key = String(repeating: "k", count: 256)
         let value = String(repeating: "v", count: 65_536)
-        #expect(desk.ask("PUT /store/\(key)", content: value)?.status == 204)
-        #expect(desk.ask("GET /store/\(key)")?.body == value)
+        #expect(rig.ask("PUT /store/\(key)", content: value)?.status == 204)
+        #expect(rig.ask("GET /store/\(key)")?.body == value)
         let tooLong = [
-            desk.ask("PUT /store/\(key)k", content: "1"),
-            desk.ask("PUT /store/a", content: value + "v"),
-            desk.ask("PUT /store/a", content: String(repeating: value, count: 17)),
-            desk.ask("GET /store/\(value)"),
+            rig.ask("PUT /store/\(key)k", content: "1"),
+            rig.ask("PUT /store/a", content: value + "v"),
+            rig.ask("PUT /store/a", content: String(repeating: value, count: 17)),
+            rig.ask("GET /store/\(value)"),
         ]
         #expect(tooLong.map { $0?.status } == [413, 413, 413, 413])
         #expect(tooLong.map { $0?.error } == Array(repeating: "tooLarge", count: 4))
@@ -130,16 +130,16 @@ struct KeyTests {
 
     @Test("a full store returns 507 but accepts changes that shrink it")
     func full() {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         let value = String(repeating: "v", count: 65_536)
         var answers: [Int?] = []
         for number in 0..<64 {
-            answers.append(desk.ask("PUT /store/\(number)", content: value)?.status)
+            answers.append(rig.ask("PUT /store/\(number)", content: value)?.status)
         }
         #expect(Set(answers.dropLast()) == [204])
         #expect(answers.last == 507)
-        #expect(desk.ask("PUT /store/63", content: value)?.error == "full")
-        #expect(desk.ask("PUT /store/0", content: "")?.status == 204)
-        #expect(desk.ask("PUT /store/63", content: value)?.status == 204)
+        #expect(rig.ask("PUT /store/63", content: value)?.error == "full")
+        #expect(rig.ask("PUT /store/0", content: "")?.status == 204)
+        #expect(rig.ask("PUT /store/63", content: value)?.status == 204)
     }
 }

@@ -23,7 +23,9 @@ struct LeadTests {
             .contains("\r\nRaft-Stale: true\r\n")
     }
 
-    @Test("a question waits without a limit, and a repeated one gets the same answer")
+    @Test(
+        "POST /lead waits without a timeout until leadership is granted, and a repeat gets the same term"
+    )
     mutating func waits() {
         let first = desk.send("POST /lead")
         #expect(desk.unanswered == [.asksToLead(true, run: 9)])
@@ -36,7 +38,9 @@ struct LeadTests {
         #expect(desk.response(second) == granted)
     }
 
-    @Test("a question is withdrawn when the last connection that asks is closed")
+    @Test(
+        "a standby's request to lead is withdrawn when the last connection with a POST /lead is closed"
+    )
     mutating func withdrawn() {
         let first = desk.send("POST /lead")
         let second = desk.send("POST /lead")
@@ -48,17 +52,18 @@ struct LeadTests {
         #expect(desk.service.takeRequests(at: desk.now) == [.asksToLead(false, run: 9)])
     }
 
-    @Test("a question is not evicted by other connections")
+    @Test("a connection that waits in POST /lead is not evicted to make room for other connections")
     mutating func spared() {
-        let question = desk.send("POST /lead")
+        let connection = desk.send("POST /lead")
         for _ in 0..<3 { _ = desk.send("GET /store/a") }
         while desk.service.server.evictConnection() {}
         desk.service.respondToLeadRequests(with: .granted(Term(3)), at: desk.now)
-        #expect(desk.response(question) == granted)
+        #expect(desk.response(connection) == granted)
     }
 
     @Test(
-        "a socket never gives a second term", arguments: [LeadResponse.fenced, .granted(Term(4))])
+        "POST /lead returns 409 once the term that was granted on this socket is over",
+        arguments: [LeadResponse.fenced, .granted(Term(4))])
     mutating func fenced(answer: LeadResponse) {
         grant()
         let number = desk.send("POST /lead")
@@ -68,7 +73,9 @@ struct LeadTests {
         #expect(response?.error == "fenced")
     }
 
-    @Test("other methods, parameters and other processes are refused")
+    @Test(
+        "/lead refuses other methods, query parameters, and processes that are not part of the service"
+    )
     mutating func refused() {
         #expect(desk.ask("GET /lead")?.status == 405)
         #expect(desk.ask("POST /lead?wait=1")?.status == 400)
@@ -77,7 +84,7 @@ struct LeadTests {
         #expect(!desk.service.hasReportedLeadRequest)
     }
 
-    @Test("before the answer, changes are refused and reads are marked as stale")
+    @Test("until a standby is promoted, its writes are refused and its reads are marked as stale")
     mutating func before() {
         let change = desk.ask("PUT /store/a", content: "1")
         #expect(change?.status == 409)
@@ -95,7 +102,7 @@ struct LeadTests {
         #expect(desk.response(read)?.body == "1")
     }
 
-    @Test("a read gets 503 until the peer has caught up")
+    @Test("a standby's read gets 503 until the peer has caught up")
     mutating func busy() {
         let number = desk.send("GET /store/a")
         #expect(desk.unanswered == [.readStale(ticket: 10)])
@@ -104,7 +111,9 @@ struct LeadTests {
         #expect(desk.response(number)?.status == 503)
     }
 
-    @Test("a read that waits at the time of the answer asks the leader")
+    @Test(
+        "a stale read that is still pending when the standby is promoted is repeated as a leader read"
+    )
     mutating func asksAgain() {
         let number = desk.send("GET /store/a")
         grant()

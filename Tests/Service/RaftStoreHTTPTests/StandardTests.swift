@@ -7,15 +7,15 @@ import Testing
 
 @Suite("The store follows RFC 9110")
 struct StandardTests {
-    /// A store in which the key `a` has revision 2, and the key `b` is not there.
+    /// A rig whose store has the key `a` at revision 2, and does not have the key `b`.
     private static var desk: StoreDesk {
-        var desk = StoreDesk()
-        for _ in 1...2 { _ = desk.ask("PUT /store/a", content: "old") }
-        return desk
+        var rig = StoreDesk()
+        for _ in 1...2 { _ = rig.ask("PUT /store/a", content: "old") }
+        return rig
     }
 
     @Test(
-        "a change takes effect exactly if its conditions allow the key",
+        "a PUT or DELETE takes effect only if its If-Match and If-None-Match headers are satisfied",
         arguments: [
             ([#"If-Match: "1", "2", "9""#], true, false),
             ([#"If-Match: "9""#, #"If-Match: "2""#], true, false),
@@ -31,29 +31,29 @@ struct StandardTests {
         ], ["PUT", "DELETE"])
     func changes(sample: (fields: [String], ifThere: Bool, ifMissing: Bool), method: String) {
         for (key, isAllowed) in [("a", sample.ifThere), ("b", sample.ifMissing)] {
-            var desk = Self.desk
-            let before = desk.store.entries
-            let number = desk.send("\(method) /store/\(key)", sample.fields, Array("new".utf8))
-            desk.answer()
-            #expect(desk.response(number)?.status == (isAllowed ? 204 : 412), "\(key)")
+            var rig = Self.desk
+            let before = rig.store.entries
+            let number = rig.send("\(method) /store/\(key)", sample.fields, Array("new".utf8))
+            rig.answer()
+            #expect(rig.response(number)?.status == (isAllowed ? 204 : 412), "\(key)")
             let changes = isAllowed && (method == "PUT" || key == "a")
-            #expect((desk.store.entries != before) == changes, "\(key)")
+            #expect((rig.store.entries != before) == changes, "\(key)")
         }
     }
 
-    @Test("of two changes that name the same list of revisions, only one takes effect")
+    @Test("only the first of two concurrent writes with the same If-Match list takes effect")
     func race() {
-        var desk = Self.desk
+        var rig = Self.desk
         let numbers = ["1", "2"].map {
-            desk.send("PUT /store/a", [#"If-Match: "2", "99""#], Array($0.utf8))
+            rig.send("PUT /store/a", [#"If-Match: "2", "99""#], Array($0.utf8))
         }
-        desk.answer()
-        #expect(numbers.map { desk.response($0)?.status } == [204, 412])
-        #expect(desk.ask("GET /store/a")?.body == "1")
+        rig.answer()
+        #expect(numbers.map { rig.response($0)?.status } == [204, 412])
+        #expect(rig.ask("GET /store/a")?.body == "1")
     }
 
     @Test(
-        "a read evaluates If-Match, and then If-None-Match",
+        "a read returns 412 if If-Match fails, and 304 if If-None-Match matches",
         arguments: [
             ("GET /store/a", #"If-Match: "1", "2""#, 200), ("GET /store/a", "If-Match: *", 200),
             ("GET /store/a", #"If-Match: "1""#, 412), ("HEAD /store/a", #"If-Match: W/"2""#, 412),
@@ -64,73 +64,77 @@ struct StandardTests {
             ("GET /store", "If-None-Match: *", 304), ("GET /store", #"If-None-Match: "2""#, 200),
         ])
     func reads(line: String, field: String, status: Int) {
-        var desk = Self.desk
-        #expect(desk.ask(line, field)?.status == status)
+        var rig = Self.desk
+        #expect(rig.ask(line, field)?.status == status)
     }
 
     @Test(
-        "a part of a value, or a compressed one, is refused",
+        "a write with a Content-Range or a compressed body is refused",
         arguments: [
             ("Content-Range: bytes 0-2/9", 400), ("Content-Encoding: gzip", 415),
             ("Content-Encoding: identity, br", 415),
         ])
     func content(field: String, status: Int) {
-        var desk = Self.desk
-        #expect(desk.ask("PUT /store/a", field, content: "new")?.status == status)
-        #expect(desk.ask("POST /store", field, content: "{}")?.error == "badRequest")
-        #expect(desk.ask("GET /store/a")?.body == "old")
-        #expect(desk.ask("PUT /store/a", "Content-Encoding: Identity")?.status == 204)
+        var rig = Self.desk
+        #expect(rig.ask("PUT /store/a", field, content: "new")?.status == status)
+        #expect(rig.ask("POST /store", field, content: "{}")?.error == "badRequest")
+        #expect(rig.ask("GET /store/a")?.body == "old")
+        #expect(rig.ask("PUT /store/a", "Content-Encoding: Identity")?.status == 204)
     }
 
     @Test(
-        "Allow names the methods of the path",
+        "the Allow header lists the methods that the path supports",
         arguments: [
             ("PUT /store", "POST"), ("PATCH /store", "POST"), ("OPTIONS /store", "POST"),
             ("POST /store/a", "PUT, DELETE"), ("PATCH /store/a?x", "PUT, DELETE"),
             ("OPTIONS /store/a", "PUT, DELETE"),
         ])
     func allow(line: String, methods: String) {
-        var desk = Self.desk
-        let number = desk.send(line)
-        desk.answer()
-        let head = String(decoding: desk.service.server.output(of: number), as: UTF8.self)
+        var rig = Self.desk
+        let number = rig.send(line)
+        rig.answer()
+        let head = String(decoding: rig.service.server.output(of: number), as: UTF8.self)
         #expect(head.contains("\r\nAllow: GET, HEAD, OPTIONS, \(methods)\r\n"))
     }
 
-    @Test("a plus stays a plus, and the answer says so if a space would find keys")
+    @Test(
+        "a + in a URL is not decoded as a space, and the response gives a hint if a space would have matched"
+    )
     func plus() {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/my%20jobs", content: "1")
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/my%20jobs", content: "1")
         let advice = #"\"my jobs\": + is a plus here, so write a space as %20"#
         #expect(
-            desk.ask("GET /store?prefix=my+jobs")?.body
+            rig.ask("GET /store?prefix=my+jobs")?.body
                 == #"{"revision":1,"keys":[],"hint":"other keys begin with \#(advice)"}"# + "\n")
-        #expect(desk.ask("GET /store/my+jobs")?.body.contains("but it has \(advice)") == true)
+        #expect(rig.ask("GET /store/my+jobs")?.body.contains("but it has \(advice)") == true)
         for prefix in ["my%2Bjobs", "your+jobs"] {
             #expect(
-                desk.ask("GET /store?prefix=\(prefix)")?.body == "{\"revision\":1,\"keys\":[]}\n")
+                rig.ask("GET /store?prefix=\(prefix)")?.body == "{\"revision\":1,\"keys\":[]}\n")
         }
     }
 
-    @Test("a byte-order mark before JSON is ignored, and UTF-16 is named")
+    @Test(
+        "a UTF-8 byte-order mark before JSON is ignored, and a UTF-16 body gets an error that names UTF-16"
+    )
     func mark() {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         let content = "\u{FEFF}" + #"{"do":[{"put":"a","value":"1"}]}"# + "\r\n"
-        #expect(desk.ask("POST /store", content: content)?.status == 200)
-        let number = desk.send("POST /store", [], [0xFF, 0xFE, 0x7B, 0, 0x7D, 0])
-        #expect(desk.response(number)?.body.contains("UTF-16") == true)
+        #expect(rig.ask("POST /store", content: content)?.status == 200)
+        let number = rig.send("POST /store", [], [0xFF, 0xFE, 0x7B, 0, 0x7D, 0])
+        #expect(rig.response(number)?.body.contains("UTF-16") == true)
     }
 
-    @Test("clients that wait are answered in the order of their connections")
+    @Test("waiting clients are answered in the order in which they connected")
     func order() {
-        var desk = StoreDesk()
-        let watching = (1...40).map { _ in desk.send("GET /store/a?after=0") }
-        desk.answer()
-        let changing = desk.send("PUT /store/a", [], [1])
-        desk.answer()
-        #expect(desk.service.takeAnsweredConnections() == [changing] + watching)
-        let late = (1...40).map { _ in desk.send("GET /store/a") }
-        desk.service.advance(to: .seconds(10))
-        #expect(desk.service.takeAnsweredConnections() == late)
+        var rig = StoreDesk()
+        let watching = (1...40).map { _ in rig.send("GET /store/a?after=0") }
+        rig.answer()
+        let changing = rig.send("PUT /store/a", [], [1])
+        rig.answer()
+        #expect(rig.service.takeAnsweredConnections() == [changing] + watching)
+        let late = (1...40).map { _ in rig.send("GET /store/a") }
+        rig.service.advance(to: .seconds(10))
+        #expect(rig.service.takeAnsweredConnections() == late)
     }
 }

@@ -6,7 +6,10 @@ import RaftStore
 
 @testable import RaftStoreHTTP
 
-/// A service of term 3 with a store behind it, and clients that send whole requests.
+/// Drives a `StoreHTTPHandler` in term 3 without sockets, and plays the roles of both its clients
+/// and the leader.
+///
+/// Requests for the leader collect in `unanswered` until the test has them applied to `store`.
 struct StoreDesk {
     var service = StoreHTTPHandler(in: Term(3))
     var store = Store()
@@ -15,12 +18,12 @@ struct StoreDesk {
     var unanswered: [ServiceInput] = []
     /// The term of the entries that the leader appends.
     var term = Term(3)
-    /// Whether the guard has started the clients.
+    /// Whether the clients are processes of the service, which the guard process has started.
     var isFromCommand = true
     private var index: UInt64 = 0
     private var lastConnection = 0
 
-    /// A response without the common headers.
+    /// An HTTP response, reduced to its status, ETag and body.
     struct Answer: Hashable {
         var status: Int
         var tag: String?
@@ -69,7 +72,7 @@ struct StoreDesk {
         }
     }
 
-    /// The response on a connection; `nil` if there is none yet.
+    /// Returns the response on a connection, or `nil` if there is none yet.
     mutating func response(_ number: Int) -> Answer? {
         var bytes: [UInt8] = []
         while case let output = service.server.output(of: number), !output.isEmpty {

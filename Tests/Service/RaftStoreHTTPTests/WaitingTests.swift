@@ -11,69 +11,71 @@ private typealias Answer = StoreDesk.Answer
 
 @Suite("Clients that wait for the store")
 struct WaitingTests {
-    @Test("a client that passes a revision waits until the key's revision changes")
+    @Test("a GET with ?after= waits until the key's revision differs from the given revision")
     func key() {
-        var desk = StoreDesk()
-        let created = desk.send("GET /store/a?after=0")
-        desk.answer()
-        #expect(desk.response(created) == nil)
-        _ = desk.ask("PUT /store/b", content: "1")
-        #expect(desk.response(created) == nil)
-        _ = desk.ask("PUT /store/a", content: "1")
-        #expect(desk.response(created) == Answer(200, tag: "\"2\"", "1"))
-        let deleted = desk.send("GET /store/a?after=2")
-        desk.answer()
-        _ = desk.ask("DELETE /store/a")
-        #expect(desk.response(deleted)?.status == 404)
-        #expect(desk.ask("GET /store/a?after=2")?.status == 404)
+        var rig = StoreDesk()
+        let created = rig.send("GET /store/a?after=0")
+        rig.answer()
+        #expect(rig.response(created) == nil)
+        _ = rig.ask("PUT /store/b", content: "1")
+        #expect(rig.response(created) == nil)
+        _ = rig.ask("PUT /store/a", content: "1")
+        #expect(rig.response(created) == Answer(200, tag: "\"2\"", "1"))
+        let deleted = rig.send("GET /store/a?after=2")
+        rig.answer()
+        _ = rig.ask("DELETE /store/a")
+        #expect(rig.response(deleted)?.status == 404)
+        #expect(rig.ask("GET /store/a?after=2")?.status == 404)
     }
 
-    @Test("a client that waits on a listing gets the current keys after any change")
+    @Test("a client that waits on a listing gets the current keys after any change to the store")
     func store() {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/a", content: "1")
-        let waiting = (1...3).map { _ in desk.send("GET /store?prefix=b&after=1") }
-        desk.answer()
-        #expect(waiting.map { desk.response($0) } == [nil, nil, nil])
-        _ = desk.ask("DELETE /store/a")
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/a", content: "1")
+        let waiting = (1...3).map { _ in rig.send("GET /store?prefix=b&after=1") }
+        rig.answer()
+        #expect(waiting.map { rig.response($0) } == [nil, nil, nil])
+        _ = rig.ask("DELETE /store/a")
         #expect(
-            waiting.map { desk.response($0)?.body }
+            waiting.map { rig.response($0)?.body }
                 == Array(repeating: "{\"revision\":2,\"keys\":[]}\n", count: 3))
     }
 
-    @Test("a wait without a change ends with 304, by default after 30 seconds")
+    @Test("a GET that waits for a change times out with 304, by default after 30 seconds")
     func time() {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/a", content: "1")
-        let patient = desk.send("GET /store/a?after=1")
-        let brief = desk.send("GET /store?after=1&wait=0.5")
-        let hasty = desk.send("GET /store/a?after=1&wait=0")
-        desk.answer()
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/a", content: "1")
+        let defaultWait = rig.send("GET /store/a?after=1")
+        let shortWait = rig.send("GET /store?after=1&wait=0.5")
+        let noWait = rig.send("GET /store/a?after=1&wait=0")
+        rig.answer()
         for (now, answers) in [
             (Instant.zero, [nil, nil, 304]), (.milliseconds(500), [nil, 304, nil]),
             (.milliseconds(29_999), [nil, nil, nil]), (.seconds(30), [304, nil, nil]),
         ] as [(Instant, [Int?])] {
-            desk.now = now
-            desk.service.advance(to: now)
-            desk.unanswered += desk.service.takeRequests(at: now)
-            desk.answer()
-            #expect([patient, brief, hasty].map { desk.response($0)?.status } == answers)
+            rig.now = now
+            rig.service.advance(to: now)
+            rig.unanswered += rig.service.takeRequests(at: now)
+            rig.answer()
+            #expect([defaultWait, shortWait, noWait].map { rig.response($0)?.status } == answers)
         }
     }
 
-    @Test("a wait that runs out after the leadership is fenced: the key may have changed")
+    @Test(
+        "a wait that times out after leadership was lost gets 409, because the key may have changed"
+    )
     func frozen() {
-        var desk = StoreDesk()
-        let number = desk.send("GET /store/a?after=0&wait=1")
-        desk.answer()
-        desk.service.advance(to: .seconds(1))
-        #expect(desk.response(number) == nil)
-        guard case .read(let ticket)? = desk.service.takeRequests(at: .seconds(1)).first else {
+        var rig = StoreDesk()
+        let number = rig.send("GET /store/a?after=0&wait=1")
+        rig.answer()
+        rig.service.advance(to: .seconds(1))
+        #expect(rig.response(number) == nil)
+        guard case .read(let ticket)? = rig.service.takeRequests(at: .seconds(1)).first else {
             return #expect(Bool(false), "the leader is asked again")
         }
         let refusal = ClientResponse(ticket: ticket, outcome: .refused(.notLeader(nil)))
-        _ = desk.service.handleResults([refusal], from: desk.store, at: .seconds(1))
-        #expect(desk.response(number)?.status == 409)
+        _ = rig.service.handleResults([refusal], from: rig.store, at: .seconds(1))
+        #expect(rig.response(number)?.status == 409)
     }
 }
 
@@ -82,20 +84,20 @@ struct LeaderTests {
     private static func answer(
         _ outcome: ClientResponse.Outcome, to line: String, _ content: String = ""
     ) -> Answer? {
-        var desk = StoreDesk()
-        let number = desk.send(line, [], Array(content.utf8))
-        let answers = desk.unanswered.map { input in
+        var rig = StoreDesk()
+        let number = rig.send(line, [], Array(content.utf8))
+        let answers = rig.unanswered.map { input in
             switch input {
             case .command(_, let ticket), .read(let ticket):
                 ClientResponse(ticket: ticket, outcome: outcome)
             case _: preconditionFailure("a client asks for nothing else")
             }
         }
-        _ = desk.service.handleResults(answers, from: desk.store, at: .zero)
-        return desk.response(number)
+        _ = rig.service.handleResults(answers, from: rig.store, at: .zero)
+        return rig.response(number)
     }
 
-    @Test("a change that was not applied is reported as busy or unknown, never as a final refusal")
+    @Test("a write gets 503 if the leader did not accept it, and 504 if its outcome is unknown")
     func changes() {
         let refusals = [ProposalRefusal.notLeader(nil), .transferUnderWay(to: NodeID(2))]
         for outcome in refusals.map({ ClientResponse.Outcome.refused($0) }) + [.busy] {
@@ -108,42 +110,42 @@ struct LeaderTests {
         #expect(answer?.error == "unknown")
     }
 
-    @Test("a read is fenced once leadership has ended")
+    @Test("a read gets 409 once leadership has ended")
     func reads() {
         let answer = Self.answer(.refused(.notLeader(nil)), to: "GET /store/a")
         #expect(answer?.status == 409)
         #expect(answer?.error == "fenced")
     }
 
-    @Test("a change whose entry is of a later term is fenced, and changes nothing")
+    @Test("a write that is committed in a later term gets 409 and changes nothing")
     func fenced() {
-        var desk = StoreDesk()
-        desk.term = Term(4)
-        let answer = desk.ask("PUT /store/a", content: "1")
+        var rig = StoreDesk()
+        rig.term = Term(4)
+        let answer = rig.ask("PUT /store/a", content: "1")
         #expect(answer?.status == 409)
         #expect(answer?.error == "fenced")
-        #expect(desk.store.entries.isEmpty)
+        #expect(rig.store.entries.isEmpty)
     }
 
-    @Test("after ten seconds without an answer, a change gets 504 and a read gets 503")
+    @Test("if the leader does not respond for ten seconds, a write gets 504 and a read gets 503")
     func silence() {
-        var desk = StoreDesk()
-        let numbers = [desk.send("PUT /store/a", [], [1]), desk.send("GET /store/a")]
-        #expect(desk.service.deadline == .seconds(5) || desk.service.deadline == .seconds(10))
-        desk.now = .seconds(10)
-        desk.service.advance(to: desk.now)
-        #expect(numbers.map { desk.response($0)?.status } == [504, 503])
-        desk.answer()
-        #expect(desk.store.entries.count == 1, "the change took effect later, and nobody was told")
+        var rig = StoreDesk()
+        let numbers = [rig.send("PUT /store/a", [], [1]), rig.send("GET /store/a")]
+        #expect(rig.service.deadline == .seconds(5) || rig.service.deadline == .seconds(10))
+        rig.now = .seconds(10)
+        rig.service.advance(to: rig.now)
+        #expect(numbers.map { rig.response($0)?.status } == [504, 503])
+        rig.answer()
+        #expect(rig.store.entries.count == 1, "the change took effect later, without a response")
     }
 
     @Test("all waiting clients get a response when leadership ends")
     func end() {
-        var desk = StoreDesk()
-        let watching = desk.send("GET /store/a?after=0")
-        desk.answer()
-        let changing = desk.send("PUT /store/b", [], [1])
-        desk.service.failAllRequests(at: .zero)
-        #expect([watching, changing].map { desk.response($0)?.status } == [409, 504])
+        var rig = StoreDesk()
+        let watching = rig.send("GET /store/a?after=0")
+        rig.answer()
+        let changing = rig.send("PUT /store/b", [], [1])
+        rig.service.failAllRequests(at: .zero)
+        #expect([watching, changing].map { rig.response($0)?.status } == [409, 504])
     }
 }

@@ -6,61 +6,61 @@ import Testing
 
 private typealias Answer = StoreDesk.Answer
 
-@Suite("All keys over HTTP")
+@Suite("Listings and transactions over HTTP")
 struct WholeStoreTests {
-    @Test("a listing has the keys that begin with a prefix, sorted by their bytes")
+    @Test("a listing contains the keys that begin with the prefix, sorted by their bytes")
     func listing() {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         for name in ["b/2", "a", "b/10", "%C3%A9", "b"] {
-            _ = desk.ask("PUT /store/\(name)", content: name)
+            _ = rig.ask("PUT /store/\(name)", content: name)
         }
         #expect(
-            desk.ask("GET /store?prefix=b%2F")
+            rig.ask("GET /store?prefix=b%2F")
                 == Answer(
                     200,
                     #"{"revision":5,"keys":[{"key":"b/10","revision":3,"bytes":4},"#
                         + #"{"key":"b/2","revision":1,"bytes":3}]}"# + "\n"))
-        let all = desk.ask("GET /store")?.body.split(separator: "\"key\":\"").dropFirst()
+        let all = rig.ask("GET /store")?.body.split(separator: "\"key\":\"").dropFirst()
         #expect(all?.map { String($0.prefix { $0 != "\"" }) } == ["a", "b", "b/10", "b/2", "é"])
-        #expect(desk.ask("GET /store?prefix=c")?.body == "{\"revision\":5,\"keys\":[]}\n")
+        #expect(rig.ask("GET /store?prefix=c")?.body == "{\"revision\":5,\"keys\":[]}\n")
     }
 
-    @Test("a listing with values has text as text, and other bytes in Base64")
+    @Test("a listing with values returns UTF-8 values as text and other values in Base64")
     func values() {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/a", content: "\"é\"\n")
-        let number = desk.send("PUT /store/b", [], [0xFF, 0])
-        desk.answer()
-        #expect(desk.response(number)?.status == 204)
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/a", content: "\"é\"\n")
+        let number = rig.send("PUT /store/b", [], [0xFF, 0])
+        rig.answer()
+        #expect(rig.response(number)?.status == 204)
         #expect(
-            desk.ask("GET /store?values=1")?.body
+            rig.ask("GET /store?values=1")?.body
                 == #"{"revision":2,"keys":[{"key":"a","revision":1,"bytes":5,"value":"\"é\"\n"},"#
                 + #"{"key":"b","revision":2,"bytes":2,"value64":"/wA="}]}"# + "\n")
     }
 
-    @Test("several changes take effect together, or none if one condition is not met")
+    @Test("the changes of a transaction take effect together, or not at all if a condition fails")
     func several() {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/a", content: "1")
-        _ = desk.ask("PUT /store/c", content: "1")
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/a", content: "1")
+        _ = rig.ask("PUT /store/c", content: "1")
         let content =
             #"{"if":[{"key":"a","revision":1},{"key":"b","revision":0}],"#
             + #""do":[{"put":"a","value":"2"},{"put":"b","value64":"/w=="},{"delete":"c"}]}"#
-        #expect(desk.ask("POST /store", content: content) == Answer(200, "{\"revision\":3}\n"))
-        #expect(desk.store.entries.values.map(\.revision) == [LogIndex(3), LogIndex(3)])
-        let again = desk.ask("POST /store", content: content)
+        #expect(rig.ask("POST /store", content: content) == Answer(200, "{\"revision\":3}\n"))
+        #expect(rig.store.entries.values.map(\.revision) == [LogIndex(3), LogIndex(3)])
+        let again = rig.ask("POST /store", content: content)
         #expect(again?.status == 412)
         #expect(again?.error == "conflict")
         #expect(again?.body.hasSuffix("\"key\":\"a\",\"revision\":3}\n") == true)
-        #expect(desk.store.revision == LogIndex(3))
+        #expect(rig.store.revision == LogIndex(3))
     }
 
-    @Test("a request without changes only checks its conditions")
+    @Test("a transaction without changes succeeds and leaves the revision unchanged")
     func check() {
-        var desk = StoreDesk()
-        _ = desk.ask("PUT /store/a", content: "1")
+        var rig = StoreDesk()
+        _ = rig.ask("PUT /store/a", content: "1")
         let content = #"{"if":[{"key":"a","revision":1}],"do":[]}"#
-        #expect(desk.ask("POST /store", content: content) == Answer(200, "{\"revision\":1}\n"))
+        #expect(rig.ask("POST /store", content: content) == Answer(200, "{\"revision\":1}\n"))
     }
 
     @Test(
@@ -75,40 +75,40 @@ struct WholeStoreTests {
             #"{"if":[{"key":"a","revision":1.0}]}"#, #"{"do":[],"do":[]}"#, #"{"Do":[]}"#,
         ])
     func refusals(content: String) {
-        var desk = StoreDesk()
-        let answer = desk.ask("POST /store", content: content)
+        var rig = StoreDesk()
+        let answer = rig.ask("POST /store", content: content)
         #expect(answer?.status == 400)
         #expect(answer?.error == "badRequest")
-        #expect(desk.store.entries.isEmpty)
+        #expect(rig.store.entries.isEmpty)
     }
 
-    @Test("the largest request fits, and a larger one gets a 413 with the limit")
+    @Test("the largest allowed transaction is accepted, and a larger one gets a 413 with the limit")
     func limits() {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         func content(_ changes: Int, _ bytes: Int) -> String {
             let value = String(repeating: #"\u0001"#, count: bytes)
             let changes = (0..<changes).map { #"{"put":"\#(1_000 + $0)","value":"\#(value)"}"# }
             return #"{"do":[\#(changes.joined(separator: ","))]}"#
         }
-        #expect(desk.ask("POST /store", content: content(256, 508))?.status == 200)
-        #expect(desk.store.size == 256 * (4 + 508 + 64))
+        #expect(rig.ask("POST /store", content: content(256, 508))?.status == 200)
+        #expect(rig.store.size == 256 * (4 + 508 + 64))
         for (content, limit) in [(content(256, 509), 131_072), (content(257, 0), 256)] {
-            let answer = desk.ask("POST /store", content: content)
+            let answer = rig.ask("POST /store", content: content)
             #expect(answer?.status == 413)
             #expect(answer?.body.hasSuffix("\"limit\":\(limit)}\n") == true)
         }
     }
 
     @Test(
-        "a body that is too long to read gets the limit of a request, not that of a value",
+        "an oversized body gets a 413 with the transaction limit for POST, and with the value limit for PUT",
         arguments: [
             "Content-Length: 1048577\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n100001\r\n",
         ])
     func longBody(framing: String) {
-        var desk = StoreDesk()
+        var rig = StoreDesk()
         for (line, limit) in [("POST /store", 131_072), ("PUT /store/a", 65_536)] {
-            let number = desk.send(Array("\(line) HTTP/1.1\r\nHost: raft\r\n\(framing)".utf8))
-            let answer = desk.response(number)
+            let number = rig.send(Array("\(line) HTTP/1.1\r\nHost: raft\r\n\(framing)".utf8))
+            let answer = rig.response(number)
             #expect(answer?.status == 413)
             #expect(answer?.body.hasSuffix("\"limit\":\(limit)}\n") == true, "\(line)")
         }

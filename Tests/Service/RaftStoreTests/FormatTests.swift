@@ -2,8 +2,8 @@ import Raft
 import RaftStore
 import Testing
 
-/// Logs, snapshots and peers of earlier releases have these bytes, so they must never change.
-@Suite("The store's bytes")
+/// Logs, snapshots and peers of earlier releases use these encodings, so they must never change.
+@Suite("The store's binary format")
 struct FormatTests {
     private let request = StoreTransaction(
         idempotencyToken: .init(number: 7, since: LogIndex(5)), term: Term(3),
@@ -15,7 +15,9 @@ struct FormatTests {
         text("a"), numbers(1), text("xy"), text("b"), numbers(0),
     ].flatMap(\.self)
 
-    @Test("a request has its identity, its term, its conditions, and then its changes")
+    @Test(
+        "a transaction is encoded as its idempotency token, its term, its conditions and then its changes"
+    )
     func requests() {
         #expect(request.encoded == command)
         #expect(StoreTransaction(command) == request)
@@ -23,7 +25,7 @@ struct FormatTests {
     }
 
     @Test(
-        "an outcome begins with its kind, and nothing follows it",
+        "an outcome is encoded with its kind first, and is rejected if extra bytes follow",
         arguments: [
             (StoreOutcome.done(LogIndex(9)), numbers(0, 9)),
             (.conflict("a", LogIndex(9)), numbers(1, 9) + text("a")),
@@ -35,7 +37,9 @@ struct FormatTests {
         #expect(StoreOutcome(bytes + [0]) == nil)
     }
 
-    @Test("a snapshot has the positions, the remembered outcomes, and then the keys in order")
+    @Test(
+        "a snapshot is encoded as the log positions, the recent outcomes and then the keys in sorted order"
+    )
     func snapshots() {
         var run = StoreRun()
         _ = run.apply(put("b", "2"))
@@ -47,7 +51,7 @@ struct FormatTests {
         #expect(Store(snapshot: numbers(2, 3) + outcomes + keys) == run.store)
     }
 
-    @Test("a question begins with its kind")
+    @Test("each kind of request has a fixed encoding, and an unknown kind is rejected")
     func questions() {
         let cases: [(StoreRequest, [UInt8])] = [
             (.position, numbers(0)), (.change(request), numbers(1) + text(command)),
@@ -55,14 +59,14 @@ struct FormatTests {
             (.value("a", unless: LogIndex(9)), numbers(2) + text("a") + numbers(9)),
             (.keys(withPrefix: "a", hasValues: true), numbers(3) + text("a") + numbers(1)),
         ]
-        for (question, bytes) in cases {
-            #expect(question.encoded == bytes)
-            #expect(StoreRequest(bytes) == question)
+        for (storeRequest, bytes) in cases {
+            #expect(storeRequest.encoded == bytes)
+            #expect(StoreRequest(bytes) == storeRequest)
         }
         #expect(StoreRequest(numbers(4)) == nil)
     }
 
-    @Test("an answer begins with its kind")
+    @Test("each kind of response has a fixed encoding, and an unknown kind is rejected")
     func answers() {
         let listing = StoreListing(
             revision: LogIndex(9),
@@ -78,20 +82,20 @@ struct FormatTests {
             (.value(nil), numbers(2, 0, 0)), (.unchanged, numbers(3)),
             (.keys(listing), numbers(4, 9) + keys), (.notUnderstood, numbers(5)),
         ]
-        for (answer, bytes) in cases {
-            #expect(answer.encoded == bytes)
-            #expect(StoreResponse(bytes) == answer)
+        for (response, bytes) in cases {
+            #expect(response.encoded == bytes)
+            #expect(StoreResponse(bytes) == response)
         }
         #expect(StoreResponse(numbers(6)) == nil)
     }
 }
 
-/// Numbers of eight bytes each, little-endian.
+/// Encodes each number as eight bytes, little-endian.
 private func numbers(_ numbers: UInt64...) -> [UInt8] {
     numbers.flatMap { number in (0..<8).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) } }
 }
 
-/// Bytes after their count.
+/// Prefixes the bytes with their count.
 private func text(_ bytes: [UInt8]) -> [UInt8] { numbers(UInt64(bytes.count)) + bytes }
 
 private func text(_ string: String) -> [UInt8] { text(Array(string.utf8)) }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftStore
 
-/// A store, and the log entries that it has applied.
+/// Applies transactions to a store as if they were consecutive entries of the Raft log.
 struct StoreRun {
     var store = Store()
     private(set) var index: UInt64 = 0
@@ -21,7 +21,7 @@ struct StoreRun {
         return store.apply(request, at: LogPosition(term: Term(self.term), index: LogIndex(index)))
     }
 
-    /// The deduplication id for a new request.
+    /// Returns the idempotency token for a new transaction.
     func once(_ number: UInt64) -> StoreTransaction.IdempotencyToken {
         StoreTransaction.IdempotencyToken(number: number, since: store.position)
     }
@@ -43,7 +43,9 @@ func put(_ key: StoreKey, _ value: String) -> StoreChange { .put(key, value: Arr
 
 @Suite("The store")
 struct StoreTests {
-    @Test("a key's revision is the index that wrote it, and the store's is its last change")
+    @Test(
+        "a key's revision is the log index that wrote it, and the store's revision is that of its last change"
+    )
     func revisions() {
         var run = StoreRun()
         #expect(run.apply(put("a", "1")) == .done(LogIndex(1)))
@@ -57,7 +59,7 @@ struct StoreTests {
         #expect(run.store.revision == LogIndex(3))
     }
 
-    @Test("one failed condition blocks all changes and is named in the outcome")
+    @Test("one failed condition blocks all changes of a transaction, and the outcome names the key")
     func conditions() {
         var run = StoreRun()
         _ = run.apply(put("a", "1"))
@@ -76,7 +78,9 @@ struct StoreTests {
         #expect(run.apply(if: [met, isFirst], put("b", "2")) == .done(LogIndex(6)))
     }
 
-    @Test("a change from an earlier term is fenced if its entry has a later term")
+    @Test(
+        "a transaction that names an earlier term than that of its log entry is fenced and changes nothing"
+    )
     func fencing() {
         var run = StoreRun()
         #expect(run.apply(in: 1, put("a", "1")) == .done(LogIndex(1)))
@@ -86,7 +90,7 @@ struct StoreTests {
         #expect(run.apply(in: 2, put("a", "2")) == .done(LogIndex(3)))
     }
 
-    @Test("a duplicate request changes nothing and returns the original outcome")
+    @Test("a duplicate transaction changes nothing and returns the original outcome")
     func repeated() {
         var run = StoreRun()
         let created = run.once(7)
@@ -100,7 +104,8 @@ struct StoreTests {
         #expect(run.store.keys().isEmpty)
     }
 
-    @Test("a refusal is final: a late copy does nothing, even if its condition is met by then")
+    @Test(
+        "a duplicate of a refused transaction is refused too, even if its condition is met by then")
     func refusedForGood() {
         var run = StoreRun()
         let once = run.once(7)
@@ -115,7 +120,7 @@ struct StoreTests {
         #expect(run.store.entries["a"]?.value == Array("2".utf8))
     }
 
-    @Test("a duplicate that arrives after its outcome was evicted changes nothing")
+    @Test("a duplicate transaction that arrives after its outcome was evicted changes nothing")
     func forgotten() {
         var run = StoreRun()
         let first = run.once(0)
@@ -149,7 +154,9 @@ struct StoreTests {
         #expect(run.store.size <= StoreLimits.storeBytes)
     }
 
-    @Test("a snapshot has everything that later answers depend on")
+    @Test(
+        "a snapshot restores an equal store, and a truncated snapshot decodes only at the boundary of a key"
+    )
     func snapshots() throws {
         var run = StoreRun()
         _ = run.apply(once: run.once(5), put("b", "2"), put("a", ""))
@@ -161,7 +168,9 @@ struct StoreTests {
         #expect(isWhole.count == 2)
     }
 
-    @Test("a request round-trips, and a prefix decodes only at the boundary of a change")
+    @Test(
+        "a transaction survives encoding and decoding, and a truncated one decodes only between changes"
+    )
     func coding() {
         let request = StoreTransaction(
             idempotencyToken: .init(number: 7, since: LogIndex(5)), term: Term(3),
@@ -178,7 +187,7 @@ struct StoreTests {
         #expect(isWhole.count == 2)
     }
 
-    @Test("a request that exceeds a limit is invalid and reports the limit")
+    @Test("a transaction that exceeds a size limit or changes a key twice is invalid")
     func requestLimits() {
         func request(_ changes: [StoreChange]) -> StoreTransaction {
             StoreTransaction(term: nil, changes: changes)
@@ -203,30 +212,32 @@ struct StoreTests {
         #expect(StoreTransaction(twice.encoded) == nil)
     }
 
-    @Test("questions and answers are read back as they were written")
+    @Test(
+        "requests and responses survive encoding and decoding, and each read gets the expected response"
+    )
     func questions() {
         var run = StoreRun()
         _ = run.apply(put("a", "1"), put("b", ""))
         let request = StoreTransaction(term: nil, changes: [put("a", "1")])
-        let questions: [StoreRequest] = [
+        let storeRequests: [StoreRequest] = [
             .position, .change(request), .value("a", unless: nil), .value("a", unless: LogIndex(1)),
             .value("c", unless: .zero), .value("c", unless: nil),
             .keys(withPrefix: "a", hasValues: true), .keys(withPrefix: "", hasValues: false),
         ]
-        for question in questions {
-            #expect(StoreRequest(question.encoded) == question)
-            let answer = run.store.response(to: question)
-            #expect(StoreResponse(answer.encoded) == answer)
+        for storeRequest in storeRequests {
+            #expect(StoreRequest(storeRequest.encoded) == storeRequest)
+            let response = run.store.response(to: storeRequest)
+            #expect(StoreResponse(response.encoded) == response)
         }
         let revision = LogIndex(1)
         let entry = Store.Entry(value: Array("1".utf8), revision: revision)
-        #expect(run.store.response(to: questions[2]) == .value(entry))
-        #expect(run.store.response(to: questions[3]) == .unchanged)
-        #expect(run.store.response(to: questions[4]) == .unchanged)
-        #expect(run.store.response(to: questions[5]) == .value(nil))
+        #expect(run.store.response(to: storeRequests[2]) == .value(entry))
+        #expect(run.store.response(to: storeRequests[3]) == .unchanged)
+        #expect(run.store.response(to: storeRequests[4]) == .unchanged)
+        #expect(run.store.response(to: storeRequests[5]) == .value(nil))
         let listing = StoreListing(
             revision: revision, elements: [.init("a", revision, bytes: 1, value: Array("1".utf8))])
-        #expect(run.store.response(to: questions[6]) == .keys(listing))
+        #expect(run.store.response(to: storeRequests[6]) == .keys(listing))
         for outcome in [
             StoreOutcome.done(revision), .conflict("a", revision), .fenced(Term(3)), .full,
             .forgotten,
