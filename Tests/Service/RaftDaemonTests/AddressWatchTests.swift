@@ -7,7 +7,7 @@ import Testing
 @testable import RaftDaemon
 @testable import RaftHost
 
-@Suite("A machine whose address changes")
+@Suite("Following changes of the machine's address")
 struct AddressWatchTests {
     private static func configuration(_ addresses: String...) throws -> ClusterConfiguration {
         let peers = zip(1..., addresses).map { #"{"id":\#($0),"address":"\#($1)"}"# }
@@ -19,22 +19,28 @@ struct AddressWatchTests {
         ListenAddresses([try #require(SocketAddress(text: text))])
     }
 
-    /// The findings of a peer at each of these times, in milliseconds since it last heard another
-    /// peer.
+    /// Polls an address watch at each of these times, and returns its findings.
+    ///
+    /// The times are in milliseconds since the peer last heard from another peer.
     private static func findings(
-        _ configuration: ClusterConfiguration, at place: ListenAddresses, _ times: Int64...
+        _ configuration: ClusterConfiguration, at addresses: ListenAddresses, _ times: Int64...
     ) -> [AddressWatch.Finding?] {
         var watch = AddressWatch(
-            id: NodeID(1), configuration: configuration, listenAddress: nil, currentAddresses: place
+            id: NodeID(1), configuration: configuration, listenAddress: nil,
+            currentAddresses: addresses
         )
         let heard = Instant.now
         return times.map { watch.poll(lastHeard: heard, at: heard + .milliseconds($0)).first }
     }
 
     // No machine has 240.0.0.1, which is reserved (RFC 1112, §4).
-    private static let (here, gone, other) = ("127.0.0.1:7001", "240.0.0.1:7001", "127.0.0.2:7001")
+    private static let gone = "240.0.0.1:7001"
+    private static let here = "127.0.0.1:7001"
+    private static let other = "127.0.0.2:7001"
 
-    @Test("After three seconds of silence, a peer finds out that it has another address")
+    @Test(
+        "after hearing from no peer for three seconds, a peer detects that its own address has changed"
+    )
     func moved() throws {
         let findings = Self.findings(
             try Self.configuration(Self.here, Self.other), at: try Self.place(Self.gone),
@@ -42,7 +48,7 @@ struct AddressWatchTests {
         #expect(findings == [nil, .moved(try Self.place(Self.here))])
     }
 
-    @Test("After a search, a peer waits three seconds before it searches again")
+    @Test("an isolated peer checks for a change of its own address only once every three seconds")
     func pause() throws {
         let findings = Self.findings(
             try Self.configuration(Self.here, Self.other), at: try Self.place(Self.gone),
@@ -51,7 +57,7 @@ struct AddressWatchTests {
         #expect(findings == [moved, nil, moved])
     }
 
-    @Test("A peer does not move to an address that this machine lacks")
+    @Test("a peer does not start listening on an address that its machine does not have")
     func foreign() throws {
         let findings = Self.findings(
             try Self.configuration(Self.gone, Self.other), at: try Self.place(Self.here),
@@ -59,16 +65,18 @@ struct AddressWatchTests {
         #expect(findings == [nil, nil])
     }
 
-    @Test("A peer whose address is gone says so once, and looks again every three seconds")
+    @Test("a peer whose address was removed from the machine reports the loss only once")
     func lost() throws {
-        let place = try Self.place(Self.gone)
+        let current = try Self.place(Self.gone)
         let findings = Self.findings(
-            try Self.configuration(Self.gone, Self.other), at: place,
+            try Self.configuration(Self.gone, Self.other), at: current,
             3_000, 3_000, 6_000)
-        #expect(findings == [.lost(place.addresses[0]), nil, nil])
+        #expect(findings == [.lost(current.addresses[0]), nil, nil])
     }
 
-    @Test("A peer that still has its address stays there, and so does one without other peers")
+    @Test(
+        "a peer keeps its listen address if the address still exists, or if there are no other peers"
+    )
     func unchanged() throws {
         let here = try Self.place(Self.here)
         let both = try Self.configuration(Self.here, Self.other)
@@ -77,13 +85,13 @@ struct AddressWatchTests {
         #expect(Self.findings(alone, at: try Self.place(Self.gone), 3_000, 3_000) == [nil, nil])
     }
 
-    private static func watch(at place: String) throws -> AddressWatch {
+    private static func watch(at address: String) throws -> AddressWatch {
         AddressWatch(
             id: NodeID(1), configuration: try configuration(here), listenAddress: nil,
-            currentAddresses: try Self.place(place))
+            currentAddresses: try Self.place(address))
     }
 
-    @Test("A peer that has grown, by its file or by its record, searches at once and after silence")
+    @Test("when a peer is added to the cluster, a peer rechecks its own listen addresses at once")
     func grown() throws {
         let changes: [(inout AddressWatch) throws -> Void] = [
             { $0.updatePeers(from: try Self.configuration(Self.here, Self.other)) },
@@ -96,12 +104,14 @@ struct AddressWatchTests {
             let now = Instant.now
             try change(&watch)
             let findings = [0, 0, 3].map { watch.poll(lastHeard: now, at: now + .seconds($0)) }
-            let place = try Self.place(Self.here)
-            #expect(findings == [[.needed(place)], [], [.moved(place)]])
+            let addresses = try Self.place(Self.here)
+            #expect(findings == [[.needed(addresses)], [], [.moved(addresses)]])
         }
     }
 
-    @Test("A reload names a new mistake in the addresses once")
+    @Test(
+        "after a reload of the cluster file, a new problem with the peers' addresses is reported only once"
+    )
     func mistakes() throws {
         var watch = try Self.watch(at: Self.here)
         let findings = try [Self.other, "[::1]:7001", "[::1]:7001"].map { other in
@@ -113,7 +123,7 @@ struct AddressWatchTests {
         #expect(findings == [[], [.misconfigured(sentence)], []])
     }
 
-    @Test("A peer resolves its own name to find its listening address")
+    @Test("a peer resolves its own host name to find its listen address")
     func name() async {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate])
@@ -126,7 +136,7 @@ struct AddressWatchTests {
         }
     }
 
-    @Test("A peer does not start without the interface of its address, or of --listen")
+    @Test("a peer does not start if its own address or --listen names a missing network interface")
     func missingInterface() async {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate])

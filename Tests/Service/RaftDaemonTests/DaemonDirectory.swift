@@ -46,17 +46,19 @@ final class DaemonDirectory {
     deinit { try? FileManager.default.removeItem(atPath: path) }
 }
 
-/// Ends a test that cannot go on, and names the line.
+/// An error that ends a test that cannot continue, and records the line that threw it.
 ///
-/// A test in a process of its own throws this instead of calling `exit`, which would leave its
-/// directory behind.
+/// A test that runs in its own process throws this error instead of calling `exit`, which would
+/// leave its directory behind.
 struct Unexpected: Error {
     let place: String
 
     init(file: String = #fileID, line: Int = #line) { place = "\(file):\(line)" }
 }
 
-/// Runs these steps while this process can open no file; only for a test in a process of its own.
+/// Runs these steps while this process cannot open any file descriptor.
+///
+/// The limit affects the whole process, so use this only in a test that runs in its own process.
 func withoutDescriptors<Result>(_ steps: () throws -> Result) rethrows -> Result {
     var old = rlimit()
     let files = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)

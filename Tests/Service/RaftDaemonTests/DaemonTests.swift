@@ -9,9 +9,11 @@ import Testing
 @testable import RaftDaemon
 @testable import RaftHost
 
-@Suite("The start of a peer")
+@Suite("Starting the daemon")
 struct DaemonTests {
-    @Test("a peer whose address is in use skips the clean-up, because a command may be running")
+    @Test(
+        "a peer whose address is in use does not run its cleanup command, because the service may be running"
+    )
     func takenAddress() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -30,7 +32,9 @@ struct DaemonTests {
         }
     }
 
-    @Test("A lone peer leads, notifies its hook, and exits with 0 on SIGTERM")
+    @Test(
+        "a single peer becomes leader, runs its --on-change hook, and exits with status 0 on SIGTERM"
+    )
     func lonePeer() async throws {
         let result = await #expect(
             processExitsWith: .success, observing: [\.standardErrorContent]
@@ -45,15 +49,17 @@ struct DaemonTests {
                 logFormat: .json, version: "1.2.3")
             let configuration = try DaemonDirectory.configuration(port: 7_001)
             #expect(try Daemon.run(NodeID(1), of: configuration, options) == 0)
-            let told = directory.read("told").split(separator: "\n")
+            let hookEnvironment = directory.read("told").split(separator: "\n")
             for variable in [
                 "RAFT_CLUSTER=demo", "RAFT_ID=1", "RAFT_TERM=1", "RAFT_LEADER=1",
                 "RAFT_LEADER_ADDRESS=127.0.0.1:7001",
             ] {
-                #expect(told.contains { $0 == variable }, "\(variable)")
+                #expect(hookEnvironment.contains { $0 == variable }, "\(variable)")
             }
             #expect(
-                !told.contains { $0.hasPrefix("RAFT_SOCKET=") || $0.hasPrefix("NOTIFY_SOCKET=") })
+                !hookEnvironment.contains {
+                    $0.hasPrefix("RAFT_SOCKET=") || $0.hasPrefix("NOTIFY_SOCKET=")
+                })
         }
         let log = String(decoding: try #require(result).standardErrorContent, as: UTF8.self)
         let events = log.split(separator: "\n").filter { $0.hasPrefix("{") }
@@ -63,7 +69,7 @@ struct DaemonTests {
         #expect(events.last?.contains("\"stopped\"") == true, "\(log)")
     }
 
-    @Test("A peer that was started with nohup gets SIGHUP")
+    @Test("a peer handles SIGHUP even if it was started with that signal ignored, as under nohup")
     func nohup() async throws {
         let result = await #expect(
             processExitsWith: .success, observing: [\.standardErrorContent]
@@ -81,7 +87,9 @@ struct DaemonTests {
         #expect(log.contains("SIGHUP"), "\(log)")
     }
 
-    @Test("A peer logs its warnings, a command that cannot start and a clean-up that has failed")
+    @Test(
+        "a peer logs its startup warnings, a service that cannot start, and a failed cleanup command"
+    )
     func problems() async throws {
         let result = await #expect(
             processExitsWith: .success, observing: [\.standardErrorContent]
@@ -98,12 +106,13 @@ struct DaemonTests {
             #expect(try Daemon.run(NodeID(1), of: configuration, options) == 0)
         }
         let log = String(decoding: try #require(result).standardErrorContent, as: UTF8.self)
-        for words in ["the timing is odd", "/no/such/service", "exited with status 3"] {
-            #expect(log.contains(words), "\(log)")
+        for expectedText in ["the timing is odd", "/no/such/service", "exited with status 3"] {
+            #expect(log.contains(expectedText), "\(log)")
         }
     }
 
-    @Test("A peer does not start with an unreadable key file, or with another peer's directory")
+    @Test(
+        "a peer does not start with an unreadable key file, or with another peer's data directory")
     func refusedStart() async {
         for hasKeyFile in [false, true] {
             await #expect(processExitsWith: .success) { [hasKeyFile = hasKeyFile as Bool] in
@@ -122,7 +131,9 @@ struct DaemonTests {
         }
     }
 
-    @Test("A peer that remembers other peers says that its cluster.json may be an old one")
+    @Test(
+        "a peer warns at startup if the members saved on its disk differ from those in its cluster.json"
+    )
     func otherMembers() async throws {
         let result = await #expect(
             processExitsWith: .success, observing: [\.standardErrorContent]
@@ -149,7 +160,7 @@ struct DaemonTests {
         #expect(log.contains(#""event":"otherMembers""#), "\(log)")
     }
 
-    @Test("A peer waits for the lock that the guard of an earlier run still holds")
+    @Test("a starting peer waits for the data directory's lock if another process holds it briefly")
     func heldLock() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -164,7 +175,9 @@ struct DaemonTests {
         }
     }
 
-    @Test("a temporary failure has an exit status that makes the service manager retry")
+    @Test(
+        "a failed name lookup or an address in use gives an exit status that makes systemd restart raftd"
+    )
     func statuses() {
         let unknown = ResolveError(host: "peer7", reason: "Temporary failure in name resolution")
         #expect(HostFailure.unknownAddress(unknown).exitStatus == .systemCallFailed)
@@ -173,15 +186,15 @@ struct DaemonTests {
     }
 
     @Test(
-        "The error for an unusable address says how to fix it",
+        "the error message for an address that cannot be bound says how to fix the problem",
         arguments: [
             (ErrorNumber.addressInUse, "; is this peer running already?"),
             (.addressNotAvailable, "; the address must be one of this machine's"),
             (.invalidArgument, "; an address that begins with fe80 needs its interface"),
         ])
-    func remedy(_ number: ErrorNumber, _ words: String) {
+    func remedy(_ number: ErrorNumber, _ advice: String) {
         let failure = HostFailure.system(SystemError(call: "bind", number: number))
-        #expect("\(failure)".contains(words))
+        #expect("\(failure)".contains(advice))
         #expect(!"\(HostFailure.system(SystemError(call: "a", number: .noSpace)))".contains(";"))
     }
 }

@@ -13,21 +13,21 @@ extension EventLoopTests {
     @Test("a vote is saved before it is sent")
     func persistence() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
-        let diary = try run([
+        let trace = try run([
             { script in
                 script.now = script.now + .seconds(1)
                 script.inbox = [Fixture.datagram(.requestVote(vote), from: 3)]
             }
         ])
-        let saved = diary.firstIndex(of: "saves term 9")
-        let sent = diary.firstIndex(of: "sends vote reply to 3")
+        let saved = trace.firstIndex(of: "saves term 9")
+        let sent = trace.firstIndex(of: "sends vote reply to 3")
         #expect(try #require(saved) < #require(sent))
     }
 
-    @Test("while the disk saves a vote, the vote waits and the loop goes on")
+    @Test("while a vote is being saved, the event loop keeps running but does not send the vote")
     func stalledDisk() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
-        let diary = try run([
+        let trace = try run([
             { script in
                 script.isDiskStalled = true
                 script.now = script.now + .seconds(1)
@@ -36,18 +36,19 @@ extension EventLoopTests {
             { $0.now = $0.now + .seconds(30) },
             { $0.isDiskStalled = false },
         ])
-        let noticed = diary.lastIndex(of: "logs leaderless")
-        let answered = diary.firstIndex(of: "sends vote reply to 3")
+        let noticed = trace.lastIndex(of: "logs leaderless")
+        let answered = trace.firstIndex(of: "sends vote reply to 3")
         #expect(try #require(noticed) < #require(answered))
     }
 
     @Test(
-        "when the log's disk is full, the loop says so once, continues, and retries after a second")
+        "when the disk is too full for the log, the event loop logs that once and retries every second"
+    )
     func fullLog() throws {
         let entry = LogEntry(term: Term(4), index: LogIndex(1), command: [7])
         let append = AppendEntries(
             term: Term(4), leader: NodeID(2), previous: .zero, entries: [entry], commit: .zero)
-        let diary = try run([
+        let trace = try run([
             { script in
                 script.isLogFull = true
                 script.inbox = [Fixture.datagram(.appendEntries(append), from: 2)]
@@ -59,12 +60,14 @@ extension EventLoopTests {
             { $0.now = $0.now + .seconds(1) },
             { $0.isLogFull = false },
         ])
-        #expect(diary.count { $0 == "saves 1 entries" } == 3)
-        #expect(diary.count { $0 == "logs diskFull" } == 1)
-        #expect(diary.count { $0 == "logs diskHasRoom" } == 1)
+        #expect(trace.count { $0 == "saves 1 entries" } == 3)
+        #expect(trace.count { $0 == "logs diskFull" } == 1)
+        #expect(trace.count { $0 == "logs diskHasRoom" } == 1)
     }
 
-    @Test("after a write has hung for 5 s, a follower logs that once, and does not offer to lead")
+    @Test(
+        "a follower whose disk write has hung for 5 s logs the hang once, and stops offering to lead"
+    )
     func hungDisk() throws {
         let entry = LogEntry(term: Term(4), index: LogIndex(1), command: [7])
         let append = AppendEntries(
@@ -92,45 +95,45 @@ extension EventLoopTests {
                 }
             ]
         }
-        let diary = try run(
+        let trace = try run(
             heartbeats(10) {
-                ($0.isDiskStalled, $0.inbox) = (
-                    true, [Fixture.datagram(.appendEntries(append), from: 2)]
-                )
+                $0.isDiskStalled = true
+                $0.inbox = [Fixture.datagram(.appendEntries(append), from: 2)]
             } + heartbeats(49) { _ in } + heartbeats(20) { $0.isDiskStalled = false }
                 + heartbeats(5) { _ in })
         #expect(
-            diary.filter { $0.hasPrefix("after") || $0.hasPrefix("logs disk") } == [
+            trace.filter { $0.hasPrefix("after") || $0.hasPrefix("logs disk") } == [
                 "after 10", "after 49", "logs diskHung", "after 20", "logs diskRecovered",
                 "after 5",
             ])
         #expect(offers == [true, true, false, true])
     }
 
-    @Test("a drain request is answered only after it has been saved")
+    @Test("a drain request is answered only after the drained state has been saved")
     func drained() throws {
         for isDiskFull in [false, true] {
-            let diary = try run(
+            let trace = try run(
                 isDiskFull: isDiskFull,
                 [
                     { script in
-                        let question = try? Fixture.codec.encode(.query(.drain, sequence: 1))
+                        let request = try? Fixture.codec.encode(.query(.drain, sequence: 1))
                         let client = SocketAddress(.ipv4(0x7F00_0001), port: 9)
-                        script.inbox = [.datagram(IncomingDatagram(question ?? [], from: client))]
+                        script.inbox = [.datagram(IncomingDatagram(request ?? [], from: client))]
                     }
                 ])
-            #expect(diary.contains("answers") == !isDiskFull)
+            #expect(trace.contains("answers") == !isDiskFull)
             guard !isDiskFull else { continue }
-            let saved = diary.firstIndex(of: "saves drained: true")
-            let answered = diary.firstIndex(of: "answers")
+            let saved = trace.firstIndex(of: "saves drained: true")
+            let answered = trace.firstIndex(of: "answers")
             #expect(try #require(saved) < #require(answered))
         }
     }
 
-    @Test("when the disk fails, the loop sends nothing, stops the command, and then fails")
+    @Test(
+        "if a vote cannot be saved, the event loop does not send it, stops the service, and fails")
     func diskFailure() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
-        let diary = try run(
+        let trace = try run(
             isDiskFull: true,
             [
                 { script in
@@ -138,14 +141,14 @@ extension EventLoopTests {
                     script.inbox = [Fixture.datagram(.requestVote(vote), from: 3)]
                 }
             ])
-        #expect(!diary.contains("sends vote reply to 3"))
-        #expect(diary.suffix(2) == ["leaves", "fails with 71"])
+        #expect(!trace.contains("sends vote reply to 3"))
+        #expect(trace.suffix(2) == ["leaves", "fails with 71"])
     }
 
-    @Test("a process that cannot be killed after a disk failure is logged")
+    @Test("a failure to stop the service after a disk error is logged before the event loop fails")
     func survivors() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
-        let diary = try run(
+        let trace = try run(
             isDiskFull: true,
             [
                 { script in
@@ -154,6 +157,6 @@ extension EventLoopTests {
                     script.inbox = [Fixture.datagram(.requestVote(vote), from: 3)]
                 }
             ])
-        #expect(diary.suffix(3) == ["leaves", "logs guardFailed", "fails with 71"])
+        #expect(trace.suffix(3) == ["leaves", "logs guardFailed", "fails with 71"])
     }
 }

@@ -8,9 +8,10 @@ import Testing
 @testable import RaftHost
 @testable import RaftService
 
-@Suite("The loop")
+@Suite("The event loop")
 struct EventLoopTests {
-    /// Runs the loop through these waits, and returns a record of its actions.
+    /// Runs the event loop with one scripted step for each time that it waits, and returns a trace
+    /// of its actions.
     func run(
         isDiskFull: Bool = false, _ waits: [(ScriptedMachine.Script) -> Void]
     ) throws -> [String] {
@@ -18,11 +19,11 @@ struct EventLoopTests {
         script.waits = waits
         script.isDiskFull = isDiskFull
         var loop = EventLoop(Fixture.server(at: script.now))
-        var machine = ScriptedMachine(script: script)
+        var host = ScriptedMachine(script: script)
         var generator = SplitMix64(seed: 3)
         loop.add(.started(StartupInfo(at: Fixture.endpoint(1))))
         do {
-            let status = try machine.run(&loop, using: &generator)
+            let status = try host.run(&loop, using: &generator)
             script.diary.append("exits with \(status)")
         } catch {
             script.diary.append("fails with \(error.exitStatus.rawValue)")
@@ -32,28 +33,31 @@ struct EventLoopTests {
 
     @Test("a frozen peer that resumes with heartbeats in its inbox sends no pre-vote")
     func inboxBeforeClock() throws {
-        let diary = try run([
-            { ($0.inbox, $0.diary) = ([Fixture.heartbeat], []) },
+        let trace = try run([
+            { script in
+                script.inbox = [Fixture.heartbeat]
+                script.diary = []
+            },
             { script in
                 script.now = script.now + .seconds(30)
                 script.inbox = Array(repeating: Fixture.heartbeat, count: 200)
             },
         ])
-        #expect(!diary.contains { $0.hasPrefix("sends pre-vote") })
+        #expect(!trace.contains { $0.hasPrefix("sends pre-vote") })
         // The only probe asks what the leader remembers of this peer, not whether it is alive.
-        #expect(diary.filter { $0.hasPrefix("sends probe") } == ["sends probe to 2"])
-        #expect(diary.contains("sends heartbeat reply to 2"))
+        #expect(trace.filter { $0.hasPrefix("sends probe") } == ["sends probe to 2"])
+        #expect(trace.contains("sends heartbeat reply to 2"))
     }
 
     @Test("a frozen peer that resumes with an empty inbox sends a pre-vote")
     func clock() throws {
-        let diary = try run([{ $0.now = $0.now + .seconds(30) }])
-        #expect(diary.contains("sends pre-vote to 2"))
+        let trace = try run([{ $0.now = $0.now + .seconds(30) }])
+        #expect(trace.contains("sends pre-vote to 2"))
     }
 
-    @Test("during a flood, the loop checks signals and the clock after 64 datagrams")
+    @Test("during a flood of datagrams, the event loop handles pending signals after 64 datagrams")
     func flood() throws {
-        let diary = try run([
+        let trace = try run([
             { script in
                 script.now = script.now + .seconds(30)
                 script.inbox = Array(repeating: .tick, count: 64)
@@ -61,50 +65,50 @@ struct EventLoopTests {
                 script.elsewhere = [.signal(.hangUp)]
             }
         ])
-        let signal = diary.firstIndex(of: "logs signalReceived")
-        let heartbeat = diary.firstIndex(of: "sends heartbeat reply to 2")
+        let signal = trace.firstIndex(of: "logs signalReceived")
+        let heartbeat = trace.firstIndex(of: "sends heartbeat reply to 2")
         #expect(try #require(signal) < #require(heartbeat))
     }
 
-    @Test("a candidate asks for votes before it has saved its own")
+    @Test("a candidate sends its vote requests before it has saved its vote for itself")
     func candidacy() throws {
         let order = TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)
-        let diary = try run([{ $0.inbox = [Fixture.datagram(.timeoutNow(order), from: 2)] }])
-        let saved = diary.firstIndex(of: "saves term 5")
-        let sent = diary.lastIndex(of: "sends vote to 3")
+        let trace = try run([{ $0.inbox = [Fixture.datagram(.timeoutNow(order), from: 2)] }])
+        let saved = trace.firstIndex(of: "saves term 5")
+        let sent = trace.lastIndex(of: "sends vote to 3")
         #expect(try #require(sent) < #require(saved))
     }
 
     @Test("a candidate wins only after it has saved its own vote")
     func election() throws {
         let order = TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)
-        let diary = try run([
+        let trace = try run([
             { $0.inbox = [Fixture.datagram(.timeoutNow(order), from: 2)] },
             { script in
                 let reply = RequestVote.Reply(term: Term(5), isGranted: true, isPreVote: false)
-                let question = script.sent.last { $0.envelope?.to == NodeID(3) }?.envelope
+                let request = script.sent.last { $0.envelope?.to == NodeID(3) }?.envelope
                 script.inbox = [
                     Fixture.datagram(
-                        .requestVoteReply(reply), from: 3, question?.sequence ?? 0)
+                        .requestVoteReply(reply), from: 3, request?.sequence ?? 0)
                 ]
             },
         ])
-        let saved = diary.firstIndex(of: "saves term 5")
-        let led = diary.firstIndex(of: "logs leadershipWon")
+        let saved = trace.firstIndex(of: "saves term 5")
+        let led = trace.firstIndex(of: "logs leadershipWon")
         #expect(try #require(saved) < #require(led))
     }
 
-    @Test("when asked to stop, the loop shuts down and exits with 0")
+    @Test("on SIGTERM, the event loop shuts down and exits with status 0")
     func stop() throws {
-        let diary = try run([])
+        let trace = try run([])
         #expect(
-            diary == [
+            trace == [
                 "logs listening", "sends probe to 2", "sends probe to 3", "logs signalReceived",
                 "logs stopped", "leaves", "exits with 0",
             ])
     }
 
-    @Test("The metrics count the flushes of the disk, and the time that they take")
+    @Test("the metrics count the disk flushes and the time that they take")
     func flushes() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
         var text = ""
@@ -137,9 +141,9 @@ struct EventLoopTests {
         #expect(text.contains(#"raft_flush_seconds_total{cluster="demo",peer="1"} 0.25"#))
     }
 
-    @Test("A client of the store is answered, even by a peer that does not lead")
+    @Test("a peer responds to a client's read of the store even if it is not the leader")
     func client() throws {
-        let diary = try run([{ $0.elsewhere = [.read(ticket: 5)] }])
-        #expect(diary.contains("answers ticket 5"))
+        let trace = try run([{ $0.elsewhere = [.read(ticket: 5)] }])
+        #expect(trace.contains("answers ticket 5"))
     }
 }

@@ -9,18 +9,21 @@ import Testing
 @testable import RaftHost
 @testable import RaftService
 
-/// A door whose guard is a script that says that it is ready; a process may create only one.
+/// A `GuardDriver` whose guard process is replaced by a shell script.
+///
+/// A process may create only one.
 private final class ScriptedGuard {
     let directory: DaemonDirectory
     var door: GuardDriver
 
-    /// Waits for an order, and appends it to the file `orders`.
+    /// A shell fragment that waits for an order, and appends it to the file `orders`.
     static let takeOrder = "until read order <&3; do sleep 0.01; done; echo $order >>orders; "
 
-    /// Starts a process outside the guard's session, and writes its number to the file `command`.
+    /// A shell fragment that starts a process outside the guard's session, and writes its ID to the
+    /// file `command`.
     static let startCommand = "setsid sleep 1000 3>&- & echo $! >command; "
 
-    /// The script begins with `before`, says that it is ready, and goes on with `after`.
+    /// Starts a script that runs `before`, reports that it is ready, and then runs `after`.
     init(before: String = "", after: String) throws {
         let directory = try DaemonDirectory()
         let program = try directory.write(
@@ -33,6 +36,7 @@ private final class ScriptedGuard {
         #expect(try next() == [.guardReport(.ready)])
     }
 
+    /// Returns a shell fragment that sends this report to the daemon.
     static func say(_ report: GuardReport) -> String {
         "printf '\(String(decoding: report.bytes, as: UTF8.self))' >&3; "
     }
@@ -42,15 +46,16 @@ private final class ScriptedGuard {
         return try #require(number.flatMap(ProcessID.init))
     }
 
-    /// Waits for the next news about the guard.
+    /// Waits for the driver's next inputs, and returns an empty array if there are none within 20
+    /// seconds.
     func next() throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             _ = try Poll.wait(
                 for: door.descriptor.map { [$0] } ?? [],
                 until: end.orEarlier(door.deadline))
-            let news = door.advance(sparing: nil)
-            if !news.isEmpty { return news }
+            let inputs = door.advance(sparing: nil)
+            if !inputs.isEmpty { return inputs }
         }
         return []
     }
@@ -60,9 +65,11 @@ private final class ScriptedGuard {
     }
 }
 
-@Suite("The daemon's side of its guard")
+@Suite("How raftd supervises its guard process")
 struct GuardDoorTests {
-    @Test("A lost guard is reported only when its command is gone, and another guard follows")
+    @Test(
+        "when the guard process dies, raftd kills the service before reporting the loss, and starts a new guard"
+    )
     func lost() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(
@@ -75,51 +82,56 @@ struct GuardDoorTests {
         }
     }
 
-    @Test("If no other guard can be started, the reason is reported")
+    @Test("if a replacement for a dead guard process cannot be started, raftd reports the reason")
     func cannotStart() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: ScriptedGuard.takeOrder + "rm guard")
-            var news = stage.door.send([.extend(until: .zero)], sparing: nil)
-            for _ in 1...2 where news.count < 2 { news += try stage.next() }
-            guard news.first == .guardGone, case .guardFailed(let reason)? = news.last else {
-                return #expect(Bool(false), "\(news)")
+            var inputs = stage.door.send([.extend(until: .zero)], sparing: nil)
+            for _ in 1...2 where inputs.count < 2 { inputs += try stage.next() }
+            guard inputs.first == .guardGone, case .guardFailed(let reason)? = inputs.last else {
+                return #expect(Bool(false), "\(inputs)")
             }
             #expect(reason.contains("No such file or directory"))
         }
     }
 
-    @Test("At the end of the lease, the daemon kills the command of a silent guard in any session")
+    @Test(
+        "if the guard process hangs, raftd kills the service at the end of the lease, even in another session"
+    )
     func overdue() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(
                 before: ScriptedGuard.startCommand, after: "exec sleep 1000")
             let watch = try ProcessExitMonitor(stage.command())
             _ = stage.door.send([.start(Term(1), leaseUntil: .now)], sparing: nil)
-            let news = stage.door.advance(sparing: nil)
+            let inputs = stage.door.advance(sparing: nil)
             let descriptor = stage.door.descriptor
-            #expect(news == [])
+            #expect(inputs == [])
             #expect(descriptor != nil)
             let limit = Instant.now + .seconds(20)
             #expect(try Poll.wait(for: [watch.descriptor], until: limit) != [[]])
         }
     }
 
-    @Test("A guard that reads no orders counts as lost when its channel is full")
+    @Test(
+        "a guard process that stops reading its orders is treated as lost once its channel is full")
     func fullChannel() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
-            var news: [ServiceInput] = []
+            var inputs: [ServiceInput] = []
             for _ in 1...100_000 where stage.door.descriptor != nil {
-                news += stage.door.send([.extend(until: .zero)], sparing: nil)
+                inputs += stage.door.send([.extend(until: .zero)], sparing: nil)
             }
             let descriptor = stage.door.descriptor
-            if news.isEmpty { news = try stage.next() }
+            if inputs.isEmpty { inputs = try stage.next() }
             #expect(descriptor == nil)
-            #expect(news == [.guardGone])
+            #expect(inputs == [.guardGone])
         }
     }
 
-    @Test("A daemon that leaves waits for its guard, and learns only what could not be killed")
+    @Test(
+        "at shutdown, raftd waits for its guard to quit, and keeps only reports of unkillable processes"
+    )
     func leave() async {
         await #expect(processExitsWith: .success) {
             let refusal = GuardReport.cannotEnd(process: 7, errno: 1)
@@ -127,14 +139,16 @@ struct GuardDoorTests {
                 before: ScriptedGuard.startCommand,
                 after: ScriptedGuard.takeOrder + ScriptedGuard.say(.cleaning(Term(1)))
                     + ScriptedGuard.say(refusal))
-            let news = stage.door.stopGuard(leaseEnd: .now + .seconds(20))
-            #expect(news == [.guardReport(refusal)])
+            let inputs = stage.door.stopGuard(leaseEnd: .now + .seconds(20))
+            #expect(inputs == [.guardReport(refusal)])
             let orders = stage.directory.read("orders")
             #expect(orders == "quit\n")
         }
     }
 
-    @Test("An orphan that has ended is reaped, and a hook that has ended is left to its owner")
+    @Test(
+        "raftd reaps orphans that have exited, but not the hook process, which is reaped separately"
+    )
     func orphans() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: "exec sleep 1000")

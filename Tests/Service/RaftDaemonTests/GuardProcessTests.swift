@@ -7,11 +7,12 @@ import Testing
 @testable import RaftDaemon
 @testable import RaftHost
 
-@Suite("The guard as a process, with a script as its daemon")
+@Suite("The guard process, with a script in place of raftd")
 struct GuardProcessTests {
-    /// Runs a guard to completion, with a script that sends the daemon's orders after the start.
+    /// Runs a guard until it exits, with a script that sends `raftd`'s orders after the order to
+    /// start.
     ///
-    /// - Returns: the guard's reports.
+    /// - Returns: The guard's reports.
     private static func reports(
         _ command: String, in directory: DaemonDirectory, daemon script: String,
         _ change: (inout GuardOptions) -> Void = { _ in }
@@ -44,18 +45,20 @@ struct GuardProcessTests {
 
     private static let waitUntilReady = "until test -e ready; do sleep 0.01; done; "
 
-    /// Waits until the guard has noticed the end of the process whose number is in the file `pid`.
+    /// A shell fragment that waits until the guard has reaped the process whose ID is in the file
+    /// `pid`.
     private static let waitUntilEnded =
         "until test -s pid; do sleep 0.01; done; "
         + "while kill -0 $(cat pid) 2>/dev/null; do sleep 0.01; done; "
 
-    /// How the command ended; `nil` if the last report is about something else.
+    /// Returns how the service ended, or `nil` if the last report is about something else.
     private static func end(_ reports: [GuardReport]) -> CommandEnd? {
         if case .ended(Term(7), let end)? = reports.last { end } else { nil }
     }
 
     @Test(
-        "a service that a shell has started saves its data before its guard says that it has ended")
+        "the guard gives a service that runs behind a shell time to save its data before reporting its exit"
+    )
     func grace() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -70,7 +73,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("a service that ignores the stop signal is killed when its grace is over")
+    @Test("the guard kills a service that ignores the stop signal once the grace period is over")
     func graceOver() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -82,7 +85,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("a program that daemonizes is distinguished from one that has finished")
+    @Test("when the service exits, the guard reports whether it left background processes running")
     func background() async {
         for (command, leavesOthers) in [("sleep 1000 & exit 0", true), ("sleep 0; exit 0", false)] {
             await #expect(processExitsWith: .success) {
@@ -97,7 +100,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("a check that fails is reported with what it has printed, and ends the command")
+    @Test("the guard reports a failed health check with the check's output, and stops the service")
     func check() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -105,7 +108,7 @@ struct GuardProcessTests {
                 "echo $$ >pid; exec sleep 1000", in: directory,
                 daemon: Self.waitUntilEnded + "echo quit >&3"
             ) { options in
-                // It passes until the command has begun.
+                // The check passes until the service has started.
                 options.check = "test -s \(directory.path)/pid || exit 0; printf 503; exit 22"
                 options.checkPlan = HealthCheckPlan(
                     interval: .milliseconds(50), timeout: .seconds(20), failures: 1, grace: .zero)
@@ -129,7 +132,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("After a system error, a guard kills everything that it has started")
+    @Test("after a system call fails, the guard kills every process that it has started")
     func failure() async {
         await #expect(processExitsWith: .success) {
             // No orders can be read from a directory.
@@ -145,7 +148,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("A guard without a command ends as soon as it is told to")
+    @Test("a guard that has not started the service exits as soon as it is ordered to quit")
     func quit() async {
         await #expect(processExitsWith: .success) {
             var pair = try SocketPair()
@@ -160,7 +163,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("A guard that cannot watch its daemon takes the end of the channel for its death")
+    @Test("a guard that cannot monitor raftd's process treats a closed channel as raftd's death")
     func endOfChannel() async {
         await #expect(processExitsWith: .success) {
             var pair = try SocketPair()
@@ -170,19 +173,22 @@ struct GuardProcessTests {
             let guardian = try GuardProcess(
                 GuardOptions(command: ["sleep", "1000"]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)))
-            // SIGALRM ends a guard that would wait for ever.
+            // SIGALRM ends the test if the guard would wait forever.
             alarm(20)
             try guardian.runLoop(cleaningUpAfter: nil)
             #expect(try ChildReaper.findEndedChild() == ChildReaper.Outcome.none)
         }
     }
 
-    @Test("After the death of its daemon, a guard ends the command and sends the will")
+    @Test(
+        "after raftd dies, the guard kills the service and sends raftd's last will (its death notice) to the peers"
+    )
     func will() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
-            let place = "cd \(directory.path);"
-            var starter = try ChildProcess(.shell("\(place) sleep 1000 & echo $! >daemon"))
+            let changeDirectory = "cd \(directory.path);"
+            var starter = try ChildProcess(
+                .shell("\(changeDirectory) sleep 1000 & echo $! >daemon"))
             guard try starter.wait() == .status(0),
                 let daemon = CInt(directory.read("daemon").dropLast()).flatMap(ProcessID.init)
             else { throw Unexpected() }
@@ -199,7 +205,7 @@ struct GuardProcessTests {
                 _ = try ours.write(order.bytes[...])
             }
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            let command = "\(place) kill -9 $(cat daemon); exec sleep 1000"
+            let command = "\(changeDirectory) kill -9 $(cat daemon); exec sleep 1000"
             let guardian = try GuardProcess(
                 GuardOptions(command: ["/bin/sh", "-c", command]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)),

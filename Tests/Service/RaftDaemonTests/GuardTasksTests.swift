@@ -7,9 +7,9 @@ import Testing
 @testable import RaftDaemon
 @testable import RaftHost
 
-@Suite("A guard's options and the processes that it starts")
+@Suite("The guard's options and the processes that it starts")
 struct GuardTasksTests {
-    @Test("the options survive a round trip through the guard's command line")
+    @Test("the guard's options survive a round trip through its command line")
     func arguments() {
         var options = GuardOptions(
             command: ["./svc", "--guard", ""], cleanup: "rm -f a", check: "test -e a",
@@ -23,7 +23,9 @@ struct GuardTasksTests {
         #expect(GuardOptions(["--id", "1"]) == nil)
     }
 
-    @Test("the stop options reach the guard")
+    @Test(
+        "the options for stopping the service survive a round trip through the guard's command line"
+    )
     func stopOptions() throws {
         let signal = try #require(StopSignal("SIGRTMIN+3"))
         let options = GuardOptions(command: ["./svc"], stopSignal: signal, stopsMainFirst: true)
@@ -59,7 +61,7 @@ struct GuardTasksTests {
         return directory.has(name)
     }
 
-    @Test("a check that has ended leaves nothing running in the background")
+    @Test("when a health check exits, the guard kills any processes that it left in the background")
     func background() async {
         await #expect(processExitsWith: .success) {
             let check = "sleep 1000 & exit 3"
@@ -71,7 +73,7 @@ struct GuardTasksTests {
     }
 
     @Test(
-        "a task that is given up leaves nothing in other groups or sessions, and the command goes on",
+        "killing a health check or cleanup command also kills its descendants, but not the service",
         arguments: [true, false])
     func givenUp(isCleanup: Bool) async {
         await #expect(processExitsWith: .success) { [isCleanup = isCleanup as Bool] in
@@ -100,13 +102,13 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("a check's output is captured, and its last lines are reported if it fails")
+    @Test("the guard reports the last lines of a failed health check's output")
     func output() async {
         await #expect(
             processExitsWith: .success,
             observing: [\.standardOutputContent, \.standardErrorContent],
             performing: {
-                // More than a pipe holds: the check does not wait for a reader.
+                // The check prints more than a pipe holds, and must not block on that.
                 let check =
                     #"head -c 200000 /dev/zero; echo; printf "one\\n\\033[2Jtwo" >&2; exit 22"#
                 var tasks = try GuardTasks(GuardOptions(command: ["true"], check: check))
@@ -123,7 +125,9 @@ struct GuardTasksTests {
             })
     }
 
-    @Test("a script that cannot start is reported with its missing interpreter")
+    @Test(
+        "if a script cannot start because its interpreter is missing, the report names the interpreter"
+    )
     func missingInterpreter() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -132,13 +136,15 @@ struct GuardTasksTests {
             guard tasks.spawn(.command, in: Term(1)) == .spawnFailed(.command, errno: 2) else {
                 throw Unexpected()
             }
-            let words = "its interpreter /no/such/python is missing"
-            let told = tasks.addingDetails(to: .cannotStart(Term(1), errno: 2))
-            #expect(told == .cannotStart(Term(1), errno: 2, because: words))
+            let reason = "its interpreter /no/such/python is missing"
+            let report = tasks.addingDetails(to: .cannotStart(Term(1), errno: 2))
+            #expect(report == .cannotStart(Term(1), errno: 2, because: reason))
         }
     }
 
-    @Test("the stop signal reaches processes in any group, or only the main one if that goes first")
+    @Test(
+        "the guard can send the stop signal to all processes of the service, or to its main process only"
+    )
     func stopSignal() async {
         for isMainFirst in [false, true] {
             await #expect(processExitsWith: .success) { [isMainFirst = isMainFirst as Bool] in
@@ -173,7 +179,9 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("each task gets the term, and all except the clean-up get the socket of that term")
+    @Test(
+        "the service and the health check get RAFT_TERM and RAFT_SOCKET, and the cleanup gets only RAFT_TERM"
+    )
     func environment() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -189,7 +197,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("a check that still runs does not count as a process that the command has left")
+    @Test("a running health check does not count as a process that the service has left behind")
     func checkIsNoLeftover() async {
         await #expect(processExitsWith: .success) {
             var tasks = try GuardTasks(GuardOptions(command: ["true"], check: "exec sleep 1000"))
@@ -202,7 +210,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("the stop signal ends even a frozen command, and only SIGKILL ends its check")
+    @Test("the stop signal ends even a frozen service, and is not sent to a running health check")
     func separateEnds() async {
         await #expect(processExitsWith: .success) {
             var tasks = try GuardTasks(
@@ -222,7 +230,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("a service that is frozen by a signal is detected, even behind a shell")
+    @Test("the guard detects a service that was frozen by SIGSTOP, even behind a shell")
     func stopped() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -245,7 +253,9 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("A process that lingers after its command was killed is named, with the reason")
+    @Test(
+        "the report that the service has not exited names the remaining process, if one can be found"
+    )
     func remainder() async {
         await #expect(processExitsWith: .success) {
             var tasks = try GuardTasks(GuardOptions(command: ["sleep", "1000"]))
@@ -255,13 +265,14 @@ struct GuardTasksTests {
             guard case .spawned(_, let process) = tasks.spawn(.command, in: Term(1)) else {
                 throw Unexpected()
             }
-            let words = "process \(process) (sleep) has not ended yet"
-            #expect(tasks.addingDetails(to: .lingers(Term(1))) == .lingers(Term(1), because: words))
+            let reason = "process \(process) (sleep) has not ended yet"
+            #expect(
+                tasks.addingDetails(to: .lingers(Term(1))) == .lingers(Term(1), because: reason))
             _ = try Self.ends(&tasks, killing: true)
         }
     }
 
-    @Test("A peer waits for its initial clean-up, unless it is asked to stop")
+    @Test("a starting peer waits for its cleanup command to finish, unless it receives SIGTERM")
     func cleanupAtStart() async {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate])
@@ -279,7 +290,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("The orphans of a lost guard are killed and reaped, and a hook that runs is spared")
+    @Test("the orphans of a dead guard process are killed and reaped, but a running hook is spared")
     func orphans() async {
         await #expect(processExitsWith: .success) {
             try ThisProcess.adoptOrphans()

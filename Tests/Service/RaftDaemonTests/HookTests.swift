@@ -12,7 +12,9 @@ struct HookTests {
     private let notice = LeaderChangeEvent(
         term: Term(7), leader: NodeID(2), address: "10.0.0.2:7001", reason: "elected")
 
-    @Test("it finds the change in its environment")
+    @Test(
+        "the hook gets the term, the leader, the leader's address and the reason in its environment"
+    )
     func environment() throws {
         let directory = try DaemonDirectory()
         var hook = LeaderChangeHook(
@@ -25,7 +27,7 @@ struct HookTests {
         #expect(hook.process == nil)
     }
 
-    @Test("without a command, a change is handled at once, and there is nothing to reap")
+    @Test("if no hook command is configured, a change of leader is reported as handled at once")
     func withoutCommand() {
         var hook = LeaderChangeHook(command: nil, environment: .inherited)
         let input = hook.run(notice)

@@ -6,13 +6,16 @@ import Testing
 @testable import RaftDaemon
 @testable import RaftHost
 
-@Suite("Where a peer listens")
+@Suite("Choosing the addresses on which a peer listens")
 struct ListeningPlaceTests {
     private static func address(_ text: String) -> SocketAddress {
         SocketAddress(text: text) ?? .wildcard(.ipv4, port: 0)
     }
 
-    /// A machine with these addresses, that reaches the others from some of them.
+    /// Returns the addresses on which a peer chooses to listen.
+    ///
+    /// `own` is what the peer's configured address resolves to, `machine` holds the machine's
+    /// addresses, and `routes` holds the source addresses of its routes to the other peers.
     private static func place(
         of own: [String], isName: Bool = true, machine: [String], routes: [String],
         listening: String? = nil, isAlone: Bool = false
@@ -23,16 +26,22 @@ struct ListeningPlaceTests {
         ).selectedAddresses.map(\.description)
     }
 
-    @Test("a name that resolves to the route's source address is used as it is")
+    @Test(
+        "a peer listens only on its host name's address if its routes to the other peers use that address"
+    )
     func usual() {
-        let place = Self.place(of: ["10.0.0.1:7"], machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
-        #expect(place == ["10.0.0.1:7"])
+        let addresses = Self.place(
+            of: ["10.0.0.1:7"], machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
+        #expect(addresses == ["10.0.0.1:7"])
     }
 
-    @Test("if its name resolves to 127.0.1.1, a peer also listens at the route's source address")
+    @Test(
+        "if its host name resolves to 127.0.1.1, a peer also listens on the address that reaches the other peers"
+    )
     func debian() {
-        let place = Self.place(of: ["127.0.1.1:7"], machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
-        #expect(place == ["10.0.0.1:7", "127.0.1.1:7"])
+        let addresses = Self.place(
+            of: ["127.0.1.1:7"], machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
+        #expect(addresses == ["10.0.0.1:7", "127.0.1.1:7"])
     }
 
     /// An IPv4 address of this machine that is not a loopback address.
@@ -40,7 +49,7 @@ struct ListeningPlaceTests {
         .first { $0.family == .ipv4 && !$0.isLoopback && !$0.isLinkLocal }?.withPort(7)
 
     @Test(
-        "the system's routes to the other peers count once each",
+        "a source address that the routes to several peers share is listened on only once",
         .enabled(if: outer != nil, "needs an IPv4 address that is not a loopback address"))
     func routes() throws {
         let peers = (1...3).map { #"{"id":\#($0),"address":"db\#($0):7"}"# }
@@ -49,18 +58,18 @@ struct ListeningPlaceTests {
         let inner = Self.address("127.0.1.1:7")
         let outer = try #require(Self.outer)
         // The route to an address of this machine begins at that address.
-        let place = try ListenAddresses(of: NodeID(1), in: cluster, listening: nil) { address in
+        let selected = try ListenAddresses(of: NodeID(1), in: cluster, listening: nil) { address in
             [address.host == "db1" ? inner : outer]
         }
-        #expect(place?.addresses == [outer, inner])
+        #expect(selected?.addresses == [outer, inner])
     }
 
-    @Test("without a route to another machine, a peer listens at the address of its name")
+    @Test("without a route to another machine, a peer listens on the address of its host name")
     func oneMachine() {
         #expect(Self.place(of: ["127.0.1.1:7"], machine: [], routes: []) == ["127.0.1.1:7"])
     }
 
-    @Test("a peer whose name has an IPv6 address listens on IPv4 if the others use IPv4")
+    @Test("a peer whose host name has an IPv6 address listens on IPv4 if the other peers use IPv4")
     func families() {
         let machine = ["[fd00::1]:0", "10.0.0.1:0"]
         let one = Self.place(of: ["[fd00::1]:7"], machine: machine, routes: ["10.0.0.1:0"])
@@ -70,17 +79,19 @@ struct ListeningPlaceTests {
         #expect(both == ["10.0.0.1:7"])
     }
 
-    @Test("a peer listens on its second network only if it hears no peer on the first")
+    @Test("a peer also listens on its second network only if it hears from no peer on the first")
     func twoNetworks() {
         for (isAlone, expected) in [(false, ["10.0.0.1:7"]), (true, ["10.0.0.1:7", "10.1.0.1:7"])] {
-            let place = Self.place(
+            let addresses = Self.place(
                 of: ["10.0.0.1:7"], machine: ["10.0.0.1:0", "10.1.0.1:0"], routes: ["10.1.0.1:0"],
                 isAlone: isAlone)
-            #expect(place == expected)
+            #expect(addresses == expected)
         }
     }
 
-    @Test("a name that resolves to loopback on a machine without a network is explained")
+    @Test(
+        "a peer explains the problem if its host name resolves to loopback and the machine has no network"
+    )
     func withoutNetwork() throws {
         let json = """
             {"cluster":"a","peers":[{"id":1,"address":"db1:7"},{"id":2,"address":"10.0.0.2:7"}]}
@@ -98,7 +109,9 @@ struct ListeningPlaceTests {
             ])
     }
 
-    @Test("a peer's own name counts as the address where it listens, and other names as resolved")
+    @Test(
+        "a host name that resolves to loopback causes no warning if the peer also listens on a reachable address"
+    )
     func ownName() throws {
         let json = """
             {"cluster":"a","peers":[{"id":1,"address":"db1:7"},{"id":2,"address":"db2:7"}]}
@@ -117,30 +130,34 @@ struct ListeningPlaceTests {
     }
 
     @Test(
-        "of several loopback or link-local addresses, the first one is kept beside the route's",
+        "if a host name has only loopback or link-local addresses, the first is used along with the routed address",
         arguments: [["127.0.1.1:7", "127.0.0.1:7"], ["[fe80::1]:7", "127.0.0.1:7"]])
     func severalLoopbacks(own: [String]) {
-        let place = Self.place(
+        let addresses = Self.place(
             of: own, machine: ["10.0.0.1:0", "[fe80::1]:0"], routes: ["10.0.0.1:0"])
-        #expect(place == ["10.0.0.1:7", own[0]])
+        #expect(addresses == ["10.0.0.1:7", own[0]])
     }
 
-    @Test("a name that resolves to no address of this machine is used as it is, so that bind fails")
+    @Test(
+        "a host name that resolves to no address of this machine is used anyway, so that bind fails"
+    )
     func foreignName() {
         let own = ["10.0.0.8:7", "10.0.0.9:7"]
         #expect(Self.place(of: own, machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"]) == [own[0]])
     }
 
-    @Test("If a name has several addresses, the first non-loopback address is used")
+    @Test(
+        "if a host name has several addresses, the peer listens on the first that is not a loopback address"
+    )
     func severalAddresses() {
         let own = ["127.0.1.1:7", "10.0.0.1:7", "10.2.0.1:7"]
-        let place = Self.place(
+        let addresses = Self.place(
             of: own, machine: ["10.0.0.1:0", "10.2.0.1:0", "10.1.0.1:0"], routes: ["10.1.0.1:0"])
-        #expect(place == ["10.0.0.1:7"])
+        #expect(addresses == ["10.0.0.1:7"])
     }
 
     @Test(
-        "a wildcard address is shown alone; IPv6 in the first or the wildcard address reaches both",
+        "a wildcard listen address is displayed alone, and an IPv6 first or wildcard address enables IPv6",
         arguments: [
             (["10.0.0.1:7"], ["10.0.0.1:7"], SocketAddress.Family.ipv4),
             (["10.0.0.1:7", "[fd00::1]:7"], ["10.0.0.1:7", "[fd00::1]:7"], .ipv4),
@@ -151,46 +168,52 @@ struct ListeningPlaceTests {
         ])
     func shown(addresses: [String], shown displayAddresses: [String], family: SocketAddress.Family)
     {
-        let place = ListenAddresses(addresses.map(Self.address))
-        #expect(place.displayAddresses.map(\.description) == displayAddresses)
-        #expect(place.family == family)
+        let listenAddresses = ListenAddresses(addresses.map(Self.address))
+        #expect(listenAddresses.displayAddresses.map(\.description) == displayAddresses)
+        #expect(listenAddresses.family == family)
     }
 
-    @Test("a place is on this machine if its first address is, or if that is a wildcard address")
+    @Test(
+        "listen addresses count as available if the first one belongs to this machine or is a wildcard"
+    )
     func isHere() {
-        let places = [["10.0.0.1:7"], ["0.0.0.0:7"], ["10.0.0.2:7", "10.0.0.1:7"]]
+        let candidates = [["10.0.0.1:7"], ["0.0.0.0:7"], ["10.0.0.2:7", "10.0.0.1:7"]]
             .map { ListenAddresses($0.map(Self.address)) }
         let machine = [Self.address("10.0.0.1:0")]
-        #expect(places.map { $0.isAvailable(among: machine) } == [true, true, false])
+        #expect(candidates.map { $0.isAvailable(among: machine) } == [true, true, false])
     }
 
-    @Test("A name can resolve differently on each machine, unlike an address or localhost")
+    @Test("a host name may resolve differently on each machine, unlike an IP address or localhost")
     func names() throws {
         let hosts = ["db1:7", "10.0.0.1:7", "localhost:7"]
         #expect(
             try hosts.map { try PeerAddress($0).mayResolveDifferently } == [true, false, false])
     }
 
-    @Test("a literal address is used, whatever the routes are")
+    @Test(
+        "a peer that is configured with an IP address listens on that address, regardless of its routes"
+    )
     func literal() {
-        let place = Self.place(
+        let addresses = Self.place(
             of: ["127.0.0.1:7"], isName: false, machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
-        #expect(place == ["127.0.0.1:7"])
+        #expect(addresses == ["127.0.0.1:7"])
     }
 
-    @Test("--listen takes precedence; with a wildcard, the configured address gets its own socket")
+    @Test(
+        "--listen overrides the configured address, which keeps its own socket only if --listen is a wildcard"
+    )
     func listening() {
-        func place(_ listening: String, _ machine: String = "10.0.0.1:0") -> [String] {
+        func selected(_ listening: String, _ machine: String = "10.0.0.1:0") -> [String] {
             Self.place(
                 of: ["10.0.0.1:7"], isName: false, machine: [machine], routes: [machine],
                 listening: listening)
         }
-        #expect(place("10.0.0.9:8") == ["10.0.0.9:8"])
-        #expect(place("0.0.0.0:7") == ["10.0.0.1:7", "0.0.0.0:7"])
-        #expect(place("[::]:7") == ["10.0.0.1:7", "[::]:7"])
+        #expect(selected("10.0.0.9:8") == ["10.0.0.9:8"])
+        #expect(selected("0.0.0.0:7") == ["10.0.0.1:7", "0.0.0.0:7"])
+        #expect(selected("[::]:7") == ["10.0.0.1:7", "[::]:7"])
         // The configured address belongs to a router, or has a different port.
-        #expect(place("0.0.0.0:7", "172.18.0.2:0") == ["0.0.0.0:7"])
-        #expect(place("0.0.0.0:8") == ["0.0.0.0:8"])
+        #expect(selected("0.0.0.0:7", "172.18.0.2:0") == ["0.0.0.0:7"])
+        #expect(selected("0.0.0.0:8") == ["0.0.0.0:8"])
     }
 }
 
@@ -200,7 +223,9 @@ struct PeerOriginsTests {
         try #require(SocketAddress(host: host, port: 7))
     }
 
-    @Test("each local address is tried in turn, until the peer is heard at one")
+    @Test(
+        "each local address is tried in turn as the source address, until the other peer responds to one"
+    )
     func turns() throws {
         let one = try address("10.0.0.1")
         let other = try address("10.1.0.1")
@@ -219,7 +244,7 @@ struct PeerOriginsTests {
         #expect(origins.sourceAddress(for: peer) == other)
     }
 
-    @Test("with only a wildcard address, the system chooses the source")
+    @Test("if a peer listens only on a wildcard address, the kernel chooses the source address")
     func wildcard() throws {
         let peer = try address("10.1.0.2")
         #expect(SourceAddressSelector([.wildcard(.ipv4, port: 7)]).sourceAddress(for: peer) == nil)

@@ -12,46 +12,50 @@ import Testing
 @testable import RaftService
 @testable import RaftServer
 
-// The guard and its command.
+// Tests of how the host deals with its guard process and the service.
 extension LocalMachineTests {
-    @Test("a silent guard does not block the loop beyond the end of its command's lease")
+    @Test("a guard process that hangs is treated as lost when the service's lease ends")
     func silentGuard() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             let ready = String(decoding: GuardReport.ready.bytes, as: UTF8.self)
-            var machine = try Self.machine(
+            var host = try Self.machine(
                 in: directory, guardedBy: "printf '\(ready)' >&3; exec sleep 1000")
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-            _ = machine.perform(Self.start(Term(1), leaseUntil: .now + .milliseconds(50)))
-            _ = try Self.wait(for: .guardGone, on: &machine)
+            _ = try Self.wait(for: .guardReport(.ready), on: &host)
+            _ = host.perform(Self.start(Term(1), leaseUntil: .now + .milliseconds(50)))
+            _ = try Self.wait(for: .guardGone, on: &host)
         }
     }
 
-    @Test("only the first guard after a lost command cleans up after it")
+    @Test(
+        "if a guard dies while the service runs, only the next guard is asked to clean up after that term"
+    )
     func lostTerm() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             try directory.write(
                 String(decoding: GuardReport.ready.bytes, as: UTF8.self), to: "ready")
-            // Each says that it is ready, and ends at its first order.
+            // Each guard reports that it is ready, and exits at its first order.
             let script =
                 "cd \(directory.path); echo \"$7\" >>told; cat ready >&3;"
                 + " until read order <&3; do sleep 0.01; done"
-            var machine = try Self.machine(in: directory, guardedBy: script, cleanup: "true")
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-            _ = machine.perform(Self.start(Term(7), leaseUntil: .now + .seconds(60)))
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
+            var host = try Self.machine(in: directory, guardedBy: script, cleanup: "true")
+            _ = try Self.wait(for: .guardReport(.ready), on: &host)
+            _ = host.perform(Self.start(Term(7), leaseUntil: .now + .seconds(60)))
+            _ = try Self.wait(for: .guardReport(.ready), on: &host)
             var stop = ServiceActions()
             stop.guardOrders = [.stop(by: .now)]
-            _ = machine.perform(stop)
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
+            _ = host.perform(stop)
+            _ = try Self.wait(for: .guardReport(.ready), on: &host)
             #expect(directory.read("told") == "-\nafter 7\n-\n")
         }
     }
 
-    @Test("A line feed comes before the next record only if a command has ended")
+    @Test(
+        "after the service exits, one newline is written before the next log line, to end any unfinished line"
+    )
     func lineFeed() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
@@ -63,49 +67,53 @@ extension LocalMachineTests {
             let script =
                 "cd \(directory.path); cat ready >&3; until read order <&3; do sleep 0.01; done;"
                 + " cat end >&3; exec sleep 1000"
-            var machine = try Self.machine(in: directory, guardedBy: script)
+            var host = try Self.machine(in: directory, guardedBy: script)
             let lines = try Self.log {
-                _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-                machine.write([.fatal("a")])
-                _ = machine.perform(Self.start(Term(1), leaseUntil: .now + .seconds(60)))
-                _ = try Self.wait(for: .guardReport(end), on: &machine)
-                machine.write([.fatal("b"), .fatal("c")])
+                _ = try Self.wait(for: .guardReport(.ready), on: &host)
+                host.write([.fatal("a")])
+                _ = host.perform(Self.start(Term(1), leaseUntil: .now + .seconds(60)))
+                _ = try Self.wait(for: .guardReport(end), on: &host)
+                host.write([.fatal("b"), .fatal("c")])
             }
             #expect(lines.map { $0.last.map(String.init) ?? "" } == ["a", "", "b", "c"])
         }
     }
 
-    @Test("The socket of the store exists before the command starts, and its clients are answered")
+    @Test(
+        "the store's socket is opened along with the order to start the service, and its clients get responses"
+    )
     func store() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
-            let door = StoreSocketDriver(
+            let driver = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: directory.path)
-            let path = try #require(door.guardEnvironment(from: Environment())["RAFT_SOCKET"])
-            var machine = try Self.machine(
-                in: directory, guardedBy: "exec sleep 1000", storeDoor: door)
+            let path = try #require(driver.guardEnvironment(from: Environment())["RAFT_SOCKET"])
+            var host = try Self.machine(
+                in: directory, guardedBy: "exec sleep 1000", storeDoor: driver)
             let leader = StoreDoorTests.leader()
             let term = leader.node.durable.term
-            _ = machine.perform(Self.start(term, leaseUntil: .now + .seconds(60)))
+            _ = host.perform(Self.start(term, leaseUntil: .now + .seconds(60)))
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
             let isRead = { (input: ServiceInput) in if case .read = input { true } else { false } }
-            let inputs = try Self.wait(on: &machine, for: isRead)
+            let inputs = try Self.wait(on: &host, for: isRead)
             guard case .read(let ticket)? = inputs.first(where: isRead) else { throw Unexpected() }
-            _ = machine.perform(StoreDoorTests.allowing(ticket), of: leader)
+            _ = host.perform(StoreDoorTests.allowing(ticket), of: leader)
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
         }
     }
 
-    @Test("A process that the guard did not start is a stranger, even after the guard is gone")
+    @Test(
+        "an unrelated process is not taken for a descendant of the guard, even after the guard has died"
+    )
     func stranger() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             let program = try directory.write("#!/bin/sh\nexec sleep 1000\n", to: "guard")
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            var door = try GuardDriver(
+            var driver = try GuardDriver(
                 GuardOptions(), environment: .inherited, socket: socket.descriptor,
                 lock: socket.descriptor, program: program)
             let listener = try UnixSocketListener(at: directory.file("socket"))
@@ -114,14 +122,14 @@ extension LocalMachineTests {
             else {
                 throw Unexpected()
             }
-            let isStarted = door.isDescendantOfGuard(known)
+            let isStarted = driver.isDescendantOfGuard(known)
             #expect(!isStarted)
             Self.clear()
             let end = Instant.now + .seconds(20)
-            while !door.advance(sparing: nil).contains(.guardGone), Instant.now < end {
+            while !driver.advance(sparing: nil).contains(.guardGone), Instant.now < end {
                 Poll.sleep(for: .milliseconds(1))
             }
-            let isStartedByNone = door.isDescendantOfGuard(known)
+            let isStartedByNone = driver.isDescendantOfGuard(known)
             #expect(!isStartedByNone)
             _ = client
         }

@@ -12,9 +12,11 @@ import Testing
 @testable import RaftService
 @testable import RaftServer
 
-@Suite("The machine that a peer runs on")
+@Suite("The host that connects raftd's event loop to the operating system")
 struct LocalMachineTests {
-    /// A machine whose guard is a script; a process may create only one.
+    /// Creates a host whose guard process is replaced by a shell script.
+    ///
+    /// A process may create only one.
     static func machine(
         in directory: DaemonDirectory, guardedBy script: String, cleanup: String? = nil,
         onChange: String? = nil, configurationPath: String? = nil,
@@ -28,13 +30,13 @@ struct LocalMachineTests {
         let storage = try Storage.open(directory.file("data"), of: owner, in: LocalFileSystem())
         let lock = storage.lockDescriptor
         let signals = try SignalPipe([.terminate, .user1, .childChanged])
-        let door = try GuardDriver(
+        let driver = try GuardDriver(
             GuardOptions(command: ["true"], cleanup: cleanup, grace: .zero),
             environment: .inherited, socket: socket.descriptor, lock: lock,
             program: program)
         return LocalDaemonHost(
             peerIO: try PeerIO(PeerSockets(socket), storage), signals: signals,
-            guardDriver: door,
+            guardDriver: driver,
             hook: LeaderChangeHook(command: onChange, environment: .inherited),
             settingsFiles: SettingsFiles(
                 id: NodeID(1), configuration: configuration,
@@ -44,33 +46,33 @@ struct LocalMachineTests {
             storeDriver: storeDoor)
     }
 
-    /// Runs the machine until this input arrives, and returns all inputs.
+    /// Runs the host until this input arrives, and returns all inputs.
     static func wait(
-        for input: ServiceInput, on machine: inout LocalDaemonHost
+        for input: ServiceInput, on host: inout LocalDaemonHost
     ) throws -> [ServiceInput] {
-        try wait(on: &machine) { $0 == input }
+        try wait(on: &host) { $0 == input }
     }
 
     static func wait(
-        on machine: inout LocalDaemonHost, for isAwaited: (ServiceInput) -> Bool
+        on host: inout LocalDaemonHost, for isAwaited: (ServiceInput) -> Bool
     ) throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
         var inputs: [ServiceInput] = []
         while !inputs.contains(where: isAwaited), Instant.now < end {
-            try machine.wait(until: end)
-            inputs += try machine.collectLocalInputs()
+            try host.wait(until: end)
+            inputs += try host.collectLocalInputs()
         }
         let hasArrived = inputs.contains(where: isAwaited)
         #expect(hasArrived)
         return inputs
     }
 
-    /// Leaves no guard behind.
+    /// Kills all descendants of this process, so that no guard is left behind.
     static func clear() {
         for process in ProcessID.current.descendants() { try? process.send(.kill) }
     }
 
-    /// The lines that this process writes to standard error during these steps.
+    /// Returns the lines that this process writes to standard error during these steps.
     static func log(_ steps: () throws -> Void) throws -> [Substring] {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()
@@ -84,14 +86,15 @@ struct LocalMachineTests {
         ).dropLast()
     }
 
-    /// Waits until the machine has saved everything.
-    static func waitForDisk(_ machine: inout LocalDaemonHost) throws {
+    /// Starts a save and waits for it to finish, which means that all earlier writes have finished
+    /// too.
+    static func waitForDisk(_ host: inout LocalDaemonHost) throws {
         let state = DurableState(term: Term(7), vote: nil, votingRights: .unlimited)
-        try machine.save(DurableChange(state: state, log: nil))
+        try host.save(DurableChange(state: state, log: nil))
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
-            try machine.wait(until: end)
-            if try machine.pollSaveOutcome() != nil { return }
+            try host.wait(until: end)
+            if try host.pollSaveOutcome() != nil { return }
         }
         Issue.record("the disk is silent")
     }
@@ -102,19 +105,19 @@ struct LocalMachineTests {
         return actions
     }
 
-    @Test("signals that arrive together are delivered together")
+    @Test("signals that arrive together reach the event loop in the same batch of inputs")
     func signals() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
-            var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
+            var host = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
             for signal in [Signal.user1, .terminate] { raise(signal.rawValue) }
-            let inputs = try Self.wait(for: .signal(.user1), on: &machine)
+            let inputs = try Self.wait(for: .signal(.user1), on: &host)
             #expect(inputs.contains(.signal(.terminate)))
         }
     }
 
-    @Test("a look-up that cannot start counts as failed, so that it is retried")
+    @Test("a name lookup that cannot be started is reported as failed, so that it is retried")
     func impossibleLookup() async {
         await #expect(processExitsWith: .success) {
             var lookups = NameLookups()
@@ -128,14 +131,16 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("A save, a snapshot, a hook and a look-up run in the background")
+    @Test(
+        "saves, snapshots, hooks and name lookups run in the background and report their completion"
+    )
     func besideTheLoop() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
-            var machine = try Self.machine(
+            var host = try Self.machine(
                 in: directory, guardedBy: "exec sleep 1000", onChange: "exit 3")
-            try Self.waitForDisk(&machine)
+            try Self.waitForDisk(&host)
 
             var actions = ServiceActions()
             let source = try #require(Applier(Store()))
@@ -143,63 +148,63 @@ struct LocalMachineTests {
             let notice = LeaderChangeEvent(
                 term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice)]
-            #expect(machine.perform(actions) == [])
+            #expect(host.perform(actions) == [])
             let snapshot = ServiceInput.peer(.event(.snapshotTaken(source.snapshot())))
-            let inputs = try Self.wait(for: snapshot, on: &machine)
-            if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &machine) }
+            let inputs = try Self.wait(for: snapshot, on: &host)
+            if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &host) }
 
             var lookup = ServiceActions()
             lookup.peer.lookups = [NodeID(1)]
             lookup.peer.names = [NodeID(1): "localhost:1"]
-            #expect(machine.perform(lookup) == [])
-            _ = try Self.wait(on: &machine) {
+            #expect(host.perform(lookup) == [])
+            _ = try Self.wait(on: &host) {
                 if case .peer(.resolved(NodeID(1), _)) = $0 { true } else { false }
             }
         }
     }
 
-    @Test("Datagrams are sent and received, and one that is too long is reported")
+    @Test("the host sends and receives datagrams, and reports a datagram that is too long to send")
     func datagrams() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
-            var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
+            var host = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
             let peer = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             var actions = ServiceActions()
             actions.peer.datagrams = [[UInt8](repeating: 0, count: 70_000), [7]].map { bytes in
                 OutgoingDatagram(bytes: bytes, destination: peer.localAddress, envelope: nil)
             }
-            #expect(machine.perform(actions) == [.peer(.undelivered(.tooLong))])
+            #expect(host.perform(actions) == [.peer(.undelivered(.tooLong))])
             let end = Instant.now + .seconds(20)
             _ = try Poll.wait(for: [peer.descriptor], until: end)
             let sent = try #require(try peer.receive(maximumBytes: 9))
             #expect(sent.bytes == [7])
             #expect(peer.send([8], to: sent.source) == .sent)
-            try machine.wait(until: end)
-            guard case .datagram(let answer)? = try machine.nextNetworkInput() else {
+            try host.wait(until: end)
+            guard case .datagram(let answer)? = try host.nextNetworkInput() else {
                 throw Unexpected()
             }
             #expect(answer.bytes == [8])
         }
     }
 
-    @Test("A hook that is killed is reported as ended")
+    @Test("a hook that is killed is reported as ended")
     func killedHook() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
-            var machine = try Self.machine(
+            var host = try Self.machine(
                 in: directory, guardedBy: "exec sleep 1000", onChange: "sleep 1000")
             var actions = ServiceActions()
             let notice = LeaderChangeEvent(
                 term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice), .kill]
-            #expect(machine.perform(actions) == [])
-            _ = try Self.wait(for: .hookEnded, on: &machine)
+            #expect(host.perform(actions) == [])
+            _ = try Self.wait(for: .hookEnded, on: &host)
         }
     }
 
-    @Test("The names of peers are looked up while the loop waits for other inputs")
+    @Test("a peer's host name is resolved in the background, and the result wakes the event loop")
     func lookup() throws {
         var lookups = NameLookups()
         #expect(lookups.start(NodeID(4), at: "localhost:7001") == nil)
@@ -214,30 +219,32 @@ struct LocalMachineTests {
         #expect(lookups.descriptors.isEmpty)
     }
 
-    @Test("Without a free descriptor, the snapshot is taken at once, and failures are reported")
+    @Test(
+        "without a free file descriptor, a snapshot is taken synchronously, and a name lookup fails"
+    )
     func noDescriptor() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
-            var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
+            var host = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
             var actions = ServiceActions()
             let source = try StoreDoorTests.applier(1)
             actions.peer.snapshotJobs = [.take(source)]
             actions.peer.lookups = [NodeID(1)]
             actions.peer.names = [NodeID(1): "db1:1"]
-            let inputs = withoutDescriptors { machine.perform(actions) }
+            let inputs = withoutDescriptors { host.perform(actions) }
             #expect(inputs.first == .peer(.event(.snapshotTaken(source.snapshot()))))
             guard case .peer(.lookupFailed(NodeID(1), _))? = inputs.last else { throw Unexpected() }
         }
     }
 
-    @Test("A new log level applies at once, and its change is logged at the more verbose level")
+    @Test("a log level from a reloaded cluster file applies as soon as the host is asked to set it")
     func logLevel() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             let path = directory.file("cluster.json")
-            var machine = try Self.machine(
+            var host = try Self.machine(
                 in: directory, guardedBy: "exec sleep 1000", configurationPath: path)
             let lines = try Self.log {
                 for level in ["warning", "error"] {
@@ -246,40 +253,42 @@ struct LocalMachineTests {
                         #"{"cluster":"demo","logLevel":"\#(level)",\#(peers)}"#, to: "cluster.json")
                     var actions = ServiceActions()
                     actions.readsFiles = true
-                    _ = machine.perform(actions)
+                    _ = host.perform(actions)
                     let isRead = { (input: ServiceInput) in
                         if case .peer(.configurationRead) = input { true } else { false }
                     }
-                    let inputs = try Self.wait(on: &machine, for: isRead)
+                    let inputs = try Self.wait(on: &host, for: isRead)
                     guard case .peer(.configurationRead(let read))? = inputs.first(where: isRead)
                     else {
                         throw Unexpected()
                     }
-                    machine.write([.linesLost(1)])
+                    host.write([.linesLost(1)])
                     var change = ServiceActions()
                     change.peer.logLevel = read.logLevel
-                    _ = machine.perform(change)
-                    machine.write([.linesLost(2)])
+                    _ = host.perform(change)
+                    host.write([.linesLost(2)])
                 }
             }
             #expect(lines.map { $0.contains("lost 2 ") } == [false, true, false])
         }
     }
 
-    @Test("If the memory of the other peers cannot be saved, the peer says so once")
+    @Test(
+        "if the file that lists the other peers repeatedly cannot be saved, the error is logged only once"
+    )
     func memory() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
-            var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
-            // A directory takes the place of the file.
+            var host = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
+            // A directory at the path of the file makes every save fail.
             try LocalFileSystem().makeDirectory(directory.file("data/peers"))
             var actions = ServiceActions()
             actions.peer.logLevel = .warning
             actions.peer.memory = ClusterMemory(members: [NodeID(1)])
             let lines = try Self.log {
-                for _ in 1...3 { _ = machine.perform(actions) }
-                try Self.waitForDisk(&machine)
+                for _ in 1...3 { _ = host.perform(actions) }
+                try Self.waitForDisk(&host)
             }
             #expect(lines.count == 1)
             #expect(lines[0].contains("cannot save what this peer remembers"))

@@ -8,7 +8,7 @@ import Testing
 @testable import RaftHost
 @testable import RaftService
 
-@Suite("Lines of the log")
+@Suite("Writing raftd's log")
 struct LogWriterTests {
     private func line(_ format: LogFormat, isJournal: Bool = false) -> String {
         var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: format)
@@ -16,7 +16,9 @@ struct LogWriterTests {
         return log.text(of: .linesLost(12), at: "2026-01-31T23:59:59.123Z")
     }
 
-    @Test("lines dropped while the reader hangs are counted, and reported when it resumes")
+    @Test(
+        "log lines that are dropped while the reader is blocked are counted, and reported when it resumes"
+    )
     func lost() async {
         await #expect(processExitsWith: .success) {
             // The test library writes to standard error too, after the reader is gone.
@@ -38,13 +40,13 @@ struct LogWriterTests {
         }
     }
 
-    @Test("a text line has the time, the level and a sentence")
+    @Test("a log line in text format has the time, the level, the peer and the message")
     func text() {
         #expect(
             line(.text) == "2026-01-31T23:59:59.123Z warning peer 2: lost 12 lines of this log\n")
     }
 
-    @Test("a key is redacted from a log line", arguments: LogFormat.allCases)
+    @Test("a signing key is redacted from a log line", arguments: LogFormat.allCases)
     func key(_ format: LogFormat) {
         let key = String(repeating: "0123456789abcdef", count: 4)
         let log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: format)
@@ -52,12 +54,12 @@ struct LogWriterTests {
         #expect(line.contains("cannot start (a key): no such file"))
     }
 
-    @Test("a line for the journal has a priority and no time")
+    @Test("a log line for the systemd journal has a priority prefix and no time")
     func journal() {
         #expect(line(.text, isJournal: true) == "<4>peer 2: lost 12 lines of this log\n")
     }
 
-    @Test("a JSON line for the journal also has a priority")
+    @Test("a JSON log line for the systemd journal also has a priority prefix")
     func priorities() {
         #expect(line(.json, isJournal: true) == "<4>" + line(.json))
     }
@@ -81,7 +83,9 @@ struct LogWriterTests {
         #expect(log.needsLeadingLineFeed(streamEndsLine: nil), "the journal leaves out empty lines")
     }
 
-    @Test("in a file, and after the end of a command in a pipe, an event has a line of its own")
+    @Test(
+        "a log event starts on a new line even if the service left a line unfinished in the same file or pipe"
+    )
     func unfinishedLine() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -114,7 +118,7 @@ struct LogWriterTests {
         }
     }
 
-    @Test("the fatal last line follows the log format")
+    @Test("the final line for a fatal error is written in the configured log format")
     func lastLine() {
         func line(_ format: LogFormat, isJournal: Bool) -> String {
             format.fatalErrorLine(
@@ -128,7 +132,9 @@ struct LogWriterTests {
                 + #""message":"no such file"}"# + "\n")
     }
 
-    @Test("a JSON line has the event, the cluster, the peer, the fields and the message")
+    @Test(
+        "a JSON log line has the time, the level, the event, the cluster, the peer, the fields and the message"
+    )
     func json() {
         #expect(
             line(.json)

@@ -5,9 +5,11 @@ import Testing
 @testable import RaftDaemon
 @testable import RaftHost
 
-@Suite("Before a peer listens")
+@Suite("Signals during startup")
 struct OwnAddressTests {
-    @Test("SIGTERM and SIGINT abort the startup, and all signals stay queued for the loop")
+    @Test(
+        "during startup, SIGTERM and SIGINT count as requests to stop, and SIGHUP stays queued for the event loop"
+    )
     func stop() async {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate, .interrupt, .hangUp])

@@ -7,9 +7,11 @@ import Testing
 @testable import RaftService
 @testable import RaftServer
 
-// The addresses at which a peer listens, and from which it sends.
+// Tests of the addresses on which a peer listens, and from which it sends.
 extension PeerSocketsTests {
-    @Test("datagrams to a peer come from this peer's own address, whichever socket sends them")
+    @Test(
+        "datagrams to another peer have the listen address as their source, whichever socket sends them"
+    )
     func source() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress
@@ -22,7 +24,9 @@ extension PeerSocketsTests {
         }
     }
 
-    @Test("a client at a wildcard address is answered from the address that it asked")
+    @Test(
+        "a peer that listens on a wildcard address replies from the address that the client sent to"
+    )
     func askedAddress() throws {
         for family in [SocketAddress.Family.ipv4, .ipv6] {
             let common = try UDPSocket(boundTo: .wildcard(family, port: 0))
@@ -43,7 +47,9 @@ extension PeerSocketsTests {
         }
     }
 
-    @Test("a client is answered from the address that it asked, even if another one asked since")
+    @Test(
+        "a reply comes from the address that the client sent to, even if another client has since used another"
+    )
     func twoClients() throws {
         let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
         let port = common.localAddress.port
@@ -60,7 +66,7 @@ extension PeerSocketsTests {
         #expect(try stranger.receive(maximumBytes: 9)?.source == asked)
     }
 
-    @Test("at [::], ::ffff:127.0.0.1 is not loopback, so it cannot control a peer without keys")
+    @Test("a datagram from ::ffff:127.0.0.1 to [::] is not trusted as coming from this machine")
     func mappedLoopback() throws {
         let everywhere = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))
         let port = everywhere.localAddress.port
@@ -76,7 +82,9 @@ extension PeerSocketsTests {
         #expect(!datagram.isLocal)
     }
 
-    @Test("a peer that sends to another local address gets its datagrams from that address")
+    @Test(
+        "once another peer sends to a second local address, datagrams to that peer come from that address"
+    )
     func knownByAnother() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let second = try #require(
@@ -94,9 +102,12 @@ extension PeerSocketsTests {
         Issue.record("the peer still hears the address that it does not know")
     }
 
-    @Test("a silent peer is tried from each local address, and keeps the one that it answers")
+    @Test(
+        "datagrams to a silent peer come from each local address in turn, until the peer responds to one"
+    )
     func originsInTurn() async {
-        // A child that another test is starting would hold the address of a closed socket.
+        // Use a separate process, because a child that another test is starting would keep the
+        // address of a closed socket in use.
         await #expect(processExitsWith: .success) { try await PeerSocketsTests().tryOrigins() }
     }
 
@@ -119,7 +130,7 @@ extension PeerSocketsTests {
     }
 
     @Test(
-        "after a change of the addresses, only a peer that has answered may keep the old one",
+        "after the listen addresses change, the old source address is kept only for a peer that has responded to it",
         arguments: [(true, true), (true, false), (false, true)])
     func newPlace(hasAnswered: Bool, keepingOrigins: Bool) throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -136,7 +147,7 @@ extension PeerSocketsTests {
         #expect(try origin(of: &sockets) == (hasAnswered && keepingOrigins ? first : second))
     }
 
-    @Test("if another process has the new address, the peer stays where it is")
+    @Test("if the new listen address is already in use, the peer keeps its old address")
     func takenPlace() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress
@@ -150,7 +161,7 @@ extension PeerSocketsTests {
         #expect(taken.localAddress.port == first.port)
     }
 
-    @Test("a client that has asked nothing gets its datagram from the first address")
+    @Test("a datagram to a client that has not sent anything comes from the first listen address")
     func firstListener() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress
@@ -162,7 +173,9 @@ extension PeerSocketsTests {
         #expect(try stranger.receive(maximumBytes: 9)?.source == first)
     }
 
-    @Test("a further address is left out if another socket has it, and a wildcard address is last")
+    @Test(
+        "an additional listen address is skipped if it is in use, and a wildcard address is listed last"
+    )
     func addresses() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress

@@ -10,7 +10,9 @@ import Testing
 
 @Suite("The sockets of a peer")
 final class PeerSocketsTests {
+    /// A socket that stands in for a client, or any other sender that is not a peer.
     let stranger: UDPSocket
+    /// A socket that stands in for peer 2.
     let other: UDPSocket
 
     init() throws {
@@ -34,14 +36,16 @@ final class PeerSocketsTests {
         return ports
     }
 
-    /// Sends a datagram to the other peer, and returns the source address that this peer sees.
+    /// Sends a datagram to the other peer, and returns the source address that the other peer sees.
     func origin(of sockets: inout PeerSockets) throws -> SocketAddress? {
         _ = sockets.send(datagram(to: other.localAddress))
         _ = try Poll.wait(for: [other.descriptor], until: .now + .seconds(5))
         return try other.receive(maximumBytes: 9)?.source
     }
 
-    @Test("a flood does not delay a peer's datagram, because sockets are drained in turn")
+    @Test(
+        "a flood from outside does not delay a peer's datagram, because the sockets are read in turn"
+    )
     func fairness() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress
@@ -57,7 +61,9 @@ final class PeerSocketsTests {
         #expect(ports.prefix(2).contains(other.localAddress.port))
     }
 
-    @Test("a peer that moved has a socket for its new address, and none for the old one")
+    @Test(
+        "when another peer changes its address, the socket for its old address is replaced by a new one"
+    )
     func moved() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress
@@ -77,7 +83,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "a flood does not delay a peer's datagram at a wildcard address either",
+        "a flood from outside does not delay a peer's datagram when listening on a wildcard address",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
     func wildcard(family: SocketAddress.Family) throws {
         let common = try UDPSocket(boundTo: .wildcard(family, port: 0))
@@ -94,17 +100,20 @@ final class PeerSocketsTests {
         #expect(ports.contains(other.localAddress.port))
     }
 
-    @Test("at a wildcard address, a socket that receives nothing is closed, and later reopened")
+    @Test(
+        "with a wildcard address, a per-peer socket that receives nothing is closed, and later reopened"
+    )
     func deaf() throws {
         let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
         let address = SocketAddress.loopback(.ipv4, port: common.localAddress.port)
         var sockets = PeerSockets(common)
         _ = sockets.send(datagram(to: other.localAddress))
         try pause(milliseconds: 1_100)
-        // Polling all sockets because of a stranger does not count as hearing the peer.
+        // A datagram from an outsider causes all sockets to be polled, but does not count as
+        // hearing from the peer.
         _ = stranger.send([2], to: address)
-        let strangers = try sources(&sockets, atMost: 2)
-        #expect(strangers == [stranger.localAddress.port])
+        let outsiderPorts = try sources(&sockets, atMost: 2)
+        #expect(outsiderPorts == [stranger.localAddress.port])
         _ = sockets.send(datagram(to: other.localAddress))
         let without = sockets.descriptors.count
         #expect(without == 1)
@@ -119,7 +128,7 @@ final class PeerSocketsTests {
         #expect(again == 2)
     }
 
-    @Test("at a wildcard address, a socket that has just received something stays open")
+    @Test("with a wildcard address, a per-peer socket that has just received a datagram stays open")
     func heard() async throws {
         let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
         let address = SocketAddress.loopback(.ipv4, port: common.localAddress.port)
@@ -131,7 +140,7 @@ final class PeerSocketsTests {
         _ = try sources(&sockets, atMost: 1)
         _ = sockets.send(datagram(to: other.localAddress))
         let count = sockets.descriptors.count
-        // If this thread stood still for a second, the socket is deaf again.
+        // If this thread was stalled for a second, the socket counts as silent again.
         #expect(count == 2 || .now >= before + .seconds(1))
     }
 
@@ -157,7 +166,8 @@ final class PeerSocketsTests {
         Poll.sleep(for: .milliseconds(milliseconds))
     }
 
-    /// Gives the other peer a socket, and replaces that by a file that is always readable.
+    /// Opens the socket for the other peer, and replaces it by a file that is always readable but
+    /// is not a socket.
     private func breakConnection(of sockets: inout PeerSockets) throws {
         _ = try origin(of: &sockets)
         let file = FileDescriptor(owning: unsafe open("/dev/null", O_RDWR | O_CLOEXEC))
@@ -166,7 +176,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "a socket that cannot send is replaced by the listener only if the system chose its source",
+        "if a per-peer socket cannot send, the listening socket takes over only if it has a wildcard address",
         arguments: [false, true])
     func cannotSend(isWildcard: Bool) throws {
         var sockets = PeerSockets(
@@ -180,7 +190,9 @@ final class PeerSocketsTests {
         #expect(count == (isWildcard ? 1 : 2))
     }
 
-    @Test("a socket that cannot receive is closed, and the peer still gets its datagrams")
+    @Test(
+        "a per-peer socket that cannot receive is closed, and datagrams to that peer are still delivered"
+    )
     func cannotReceive() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress
@@ -194,7 +206,7 @@ final class PeerSocketsTests {
         #expect(source == address)
     }
 
-    @Test("a datagram to a dead peer is reported once as refused")
+    @Test("a datagram to a closed port is reported once as refused")
     func refusal() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         var sockets = PeerSockets(common)
@@ -206,7 +218,8 @@ final class PeerSocketsTests {
         #expect(inputs == [.refused(by: gone), nil])
     }
 
-    @Test("a refusal does not hide a datagram that waits at the same socket")
+    @Test(
+        "a 'connection refused' error does not hide a datagram that is waiting on the same socket")
     func refusalAndDatagram() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         #expect(stranger.send([2], to: common.localAddress) == .sent)
@@ -218,7 +231,9 @@ final class PeerSocketsTests {
         #expect(ports == [stranger.localAddress.port])
     }
 
-    @Test("without a free descriptor, the listener sends to a peer, and goes on for a second")
+    @Test(
+        "without a free file descriptor, datagrams to a peer are sent from the listening socket for a second"
+    )
     func noDescriptor() async {
         await #expect(processExitsWith: .success) {
             let test = try PeerSocketsTests()
@@ -232,7 +247,7 @@ final class PeerSocketsTests {
         }
     }
 
-    @Test("a datagram that is too long is refused, and the peer keeps its socket")
+    @Test("sending a datagram that is too long fails, and leaves the per-peer socket open")
     func tooLong() throws {
         var sockets = PeerSockets(try UDPSocket(boundTo: .wildcard(.ipv4, port: 0)))
         _ = sockets.send(datagram(to: other.localAddress))
@@ -244,14 +259,17 @@ final class PeerSocketsTests {
         #expect(count == 2)
     }
 
-    @Test("Only a datagram from another peer shows that the others can reach this one")
+    @Test(
+        "only a datagram from another peer, and not one from a client, updates the time of last contact"
+    )
     func lastHeard() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress
         let second = try #require(SocketAddress(host: "127.0.0.2", port: address.port))
         var sockets = PeerSockets(common, and: [second])
         var last = sockets.lastHeard
-        // The peer is heard at a listener first, and then at the socket that it gets for that.
+        // The peer's first datagram arrives at a listening socket, and its second at the per-peer
+        // socket that is then opened.
         for isPeer in [false, true, true] {
             _ = sockets.send(datagram(to: other.localAddress))
             let outcome =

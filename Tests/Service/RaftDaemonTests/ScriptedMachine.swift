@@ -8,14 +8,19 @@ import RaftWire
 @testable import RaftHost
 @testable import RaftService
 
-/// A machine whose clock and network the test controls, and that records all actions.
+/// A fake host for the event loop, whose clock, network and disk the test controls, and which
+/// records all actions.
 struct ScriptedMachine: DaemonHost, ~Copyable {
     typealias HostedServer = ServiceServer<Store>
 
+    /// The state of the fake host, which the test changes between iterations of the event loop.
     final class Script {
         var now = Instant.zero + .seconds(1_000)
         var inbox: [ServerInput] = []
+        /// The inputs that do not come from the network, such as signals and requests on the
+        /// store's socket.
         var elsewhere: [ServiceInput] = []
+        /// A description of each action of the event loop, in order.
         var diary: [String] = []
         var sent: [OutgoingDatagram] = []
         var isDiskFull = false
@@ -27,7 +32,9 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
         var saveTime = Duration.zero
         /// The reports about processes that cannot be killed at shutdown.
         var survivors: [ServiceInput] = []
-        /// One step for each wait of the loop; after the last step, the loop gets SIGTERM.
+        /// The steps to run, one each time that the event loop waits.
+        ///
+        /// After the last step, the loop gets SIGTERM.
         var waits: [(Script) -> Void] = []
     }
 
@@ -97,6 +104,7 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
     }
 }
 
+/// The settings, server and datagrams of a sample cluster, in which the peer under test is peer 1.
 enum Fixture {
     static let codec = DatagramCodec(cluster: "demo")
 
@@ -104,7 +112,8 @@ enum Fixture {
         SocketAddress(.ipv4(UInt32(id)), port: 7_001)
     }
 
-    /// Peer 1 with a record of these peers; the disk of each has the number of its id.
+    /// Returns the settings of peer 1 with a membership record of these peers, whose disk ids equal
+    /// their peer ids.
     static func settings(_ ids: [UInt64] = [1, 2, 3]) -> ServerSettings {
         var settings = ServerSettings(
             cluster: "demo", id: NodeID(1),

@@ -5,9 +5,9 @@ import Testing
 @testable import RaftHost
 @testable import RaftServer
 
-@Suite("A path that drops joined datagrams")
+@Suite("Detecting a network path that drops batched (segmentation offload) datagrams")
 struct SegmentWatchTests {
-    /// The requests with the entries after these indexes.
+    /// Returns one AppendEntries request for each index, which carries the entry after that index.
     static func batch(
         _ indexes: Range<UInt64>, bytes: Int = 1_200, to address: SocketAddress
     ) -> [OutgoingDatagram] {
@@ -23,37 +23,42 @@ struct SegmentWatchTests {
         }
     }
 
-    /// Whether the watch gives up after a leader has sent these batches.
+    /// Returns whether the detector turns batching off after a leader has sent these batches.
     private func givesUp(_ batches: [Range<UInt64>], bytes: Int = 1_200, isHeard: Bool = true)
         -> Bool
     {
-        var watch = SegmentLossDetector()
+        var detector = SegmentLossDetector()
         var now = Instant.zero
         for indexes in batches {
             now = now + .milliseconds(10)
             let batch = Self.batch(indexes, bytes: bytes, to: .loopback(.ipv4, port: 0))
-            watch.recordBatch(batch[...], lastHeard: isHeard ? now : .zero, at: now)
+            detector.recordBatch(batch[...], lastHeard: isHeard ? now : .zero, at: now)
         }
-        return watch.areSegmentsLost
+        return detector.areSegmentsLost
     }
 
-    /// Each round sends one datagram alone, which arrives, and four joined ones, which do not.
+    /// Returns rounds that each consist of a single datagram, which arrives, and a batch of four,
+    /// which is lost.
     private func rounds(_ numbers: Range<UInt64>) -> [Range<UInt64>] {
         numbers.flatMap { [$0..<($0 + 1), ($0 + 1)..<($0 + 5)] }
     }
 
-    @Test("the sender gives up after five lost packets in a row, and not after four")
+    @Test(
+        "a sender stops batching datagrams after five batches in a row are lost, but not after four"
+    )
     func lost() {
         #expect(givesUp(rounds(0..<6)))
         #expect(!givesUp(rounds(0..<5)))
     }
 
-    @Test("the count begins anew if the first of the joined datagrams has arrived")
+    @Test("the count of lost batches is reset when the first datagram of a batch arrives")
     func sometimes() {
         #expect(!givesUp(rounds(0..<5) + rounds(6..<11) + rounds(12..<17)))
     }
 
-    @Test("a silent peer, short packets and a stream without losses prove nothing")
+    @Test(
+        "batching stays on if the peer is silent altogether, if the batches are small, or if nothing is lost"
+    )
     func noEvidence() {
         #expect(!givesUp(rounds(0..<20), isHeard: false))
         #expect(!givesUp(rounds(0..<20), bytes: 300))
@@ -62,7 +67,9 @@ struct SegmentWatchTests {
 }
 
 extension PeerSocketsTests {
-    @Test("after five lost packets, datagrams leave one by one, and the log says so once")
+    @Test(
+        "after five batches in a row are lost, the sockets log once that the path drops batched datagrams"
+    )
     func unjoined() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress

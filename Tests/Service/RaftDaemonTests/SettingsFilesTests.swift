@@ -12,7 +12,7 @@ import Testing
 @Suite("The log level, and reloading settings")
 struct SettingsFilesTests {
     @Test(
-        "--log-level overrides the file, and the default is info",
+        "--log-level overrides the log level in the cluster file, and the default is info",
         arguments: [
             (LogLevel?.none, LogLevel?.none, LogLevel.info), (nil, .debug, .debug),
             (.error, .debug, .error), (.error, nil, .error),
@@ -25,7 +25,7 @@ struct SettingsFilesTests {
         #expect(options.logLevel(under: configuration) == expected)
     }
 
-    @Test("reloading the file changes the level, unless --log-level was given")
+    @Test("reloading the cluster file changes the log level, unless --log-level was given")
     func readAgain() throws {
         let directory = try DaemonDirectory()
         let peers = #""peers":[{"id":1,"address":"127.0.0.1:1"}]"#
@@ -48,17 +48,20 @@ struct SettingsFilesTests {
         #expect(try level(nil, at: .debug) == [.info])
     }
 
-    /// The news of the next read, which begins at this time at the latest.
+    /// Advances the reader to this time, waits for the read to finish, and returns the files that
+    /// it reports.
     private func news(
         _ reader: inout SettingsReader, _ files: SettingsFiles, after seconds: Int64
     ) throws -> SettingsFiles.Contents? {
         let now = Instant.zero + .seconds(seconds)
-        if let news = reader.advance(files, at: now) { return news }
+        if let update = reader.advance(files, at: now) { return update }
         _ = try Poll.wait(for: [try #require(reader.descriptor)], until: .now + .seconds(20))
         return reader.advance(files, at: now)
     }
 
-    @Test("the watch reports a changed key file once, and SIGHUP reports both files")
+    @Test(
+        "polling reports a changed key file once, and a reload request reports both the cluster and key files"
+    )
     func watchedKeys() throws {
         let directory = try DaemonDirectory()
         func writeKey(_ digit: String) throws -> String {
@@ -80,7 +83,7 @@ struct SettingsFilesTests {
         #expect(try news(&reader, files, after: 3) == files.read())
     }
 
-    @Test("a file that hangs does not block the event loop, even after SIGHUP")
+    @Test("a cluster file whose read hangs does not block the event loop during a reload")
     func hangingFile() async {
         await #expect(processExitsWith: .success) { try SettingsFilesTests().readHangingFile() }
     }
@@ -94,7 +97,7 @@ struct SettingsFilesTests {
         let files = SettingsFiles(
             id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
             options: DaemonOptions(directory: "data", configurationPath: path))
-        // A pipe with a writer has no end, so its reader waits.
+        // A FIFO that has a writer never reaches end of file, so reading it blocks.
         let writer = unsafe open(path, O_RDWR | O_CLOEXEC)
         defer { close(writer) }
         var reader = SettingsReader()
@@ -103,7 +106,7 @@ struct SettingsFilesTests {
         for _ in 1...2 { #expect(reader.advance(files, at: .now) == nil) }
     }
 
-    @Test("A key file that cannot be read again is refused, with the reason")
+    @Test("if the key file cannot be read during a reload, the error names the file")
     func keys() throws {
         let options = DaemonOptions(directory: "data", keyFile: "/no/such/key")
         let files = SettingsFiles(

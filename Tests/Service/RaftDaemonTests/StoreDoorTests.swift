@@ -10,11 +10,11 @@ import Testing
 @testable import RaftService
 @testable import RaftServer
 
-@Suite("The guarded command's access to the store")
+@Suite("The service's access to the store through a Unix socket")
 struct StoreDoorTests {
     private static let patience = Duration.seconds(20)
 
-    /// The only peer of a cluster, which leads.
+    /// Returns the server of a single-peer cluster, after it has become leader.
     static func leader() -> ServiceServer<Store> {
         var generator = SplitMix64(seed: 3)
         var server = ServiceServer(
@@ -30,7 +30,7 @@ struct StoreDoorTests {
         return server
     }
 
-    /// The actions that allow a read.
+    /// Returns the actions with which the server allows the read with this ticket.
     static func allowing(_ ticket: UInt64) -> ServiceActions {
         var actions = ServiceActions()
         actions.responses = [ClientResponse(ticket: ticket, outcome: .readable)]
@@ -39,98 +39,104 @@ struct StoreDoorTests {
 
     private static func start(_ term: Term) -> [GuardOrder] { [.start(term, leaseUntil: .now)] }
 
-    @Test("A leadership has one socket, which closes when the next one begins or the peer follows")
+    @Test(
+        "the leader has one store socket per term, which closes when a new term begins or the peer steps down"
+    )
     func leadership() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", "\(directory.path):/no/such", 1)
-            var door = StoreSocketDriver(
+            var driver = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
-            let path = try #require(door.guardEnvironment(from: Environment())["RAFT_SOCKET"])
+            let path = try #require(driver.guardEnvironment(from: Environment())["RAFT_SOCKET"])
             #expect(path.hasPrefix("\(directory.path)/"))
             let leader = Self.leader()
             let term = Self.leader().node.durable.term
 
-            #expect(door.openIfNeeded(for: Self.start(term), at: .now) == [])
+            #expect(driver.openIfNeeded(for: Self.start(term), at: .now) == [])
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
-            // The command starts again in the same leadership.
-            #expect(door.openIfNeeded(for: Self.start(term), at: .now) == [])
+            // The service restarts in the same term.
+            #expect(driver.openIfNeeded(for: Self.start(term), at: .now) == [])
             var inputs: [ServiceInput] = []
             let end = Instant.now + Self.patience
-            while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
+            while inputs.isEmpty, Instant.now < end { inputs = driver.receive { _ in true } }
             guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
-            #expect(door.respondToClients(Self.allowing(ticket), of: leader) == [])
+            #expect(driver.respondToClients(Self.allowing(ticket), of: leader) == [])
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
-            #expect(door.descriptor != nil)
+            #expect(driver.descriptor != nil)
 
-            #expect(door.openIfNeeded(for: Self.start(Term(99)), at: .now) == [])
+            #expect(driver.openIfNeeded(for: Self.start(Term(99)), at: .now) == [])
             #expect(throws: SystemError.self) {
                 _ = try FileDescriptor(connectedTo: "\(path)/\(term)")
             }
             _ = try FileDescriptor(connectedTo: "\(path)/99")
-            #expect(door.respondToClients(ServiceActions(), of: Fixture.server(at: .zero)) == [])
-            #expect(door.descriptor == nil)
+            #expect(driver.respondToClients(ServiceActions(), of: Fixture.server(at: .zero)) == [])
+            #expect(driver.descriptor == nil)
             #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: "\(path)/99") }
-            door.close()
+            driver.close()
             #expect(throws: SystemError.self) { _ = try UnixSocketListener(at: "\(path)/1") }
         }
     }
 
     @Test(
-        "A removed socket is made again, with its directory; if that fails, the server is told once"
+        "a deleted store socket and its directory are recreated, and a failure to do so is reported once"
     )
     func removed() async {
         await #expect(processExitsWith: .success) {
             SignalPipe.ignoreBrokenPipes()
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
-            var door = StoreSocketDriver(
+            var driver = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
-            let path = try #require(door.guardEnvironment(from: Environment())["RAFT_SOCKET"])
-            func look(at second: Int) -> [ServiceInput] {
-                door.openIfNeeded(for: [], at: .zero + .seconds(second))
+            let path = try #require(driver.guardEnvironment(from: Environment())["RAFT_SOCKET"])
+            func check(at second: Int) -> [ServiceInput] {
+                driver.openIfNeeded(for: [], at: .zero + .seconds(second))
             }
-            #expect(door.problems == [])
-            #expect(door.openIfNeeded(for: Self.start(Term(1)), at: .zero) == [])
-            #expect(look(at: 1) == [])
+            #expect(driver.problems == [])
+            #expect(driver.openIfNeeded(for: Self.start(Term(1)), at: .zero) == [])
+            #expect(check(at: 1) == [])
             _ = unsafe unlink("\(path)/1")
-            #expect(look(at: 2) == [.socketRestored])
+            #expect(check(at: 2) == [.socketRestored])
             SocketDirectory(existing: path).remove()
             _ = unsafe symlink(directory.path, path)
-            #expect(look(at: 3) == [.socketFailed("mkdir \(path): File exists")])
-            #expect(look(at: 4) == [])
+            #expect(check(at: 3) == [.socketFailed("mkdir \(path): File exists")])
+            #expect(check(at: 4) == [])
             _ = unsafe unlink(path)
-            #expect(look(at: 5) == [.socketRestored])
+            #expect(check(at: 5) == [.socketRestored])
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/1")
             var inputs: [ServiceInput] = []
             let end = Instant.now + Self.patience
-            while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
+            while inputs.isEmpty, Instant.now < end { inputs = driver.receive { _ in true } }
             #expect(inputs.count == 1)
             _ = consume client
-            door.close()
+            driver.close()
         }
     }
 
-    @Test("The command learns which RAFT_CONFIG was passed on, and keeps its own runtime directory")
+    @Test(
+        "the service gets RAFT_CONFIG as RAFT_SOCKET_CONFIG, and RUNTIME_DIRECTORY without raftd's own directory"
+    )
     func environment() {
-        let door = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
+        let driver = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         let given = ["RAFT_CONFIG": "/a.json", "RUNTIME_DIRECTORY": "/run/app:/run/raft/a"]
-        #expect(door.guardEnvironment(from: Environment(given))["RAFT_SOCKET_CONFIG"] == "/a.json")
-        #expect(door.guardEnvironment(from: Environment(given))["RUNTIME_DIRECTORY"] == "/run/app")
-        #expect(door.guardEnvironment(from: Environment())["RAFT_SOCKET_CONFIG"] == "")
-    }
-
-    @Test("Without a command there is no socket, and an inherited RAFT_SOCKET is removed")
-    func withoutCommand() {
-        var door = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         #expect(
-            door.guardEnvironment(from: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
-        #expect(door.openIfNeeded(for: Self.start(Term(1)), at: .now) == [])
-        #expect(door.descriptor == nil)
-        #expect(door.problems.isEmpty)
+            driver.guardEnvironment(from: Environment(given))["RAFT_SOCKET_CONFIG"] == "/a.json")
+        #expect(
+            driver.guardEnvironment(from: Environment(given))["RUNTIME_DIRECTORY"] == "/run/app")
+        #expect(driver.guardEnvironment(from: Environment())["RAFT_SOCKET_CONFIG"] == "")
     }
 
-    /// A store after this many entries.
+    @Test("without a service, no store socket is opened, and an inherited RAFT_SOCKET is removed")
+    func withoutCommand() {
+        var driver = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
+        #expect(
+            driver.guardEnvironment(from: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
+        #expect(driver.openIfNeeded(for: Self.start(Term(1)), at: .now) == [])
+        #expect(driver.descriptor == nil)
+        #expect(driver.problems.isEmpty)
+    }
+
+    /// Returns a store to which this many entries have been applied.
     static func applier(_ count: UInt64) throws -> Applier {
         var applier = try #require(Applier(Store()))
         for index in 1...count {
@@ -139,7 +145,7 @@ struct StoreDoorTests {
         return applier
     }
 
-    @Test("Snapshots are taken in the background, and wake the event loop when they are done")
+    @Test("snapshots are taken in the background, and wake the event loop when they are done")
     func snapshots() throws {
         var jobs = BackgroundJobs<Applier, Snapshot> { $0.snapshot() }
         #expect(jobs.descriptor == nil)

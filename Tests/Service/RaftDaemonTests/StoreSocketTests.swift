@@ -9,7 +9,7 @@ import Testing
 @testable import RaftService
 @testable import RaftServer
 
-@Suite("The socket of a leadership")
+@Suite("The store's Unix socket for one leader's term")
 struct StoreSocketTests {
     /// Waits until the socket has received a request.
     private static func hear(_ socket: StoreSocket) throws -> [ServiceInput] {
@@ -22,7 +22,7 @@ struct StoreSocketTests {
         return []
     }
 
-    /// Allows a read of all keys, and makes the listing that the socket then asks for.
+    /// Allows a read of all keys, and builds the key listing that the socket then requests.
     private static func allow(
         _ ticket: UInt64, on socket: StoreSocket, from store: Store
     ) throws -> FinishedListing {
@@ -34,13 +34,14 @@ struct StoreSocketTests {
         return FinishedListing(request: request, json: request.json(from: store))
     }
 
-    /// The status line that a client receives.
+    /// Waits for a response, and returns its HTTP status line.
     static func status(_ client: borrowing FileDescriptor) throws -> String? {
         _ = try Poll.wait(for: [client.rawValue], until: .now + .seconds(20))
         guard case .bytes(let bytes) = try client.read(maximumBytes: 4_096) else { return nil }
         return String(String(decoding: bytes, as: UTF8.self).prefix { $0 != "\r\n" })
     }
 
+    /// Connects to the socket at this path, sends an HTTP request, and returns the connection.
     static func ask(
         _ line: String, fields: String = "", at path: String
     ) throws -> FileDescriptor {
@@ -69,7 +70,7 @@ struct StoreSocketTests {
         return received
     }
 
-    @Test("a read is answered only after the leader has confirmed it")
+    @Test("a read is answered only after the server has confirmed that the store may be read")
     func answer() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -83,7 +84,7 @@ struct StoreSocketTests {
         #expect(try Self.status(client) == "HTTP/1.1 404 Not Found")
     }
 
-    @Test("when the leadership ends, waiting clients are answered and the socket is removed")
+    @Test("when the peer stops leading, waiting clients get status 504, and the socket is removed")
     func end() throws {
         let directory = try DaemonDirectory()
         let path = directory.file("3")
@@ -100,7 +101,7 @@ struct StoreSocketTests {
     }
 
     @Test(
-        "a stranger gets 403 and no reset, whether it asks before or after it is accepted",
+        "an unauthorized client gets status 403 and no connection reset, whenever it sends its request",
         arguments: [true, false])
     func stranger(asksFirst: Bool) async {
         // A child that another test is starting would keep a closed connection open.
@@ -114,7 +115,8 @@ struct StoreSocketTests {
             #expect(try socket.receive(from: { _ in false }, at: .now) == [])
             if !asksFirst { #expect(try client.write(request) == .written(request.count)) }
             #expect(try Self.status(client) == "HTTP/1.1 403 Forbidden")
-            // The system's own call, because `FileDescriptor` takes a reset for the end.
+            // Call `read` directly, because `FileDescriptor` reports a reset as the end of the
+            // stream.
             var byte: UInt8 = 0
             let count = unsafe read(client.rawValue, &byte, 1)
             #expect(count == 0)
@@ -122,7 +124,7 @@ struct StoreSocketTests {
         }
     }
 
-    @Test("only the last 16 strangers stay connected, and only until the deadline")
+    @Test("at most the last 16 unauthorized clients stay connected, and only for five seconds")
     func manyStrangers() async {
         await #expect(processExitsWith: .success) {
             SignalPipe.ignoreBrokenPipes()
@@ -145,7 +147,7 @@ struct StoreSocketTests {
         }
     }
 
-    @Test("a listing is answered when the waiting room has made it")
+    @Test("a request to list the keys is answered only once the listing has been built")
     func listing() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -159,7 +161,7 @@ struct StoreSocketTests {
         #expect(try Self.status(client) == "HTTP/1.1 200 OK")
     }
 
-    @Test("A long answer arrives whole, and then the connection ends if the client asked for that")
+    @Test("a response of a megabyte arrives in full before 'Connection: close' ends the connection")
     func longAnswer() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -168,7 +170,7 @@ struct StoreSocketTests {
         guard case .read(let ticket)? = try Self.hear(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
-        // More than a socket holds.
+        // The response is larger than the socket's buffer.
         var store = Store()
         for index in UInt64(1)...20 {
             let key = try #require(StoreKey("\(index)"))
@@ -185,7 +187,9 @@ struct StoreSocketTests {
         #expect(answer.count { $0 == "x" } >= 1_000_000)
     }
 
-    @Test("Without a free descriptor, a client waits, and the event loop does not spin")
+    @Test(
+        "without a free file descriptor, a new client has to wait, and the event loop does not spin"
+    )
     func noDescriptor() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -204,7 +208,9 @@ struct StoreSocketTests {
         }
     }
 
-    @Test("A client that has closed its writing side gets its answer, and wakes no loop until then")
+    @Test(
+        "a client that has half-closed its connection gets its response, and the event loop does not spin"
+    )
     func halfClosed() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -221,21 +227,21 @@ struct StoreSocketTests {
         #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))
     }
 
-    @Test("A request that stays incomplete is answered with 408 at the deadline")
+    @Test("a request that stays incomplete is answered with status 408 at the deadline")
     func incomplete() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
         let client = try FileDescriptor(connectedTo: directory.file("3"))
         _ = try client.write(Array("GET /store/a HTTP/1.1\r\n".utf8)[...])
         let now = Instant.now
-        // One turn accepts the connection, and the next one reads from it.
+        // The first call accepts the connection, and the second reads from it.
         for _ in 1...2 { #expect(try socket.receive(from: { _ in true }, at: now) == []) }
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
         _ = try socket.receive(from: { _ in true }, at: try #require(socket.deadline))
         #expect(try Self.status(client) == "HTTP/1.1 408 Request Timeout")
     }
 
-    @Test("A client that leaves is forgotten, so that the event loop has nothing to wait for")
+    @Test("a client that disconnects is forgotten, so that the event loop has nothing to wait for")
     func leavingClient() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
