@@ -27,7 +27,7 @@ struct ListeningPlaceTests {
     }
 
     @Test(
-        "a peer listens only on its host name's address if its routes to the other peers use that address"
+        "if its host name resolves to the address that reaches the other peers, a peer listens only there"
     )
     func usual() {
         let addresses = Self.place(

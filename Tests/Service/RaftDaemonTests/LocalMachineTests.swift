@@ -274,7 +274,7 @@ struct LocalMachineTests {
     }
 
     @Test(
-        "if the file that lists the other peers repeatedly cannot be saved, the error is logged only once"
+        "repeated failures to save the list of known peers are logged only once"
     )
     func memory() async {
         await #expect(processExitsWith: .success) {

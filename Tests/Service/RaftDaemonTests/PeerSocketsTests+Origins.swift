@@ -48,7 +48,7 @@ extension PeerSocketsTests {
     }
 
     @Test(
-        "a reply comes from the address that the client sent to, even if another client has since used another"
+        "a reply comes from the address that the client sent to, even if a later client used another address"
     )
     func twoClients() throws {
         let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))

@@ -10,7 +10,7 @@ extension RealProcesses {
         static let hosts = ["127.0.0.1", "[::1]", "localhost"].filter(isOfThisMachine)
 
         @Test(
-            "peers with IPv4 addresses, IPv6 addresses or host names elect a leader, and fail over when it dies",
+            "peers with IPv4 addresses, IPv6 addresses or host names elect a leader, and replace a dead leader",
             arguments: hosts)
         func election(host: String) throws {
             var plan = ClusterPlan(raftd, peers: 3)
