@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("A peer that abstains")
+@Suite("A peer that abstains from elections")
 struct AbstentionTests {
     private func peer(that reason: Abstention) -> Scenario {
         var peer = Scenario(under: .of())
@@ -20,7 +20,9 @@ struct AbstentionTests {
         return peer
     }
 
-    @Test("names its reason, grants no vote, and asks for none", arguments: Abstention.allCases)
+    @Test(
+        "an abstaining peer reports its reason, and neither grants nor requests votes",
+        arguments: Abstention.allCases)
     func neitherVotesNorStands(_ reason: Abstention) {
         var peer = peer(that: reason)
         #expect(peer.node.abstention == reason)
@@ -34,7 +36,7 @@ struct AbstentionTests {
     }
 
     @Test(
-        "enters no candidate's term if its disk is to blame",
+        "a peer that abstains because of its disk ignores a vote request and does not adopt its term",
         arguments: [Abstention.damagedLog, .unwritableDisk, .unsavedMembershipRecord])
     func savesNothing(_ reason: Abstention) {
         var peer = peer(that: reason)

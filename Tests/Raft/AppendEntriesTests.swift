@@ -8,7 +8,7 @@ struct AppendRow: Sendable, CustomTestStringConvertible {
     var previous: LogPosition
     var entries: [Term] = []
     var commit: LogIndex = 0
-    /// The index from which the reply tells the leader to retry; `nil` on success.
+    /// The index from which the reply tells the leader to retry, or `nil` if the request succeeds.
     var conflict: LogIndex?
     var logAfter: [Term] = [1, 1, 2]
     var savedFrom: LogIndex?
@@ -96,7 +96,7 @@ struct AppendEntriesTests {
     }
 
     @Test(
-        "a refusal skips the conflicting term and at least 256 entries, but nothing committed",
+        "a rejection tells the leader to back up a whole term and at least 256 entries, but not past the commit index",
         arguments: [(10, 0, 344), (300, 0, 301), (10, 500, 501), (300, 599, 600)]
             as [(Int, UInt64, UInt64)])
     func hint(lastTermEntries: Int, committed: UInt64, conflict: UInt64) {
@@ -112,7 +112,7 @@ struct AppendEntriesTests {
         #expect(outcome.messages == follower.reply(refusal, to: 1))
     }
 
-    @Test("pitfall 11: the commit index never goes down")
+    @Test("pitfall 11: a follower's commit index never decreases")
     func commitNeverDown() {
         var follower = Scenario.waiting(log: Log(terms: [1, 1, 2]))
         follower.receive(.append(5, by: 1, after: .at(3, term: 2), commit: 3), from: 1)
@@ -124,7 +124,7 @@ struct AppendEntriesTests {
         }
     }
 
-    @Test("a message that would delete committed entries is ignored and gets no reply")
+    @Test("a follower ignores an AppendEntries that would delete committed entries")
     func contradictsCommitted() {
         var follower = Scenario.waiting(log: Log(terms: [1, 1, 2]))
         follower.receive(.append(5, by: 1, after: .at(3, term: 2), commit: 3), from: 1)
@@ -133,7 +133,7 @@ struct AppendEntriesTests {
         #expect(outcome == Outcome(observations: [.contradicted(by: 1, 5)]))
     }
 
-    @Test("a leader rejects an AppendEntries of its own term")
+    @Test("a leader ignores and reports an AppendEntries from another peer in its own term")
     func contradictsLeader() {
         var leader = Scenario.leading()
         let outcome = leader.receive(.append(5, by: 1), from: 1)
@@ -141,7 +141,7 @@ struct AppendEntriesTests {
         #expect(leader.node.isLeader)
     }
 
-    @Test("a follower rejects a second leader in the same term")
+    @Test("a follower ignores and reports a second leader in the same term")
     func secondLeader() {
         var follower = Scenario.waiting()
         follower.receive(.append(5, by: 1), from: 1)
@@ -165,7 +165,7 @@ struct AppendEntriesTests {
 }
 
 extension AppendRow {
-    /// The expected write: only the new entries.
+    /// The expected disk write, which contains only the new entries.
     var expectedSave: DurableChange? {
         guard let savedFrom else { return nil }
         let new = LogEntry.of(entries, after: previous.index).filter { $0.index >= savedFrom }

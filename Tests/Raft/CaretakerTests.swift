@@ -1,11 +1,11 @@
 import Raft
 import Testing
 
-@Suite("The peer with the newest log leads if nobody else can")
+@Suite("The peer with the newest log leads if no other peer can")
 struct CaretakerTests {
     private let log = Log(terms: [1, 2])
 
-    @Test("a peer that refuses a candidate with a stale log campaigns itself, in its turn")
+    @Test("a peer that refuses a candidate with an outdated log soon requests pre-votes itself")
     func standsInstead() {
         for message in [Message.vote(6, for: 2), .preVote(6, for: 2)] {
             var voter = Scenario.waiting(log: log)
@@ -17,14 +17,18 @@ struct CaretakerTests {
         }
     }
 
-    @Test("a peer that hears a leader does not campaign in place of a stale candidate")
+    @Test(
+        "a follower that still hears from its leader does not campaign in place of an outdated candidate"
+    )
     func leaderIsAlive() {
         var voter = Scenario.following(1, log: log)
         voter.receive(.preVote(6, for: 2), from: 2)
         #expect(voter.patience > .milliseconds(13))
     }
 
-    @Test("a witness or a drained peer also steps in, but holds no lease and hands over")
+    @Test(
+        "a witness or drained peer with the newest log becomes leader, but holds no lease and seeks a successor"
+    )
     func reluctant() throws {
         for isWitness in [true, false] {
             var peer = Scenario.waiting(priorities: isWitness ? [0: 0] : [:], log: log)
@@ -43,7 +47,9 @@ struct CaretakerTests {
         }
     }
 
-    @Test("dissertation §3.10: a hand-over \"fully updates the target's log\" first")
+    @Test(
+        "dissertation §3.10: a leader \"fully updates the target's log\" before it sends TimeoutNow"
+    )
     func bringsUpToDate() {
         var leader = Scenario.leading()
         func acknowledge(_ match: LogIndex) -> [String] {
@@ -57,7 +63,9 @@ struct CaretakerTests {
         #expect(acknowledge(1) == ["timeoutNow5"])
     }
 
-    @Test("a voter trusts the remaining lease time that a candidate relays")
+    @Test(
+        "a voter trusts the remaining lease time that a candidate passes on in a leadership transfer"
+    )
     func toldLease() {
         var voter = Scenario.following(1)
         let request = RequestVote(
@@ -69,7 +77,9 @@ struct CaretakerTests {
 
 @Suite("Dissertation §6.4: reads see everything that was acknowledged before them")
 struct ReadTests {
-    @Test("a leader with a lease reads at once, but only after committing an entry of its term")
+    @Test(
+        "a leader with a lease serves reads at once, but only after committing an entry of its term"
+    )
     func lease() {
         var leader = Scenario.leading(log: Log(terms: [1]))
         leader.now = leader.now + .milliseconds(400)
@@ -81,7 +91,9 @@ struct ReadTests {
         #expect(leader.node.mayRead(askedAt: leader.now, at: leader.now))
     }
 
-    @Test("without a lease, a read waits for a new round and for earlier leases to expire")
+    @Test(
+        "without a lease, a read waits for a new round of heartbeats and for earlier leases to expire"
+    )
     func round() {
         var leader = Scenario.leading()
         answer(0, &leader)

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// Whole clusters in the situations that etcd-io/raft tests its replication with.
+/// These tests run whole clusters through the scenarios that etcd-io/raft uses to test replication.
 @Suite("A follower catches up with its leader")
 struct CatchUpTests {
     private var cluster = Cluster(3)
@@ -14,14 +14,14 @@ struct CatchUpTests {
         propose(1)
     }
 
-    /// Proposes commands that fill a datagram each, and lets ten round trips pass.
+    /// Proposes commands that each fill a datagram, and lets ten round trips pass.
     private mutating func propose(_ count: Int) {
         let commands = Array(repeating: [UInt8](repeating: 7, count: 300), count: count)
         cluster.handle(.proposedTogether(commands), at: leader)
         cluster.run(for: .milliseconds(10))
     }
 
-    /// Lets the leader replace its whole log by a snapshot of several pieces.
+    /// Makes the leader replace its whole log with a snapshot that is sent in several pieces.
     private mutating func compact() -> Snapshot {
         let last = cluster[leader].log.last
         let snapshot = Snapshot(
@@ -30,7 +30,8 @@ struct CatchUpTests {
         return snapshot
     }
 
-    /// Cuts the follower off for so long that the leader keeps no entries for it.
+    /// Disconnects the slow follower for so long that the leader keeps no entries for it, and
+    /// returns the leader's snapshot.
     private mutating func leaveBehindSnapshot() -> Snapshot {
         cluster.cut(slow, cluster.others(than: slow))
         propose(5)
@@ -38,7 +39,8 @@ struct CatchUpTests {
         return compact()
     }
 
-    /// Heals the network, and expects the follower to commit this entry without another election.
+    /// Heals the network, and expects the slow follower to commit up to `index` without another
+    /// election.
     private mutating func expectCatchUp(to index: LogIndex) {
         cluster.cut = []
         cluster.run(for: .milliseconds(320))
@@ -81,7 +83,9 @@ struct CatchUpTests {
         #expect(cluster[slow].node?.commitIndex == 1)
     }
 
-    @Test("a follower that is down costs only heartbeats, and gets everything when it is back")
+    @Test(
+        "a leader sends only heartbeats to a follower that is down, and catches the follower up when it returns"
+    )
     mutating func paused() {
         cluster.unplug(slow)
         propose(200)
@@ -93,7 +97,9 @@ struct CatchUpTests {
         expectCatchUp(to: 201)
     }
 
-    @Test("a follower that has just missed some entries gets them, and not the new snapshot")
+    @Test(
+        "a follower that has only just missed some entries receives them instead of the leader's new snapshot"
+    )
     mutating func slowAfterCompaction() {
         cluster.cut(slow, [leader])
         propose(5)
@@ -102,7 +108,9 @@ struct CatchUpTests {
         #expect(cluster[slow].node?.snapshot == nil)
     }
 
-    @Test("a follower that was away gets the snapshot, and then the entries after it")
+    @Test(
+        "a follower that was disconnected for long receives the snapshot, and then the entries after it"
+    )
     mutating func behindSnapshot() {
         let snapshot = leaveBehindSnapshot()
         propose(3)
@@ -111,7 +119,7 @@ struct CatchUpTests {
     }
 
     @Test(
-        "replication goes on if the reply to a snapshot is lost, even behind a newer snapshot",
+        "a follower catches up although its reply to a snapshot is lost, even if the leader compacts again",
         arguments: [false, true])
     mutating func lostReply(isOvertaken: Bool) {
         var snapshot = leaveBehindSnapshot()
@@ -131,7 +139,9 @@ struct CatchUpTests {
         #expect(cluster[slow].node?.snapshot == snapshot)
     }
 
-    @Test("the followers' disks commit an entry while the leader's own write hangs")
+    @Test(
+        "an entry is committed once both followers have saved it, even while the leader's own write hangs"
+    )
     mutating func leaderStalls() {
         cluster.flush = .seconds(2) ... .seconds(2)
         cluster.handle(.proposed(command: [2]), at: leader)

@@ -2,10 +2,10 @@ import Testing
 
 @testable import Raft
 
-@Suite("What a peer remembers of the others")
+@Suite("What a peer remembers about the other peers")
 struct ClusterMemoryTests {
     @Test(
-        "a set of peers is in doubt if its ids differ by more than one",
+        "the configured members mismatch the remembered members if they differ by more than one peer",
         arguments: [
             ([], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3, 4], nil),
             ([1, 2, 3, 4], [1, 2, 3], nil), ([1, 2], [1], nil),
@@ -16,12 +16,14 @@ struct ClusterMemoryTests {
             ([1, 2, 3, 4, 5], [1, 2], .resolvedByLeader), ([1, 2, 3], [1], .resolvedByLeader),
             ([1], [2], .resolvedByLeader),
         ] as [([UInt64], [UInt64], MembershipMismatch?)])
-    func members(_ known: [UInt64], _ configured: [UInt64], _ doubt: MembershipMismatch?) {
+    func members(_ known: [UInt64], _ configured: [UInt64], _ mismatch: MembershipMismatch?) {
         let memory = ClusterMemory(members: known.map { NodeID($0) })
-        #expect(memory.mismatch(with: Membership(configured.map { NodeID($0) })) == doubt)
+        #expect(memory.mismatch(with: Membership(configured.map { NodeID($0) })) == mismatch)
     }
 
-    @Test("the latest term of each peer is kept, and a peer that left is forgotten")
+    @Test(
+        "a peer remembers the latest term in which each member replied, and forgets members that have left"
+    )
     func terms() {
         var memory = ClusterMemory()
         let areLater = [(NodeID(2), Term(4)), (2, 3), (2, 4), (3, 4)].map { peer, term in
@@ -35,7 +37,9 @@ struct ClusterMemoryTests {
         #expect(memory.members == [1, 2])
     }
 
-    @Test("a second leadership in one term is reported once, even if the peer is the same")
+    @Test(
+        "a second leader in the same term is reported once, even if it has the same id as the first"
+    )
     func leaderships() {
         let second: UInt64 = 1_000_000
         var memory = ClusterMemory()
@@ -52,7 +56,7 @@ struct ClusterMemoryTests {
         #expect(memory.recordLeadership(.init(of: 3, in: 8, sequence: 0)) == nil)
     }
 
-    @Test("the sequence numbers of one leadership can wrap around")
+    @Test("a leader whose sequence numbers wrap around is not mistaken for a second leader")
     func wrapsAround() {
         var memory = ClusterMemory()
         #expect(memory.recordLeadership(.init(of: 2, in: 7, sequence: 1 << 53 - 10)) == nil)

@@ -6,7 +6,9 @@ import Testing
 @Suite(
     "§5.4.2 \"Only log entries from the leader's current term are committed by counting replicas\"")
 struct CommitTests {
-    @Test("a command is appended, saved, sent at once, and resent with the next heartbeat")
+    @Test(
+        "a leader appends, saves and sends a command at once, and resends it with the next heartbeat"
+    )
     func proposal() {
         var leader = Scenario.leading()
         answerRound(of: &leader, by: [1, 2])
@@ -39,7 +41,7 @@ struct CommitTests {
         #expect(leader.waitForDeadline().messages(to: 1).map(\.withoutRoundTrip) == [request])
     }
 
-    @Test("pitfall 11: an entry of an earlier term is not committed by counting")
+    @Test("pitfall 11: a leader does not commit an entry of an earlier term by counting replicas")
     func earlierTerm() {
         var leader = Scenario.leading(log: Log(terms: [1, 2, 4]))
         #expect(leader.receive(.appended(true, 5), from: 1) == .nothing)
@@ -52,7 +54,7 @@ struct CommitTests {
         #expect(outcome.committed == leader.node.log.entries)
     }
 
-    @Test("a refusal commits nothing")
+    @Test("a rejected AppendEntries does not count toward committing an entry")
     func refusal() {
         var leader = Scenario.leading()
         answerRound(of: &leader, by: [1, 2])
@@ -62,7 +64,7 @@ struct CommitTests {
         #expect(leader.node.commitIndex == 0)
     }
 
-    @Test("an acknowledgement of a heartbeat from before the command commits nothing")
+    @Test("a reply to a heartbeat that was sent before a command does not commit the command")
     func earlierHeartbeat() {
         var leader = Scenario.leading()
         leader.step(.proposed(command: [7]))
@@ -70,7 +72,7 @@ struct CommitTests {
         #expect(leader.node.commitIndex == 0)
     }
 
-    @Test("a leader that is a majority by itself commits at once")
+    @Test("the leader of a single-peer cluster commits a command at once")
     func alone() {
         var leader = Scenario(peers: [0])
         leader.waitForDeadline()
@@ -79,7 +81,7 @@ struct CommitTests {
         #expect(outcome.committed == [LogEntry(term: 6, index: 1, command: [7])])
     }
 
-    @Test("each committed entry is handed out once, by leader and follower, in order")
+    @Test("a follower delivers each committed entry exactly once, in order")
     func handedOut() {
         let log = LogEntry.of([5, 5, 5], after: 0)
         var follower = Scenario.following(1)
@@ -91,7 +93,7 @@ struct CommitTests {
         #expect(follower.receive(all, from: 1).committed == [log[1], log[2]])
     }
 
-    @Test("two of four peers are not a majority: one acknowledgement commits nothing")
+    @Test("in a cluster of four, an entry is committed by three peers but not by two")
     func evenNumber() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3])
         answerRound(of: &leader, by: [1, 2, 3])
@@ -103,7 +105,7 @@ struct CommitTests {
     }
 
     @Test(
-        "an accepted command is sent in the next round, even at the maximum size",
+        "a leader sends a command with the next heartbeat even if the command has the maximum size",
         arguments: [448, 462])
     func longest(_ bytes: Int) {
         var leader = Scenario.leading()

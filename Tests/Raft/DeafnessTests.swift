@@ -1,10 +1,11 @@
 import Raft
 import Testing
 
-/// The leader receives nothing, but its own messages might still arrive.
-@Suite("A deaf leader hands over to a follower that might still hear it")
+/// A *deaf* leader receives nothing, although its own messages might still arrive.
+@Suite("A leader that receives nothing hands over to a follower that might still hear it")
 struct DeafnessTests {
-    /// A leader whose heartbeat these peers have just answered, a moment later.
+    /// Returns a leader whose heartbeat the `live` peers have just answered, after the given
+    /// round-trip time.
     private func leader(
         _ peers: [NodeID] = [0, 1, 2], answeredBy live: [NodeID] = [1, 2],
         timing: Timing = Timing(), roundTrip: Duration = .zero
@@ -32,14 +33,18 @@ struct DeafnessTests {
         node.node.preferredSuccession(at: node.now, isPreempting: false)
     }
 
-    @Test("after a lease period of silence, a leader probes its followers 4 times, 20 ms apart")
+    @Test(
+        "a leader that receives nothing for a whole lease period probes its followers 4 times, 20 ms apart"
+    )
     func asks() {
         var node = leader()
         #expect(probes(&node, for: .milliseconds(600)) == [297, 317, 337, 357])
         #expect(node.node.isLeader)
     }
 
-    @Test("if no probe is answered, the leader picks the best of the followers it heard last")
+    @Test(
+        "if no follower answers its probes, a leader hands over to one of the followers that replied last"
+    )
     func handsOver() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 3, 4])
         _ = probes(&node, for: .milliseconds(376))
@@ -47,10 +52,10 @@ struct DeafnessTests {
         _ = probes(&node, for: .milliseconds(1))
         #expect(succession(node)?.successor == 2)
         #expect(succession(node)?.reason == .deaf)
-        let order = node.step(.transferRequested(to: 2))
+        let transfer = node.step(.transferRequested(to: 2))
         var expected = TimeoutNow(term: 5, leader: 0, lease: .zero)
         expected.isLeaderDeaf = true
-        #expect(order.messages(to: 2) == [.timeoutNow(expected)])
+        #expect(transfer.messages(to: 2) == [.timeoutNow(expected)])
         // The leader would not hear the first successor campaign, and two could split the vote.
         let end = node.now + .milliseconds(200)
         while node.now < end {
@@ -59,16 +64,20 @@ struct DeafnessTests {
         }
     }
 
-    @Test("the successor of a deaf leader does not call its election a hand-over")
+    @Test(
+        "a successor reports the cause `deposed` if the old leader handed over because it received nothing"
+    )
     func cause() {
-        var order = TimeoutNow(term: 5, leader: 1, lease: .zero)
-        order.isLeaderDeaf = true
+        var request = TimeoutNow(term: 5, leader: 1, lease: .zero)
+        request.isLeaderDeaf = true
         var follower = Scenario.following(1)
-        let outcome = follower.receive(.timeoutNow(order), from: 1)
+        let outcome = follower.receive(.timeoutNow(request), from: 1)
         #expect(outcome.observations == [.electionStarted(6, .deposed)])
     }
 
-    @Test("the leader skips a follower that stopped answering before the others")
+    @Test(
+        "a leader that receives nothing does not hand over to a follower that fell silent before the rest"
+    )
     func passesOverTheDead() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 3, 4])
         for _ in 1...2 {
@@ -83,7 +92,9 @@ struct DeafnessTests {
         if case .timeoutNow = envelope.message { true } else { false }
     }
 
-    @Test("the leader does not hand over if the followers it heard last are not a majority")
+    @Test(
+        "a leader that receives nothing does not hand over unless its last active followers form a majority"
+    )
     func tooFew() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 4])
         _ = probes(&node, for: .milliseconds(500))
@@ -93,7 +104,8 @@ struct DeafnessTests {
         #expect(succession(alone) == nil)
     }
 
-    @Test("a reply, a probe, a pre-vote or a refused datagram shows that the leader is not deaf")
+    @Test(
+        "any incoming message or connection-refused error shows a leader that it can still receive")
     func hears() {
         let signs: [Event] = [
             .received(.told(5), from: 1, sequence: 0), .received(.probe(5), from: 1, sequence: 0),
@@ -109,7 +121,9 @@ struct DeafnessTests {
         }
     }
 
-    @Test("a leader that hears a follower again is no longer deaf and regains its lease")
+    @Test(
+        "a leader that starts receiving replies again stops seeking a successor and regains its lease"
+    )
     func recovers() {
         var node = leader()
         _ = probes(&node, for: .milliseconds(400))
@@ -121,7 +135,9 @@ struct DeafnessTests {
         #expect(node.node.lease(at: node.now) != nil)
     }
 
-    @Test("distant followers get a round trip plus an eighth to answer the last probe")
+    @Test(
+        "a leader waits 9/8 of a round trip after its last probe before it concludes that it cannot receive"
+    )
     func distance() {
         var node = leader(roundTrip: .milliseconds(80))
         #expect(probes(&node, for: .milliseconds(446)) == [297, 317, 337, 357])
@@ -130,7 +146,9 @@ struct DeafnessTests {
         #expect(succession(node)?.reason == .deaf)
     }
 
-    @Test("a leader that resumes after a pause probes before it considers itself deaf")
+    @Test(
+        "a leader that was suspended probes its followers before it concludes that it cannot receive"
+    )
     func stopped() {
         var node = leader()
         node.now = node.now + .milliseconds(550)
@@ -147,7 +165,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "the peers that hear each other elect the deaf leader's successor",
+        "a leader that stops receiving hands over, and the remaining peers elect its successor within 5 ms",
         arguments: UInt64(1)...5)
     func successor(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)

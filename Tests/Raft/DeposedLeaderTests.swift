@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("A leader that a later term deposes is replaced at once")
+@Suite("A leader that is deposed by a later term is replaced at once")
 struct DeposedLeaderTests {
     @Test("a deposed leader that still had a majority requests pre-votes at once")
     func leader() {
@@ -16,7 +16,9 @@ struct DeposedLeaderTests {
         #expect(leader.waitForDeadline().observations == [.preVoteStarted(9, .deposed)])
     }
 
-    @Test("a deposed leader without recent replies from a majority waits for a normal timeout")
+    @Test(
+        "a deposed leader without recent replies from a majority waits for a normal election timeout"
+    )
     func withoutQuorum() {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
@@ -38,7 +40,7 @@ struct DeposedLeaderTests {
         }
     }
 
-    @Test("a follower grants its own leader a pre-vote and a vote at once")
+    @Test("a follower grants its current leader a pre-vote and a vote for a later term at once")
     func voter() {
         var voter = Scenario.following(1)
         let preVote = voter.receive(.preVote(9, for: 1), from: 1)
@@ -49,7 +51,9 @@ struct DeposedLeaderTests {
         #expect(vote.messages == voter.reply(.voted(true, 9), to: 1))
     }
 
-    @Test("a follower whose leader replies as a non-leader in a later term campaigns in its turn")
+    @Test(
+        "a follower campaigns early if its leader replies from a later term that it no longer leads"
+    )
     func follower() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.told(8), from: 1)
@@ -57,7 +61,9 @@ struct DeposedLeaderTests {
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(9, .deposed)])
     }
 
-    @Test("a follower waits an extra round trip in case its leader has handed over")
+    @Test(
+        "a follower waits an extra round trip before replacing a deposed leader, which may have handed over"
+    )
     func handedOver() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(80)), from: 1)
@@ -80,7 +86,9 @@ struct DeposedLeaderTests {
         }
     }
 
-    @Test("a follower does not campaign early if it has voted in the meantime")
+    @Test(
+        "a follower does not campaign early to replace a deposed leader if it has voted in the new term"
+    )
     func voted() {
         var follower = Scenario.following(1, timing: Timing())
         let asked = follower.now
@@ -90,7 +98,9 @@ struct DeposedLeaderTests {
         #expect(follower.patience > .milliseconds(200))
     }
 
-    @Test("a follower does not campaign early if it has heard the next leader in the meantime")
+    @Test(
+        "a follower does not campaign early to replace a deposed leader if it has heard from the new leader"
+    )
     func succeeded() {
         var follower = Scenario.following(1, timing: Timing())
         let asked = follower.now
@@ -100,7 +110,9 @@ struct DeposedLeaderTests {
         #expect(follower.patience > .milliseconds(100))
     }
 
-    @Test("in a cluster of five, a peer that returns with a higher term costs a few round trips")
+    @Test(
+        "when a peer returns with a higher term, a new leader is elected within about one heartbeat interval"
+    )
     func returning() throws {
         for seed in UInt64(1)...20 {
             var cluster = Cluster(5, seed: seed)
@@ -112,7 +124,8 @@ struct DeposedLeaderTests {
             cluster.start(stray)
             let began = cluster.now
             cluster.run(until: began + .seconds(5)) { $0.elections == 2 }
-            // At most a heartbeat until the leader hears of it, and then two rounds of votes.
+            // It takes at most one heartbeat for the leader to learn the term, and then two rounds
+            // of votes.
             #expect(cluster.now - began < .milliseconds(102 + 10))
         }
     }

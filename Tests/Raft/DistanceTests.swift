@@ -4,11 +4,12 @@ import Testing
 
 @Suite("Pitfall 47: a failover takes one election at any latency")
 struct DistanceTests {
-    /// One way, in microseconds.
+    /// The one-way delays to test, in microseconds.
     static let delays = [50, 5_000, 10_000, 25_000, 50_000, 100_000]
 
     @Test(
-        "a leader whose process is gone is replaced in one election", .long, arguments: [3, 5, 7],
+        "a leader whose process is killed is replaced in one election at any network latency",
+        .long, arguments: [3, 5, 7],
         delays)
     func killed(_ count: Int, delay: Int) throws {
         for seed in UInt64(1)...4 {
@@ -23,7 +24,9 @@ struct DistanceTests {
         }
     }
 
-    @Test("a first start takes one election", arguments: [3, 5, 7], delays)
+    @Test(
+        "a new cluster elects its first leader in one election at any network latency",
+        arguments: [3, 5, 7], delays)
     func firstStart(_ count: Int, delay: Int) throws {
         var cluster = Cluster(count, restoring: .empty, delay: .microseconds(delay))
         _ = try cluster.elect()
@@ -32,7 +35,7 @@ struct DistanceTests {
     }
 
     @Test(
-        "the recommended timeout lets a lease survive two lost rounds, up to the maximum",
+        "the recommended election timeout lets a lease survive two lost heartbeats, up to the maximum timeout",
         arguments: [
             (0, 300, 600), (150, 750, 1_500), (250, 1_050, 2_100), (251, 1_060, 2_120),
             (1_000, 3_300, 5_000), (1_010, 3_330, 5_000), (2_897, 3_330, 5_000),
@@ -43,14 +46,18 @@ struct DistanceTests {
         #expect(Timing(electionTimeout: timeout).fits(roundTrip: .milliseconds(roundTrip)))
     }
 
-    @Test("no timing fits a round trip of 2,898 ms, and the default fits up to 170 ms")
+    @Test(
+        "the default timeout supports round trips of up to 170 ms, and no timeout supports 2,898 ms"
+    )
     func tooFar() {
         #expect(Timing().electionTimeout(forRoundTrip: .milliseconds(2_898)) == nil)
         #expect(Timing().fits(roundTrip: .milliseconds(170)))
         #expect(!Timing().fits(roundTrip: .milliseconds(171)))
     }
 
-    @Test("the lease's notice period counts as extra round-trip time")
+    @Test(
+        "the time reserved for stopping the service before a lease expires counts as extra round-trip time"
+    )
     func notice() {
         var timing = Timing()
         timing.leaseNotice = .milliseconds(110)
@@ -61,34 +68,38 @@ struct DistanceTests {
                 == .milliseconds(680) ... .milliseconds(1_360))
     }
 
-    @Test("a leader tells each follower the slowest recent round trip, and slowly forgets it")
+    @Test("a leader sends each follower its slowest recent round-trip time, which decays slowly")
     func told() {
         var leader = Scenario.leading()
-        for (duration, told) in [(32, 32), (0, 31), (40, 40)] as [(Int, Int)] {
+        for (duration, reported) in [(32, 32), (0, 31), (40, 40)] as [(Int, Int)] {
             let asked = leader.now
             leader.now = asked + .milliseconds(duration)
             leader.receive(.appended(true, 5), from: 1, asked: asked)
             let messages = leader.waitForDeadline().messages
             let expected = [1, 2].map { peer in
                 Message.append(
-                    5, by: 0, cause: .timeout, roundTrip: peer == 1 ? .milliseconds(told) : nil)
+                    5, by: 0, cause: .timeout, roundTrip: peer == 1 ? .milliseconds(reported) : nil)
             }
             #expect(messages.map(\.message) == expected)
         }
     }
 
-    @Test("a burst of a hundred fast replies does not hide a slow one")
+    @Test(
+        "a burst of a hundred fast replies does not erase a slow reply from the round-trip estimate"
+    )
     func busy() {
         var leader = Scenario.leading()
         let asked = leader.now
         leader.now = asked + .milliseconds(32)
         leader.receive(.appended(true, 5), from: 1, asked: asked)
         for _ in 1...100 { leader.receive(.appended(true, 5), from: 1, asked: leader.now) }
-        let told = Message.append(5, by: 0, cause: .timeout, roundTrip: .microseconds(31_680))
-        #expect(leader.waitForDeadline().messages.contains { $0.message == told })
+        let heartbeat = Message.append(5, by: 0, cause: .timeout, roundTrip: .microseconds(31_680))
+        #expect(leader.waitForDeadline().messages.contains { $0.message == heartbeat })
     }
 
-    @Test("a follower does not trust an implausibly long round trip")
+    @Test(
+        "an implausibly long round-trip time from the leader delays a follower by at most one election timeout"
+    )
     func absurd() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .seconds(86_400)), from: 1)

@@ -3,7 +3,8 @@ import Testing
 
 @Suite("A peer does not vote if its configuration might be stale or its disk was rolled back")
 struct DoubtTests {
-    /// One of five peers, which remembers term 5 and last followed under a different membership.
+    /// Returns one of five peers, in term 5, that has stopped voting because it remembers other
+    /// members than its cluster file lists.
     private func doubting(_ state: DurableState = .remembering(5, vote: 2)) -> Scenario {
         var peer = Scenario(peers: [0, 1, 2, 3, 4], restoring: state)
         peer.doubtMembers()
@@ -11,7 +12,9 @@ struct DoubtTests {
         return peer
     }
 
-    @Test("a peer in doubt refuses votes, does not campaign, and reports which peers it awaits")
+    @Test(
+        "a peer whose member list may be outdated neither votes nor campaigns, and reports the peers it awaits"
+    )
     func waits() {
         var peer = doubting()
         #expect(!peer.node.mayVote)
@@ -23,7 +26,7 @@ struct DoubtTests {
         #expect(observations == [.votingRightsAwaited([1, 2, 3, 4])])
     }
 
-    @Test("a leader's heartbeat ends the doubt: the peer acknowledges it and votes again")
+    @Test("a peer whose member list may be outdated votes again after a heartbeat from a leader")
     func hearsLeader() {
         var peer = doubting()
         let heartbeat = peer.receive(.append(6, by: 1), from: 1)
@@ -34,7 +37,7 @@ struct DoubtTests {
             peer.receive(.vote(7, for: 2), from: 2).messages == peer.reply(.voted(true, 7), to: 2))
     }
 
-    @Test("nobody can count on the vote of a follower until it has the entries that it demands")
+    @Test("a follower that has lost entries does not count as a full voter until it has them back")
     func demandsEntries() {
         let entry = LogEntry(term: 5, index: LogIndex(1), command: [1])
         let rights = VotingRights(floor: 5, log: entry.position)
@@ -48,21 +51,26 @@ struct DoubtTests {
         #expect(peer.node.hasFullVote)
     }
 
-    @Test("a leader's reply to a probe ends the doubt")
+    @Test(
+        "a peer whose member list may be outdated votes again after a leader replies to its probe")
     func hearsProbedLeader() {
         var peer = doubting()
         peer.receive(.told(6, isLeader: true), from: 1)
         #expect(peer.node.mayVote)
     }
 
-    @Test("the heartbeat of an earlier term proves nothing")
+    @Test(
+        "a peer whose member list may be outdated does not resume voting after a heartbeat from an earlier term"
+    )
     func oldLeader() {
         var peer = doubting()
         peer.receive(.append(4, by: 1), from: 1)
         #expect(!peer.node.mayVote)
     }
 
-    @Test("once all others reply, the peer votes only above their terms and not for an older log")
+    @Test(
+        "once all peers have replied, a peer resumes voting, but only above their terms and not for an older log"
+    )
     func everybodyAnswers() {
         var peer = doubting()
         for other: NodeID in [1, 2, 3] { peer.receive(.told(5), from: other) }
@@ -77,7 +85,9 @@ struct DoubtTests {
                 == .voteRefused(1, 9, .logBehind(.at(2, term: 7))))
     }
 
-    @Test("if a majority could exist elsewhere, replies from all other peers are not enough")
+    @Test(
+        "if the members dropped from its list could form a majority, a peer votes only after hearing a leader"
+    )
     func outvoted() {
         var peer = Scenario(restoring: .remembering(5))
         peer.doubtMembers(.resolvedByLeader)
@@ -87,7 +97,7 @@ struct DoubtTests {
         #expect(peer.node.mayVote)
     }
 
-    @Test("a cluster that shrank to one peer waits for the operator to vouch for it")
+    @Test("a peer whose member list shrank to itself leads only after the operator vouches for it")
     func alone() {
         var peer = Scenario(peers: [0], restoring: .remembering(5))
         peer.doubtMembers(.resolvedByLeader)
@@ -98,7 +108,9 @@ struct DoubtTests {
         )
     }
 
-    @Test("a peer that the operator vouches for keeps its vote and may vote again")
+    @Test(
+        "a peer that the operator vouches for may vote again, and keeps the vote that it has already cast"
+    )
     func vouched() {
         var peer = doubting()
         #expect(peer.step(.firstRunVouched).observations == [.votingRightsVouched])
@@ -106,7 +118,9 @@ struct DoubtTests {
         #expect(peer.node.mayVote)
     }
 
-    @Test("doubt about the membership does not keep an empty peer from bootstrapping")
+    @Test(
+        "a possibly outdated member list does not keep a peer with an empty disk from bootstrapping"
+    )
     func empty() {
         var peer = Scenario.recovering()
         peer.doubtMembers()

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("A peer that gave up leadership does not campaign for a while")
 struct ElectionCooldownTests {
-    @Test("a peer campaigns after its cooldown ends, and not before")
+    @Test("a peer does not campaign until its election cooldown has ended")
     func coolsDown() {
         var node = Scenario.following(0, 1)
         let start = node.now
@@ -18,7 +18,7 @@ struct ElectionCooldownTests {
         }
     }
 
-    @Test("a shorter cooldown does not cancel a longer one, but a hand-over overrides it")
+    @Test("a shorter cooldown does not cancel a longer cooldown, but a TimeoutNow overrides it")
     func wishes() {
         var node = Scenario.following(0, 1)
         let start = node.now

@@ -5,11 +5,13 @@ import Testing
 /// election timer, send RequestVote RPCs to all other servers" (Figure 2, Candidates).
 @Suite("§5.2 Leader election: candidates")
 struct ElectionTests {
-    /// The candidate, then the four others; the candidate is peer 0 in only one case.
+    /// Lists of five peers with the candidate first.
+    ///
+    /// The candidate is peer 0 in only one list.
     static let casts: [[NodeID]] = [[0, 1, 2, 3, 4], [3, 0, 1, 2, 4]]
 
     @Test(
-        "a candidate enters the next term, votes for itself, saves both, and asks everybody",
+        "a new candidate increments its term, saves a vote for itself, and requests votes from all peers",
         arguments: casts)
     func start(_ peers: [NodeID]) {
         var node = Scenario.asking(peers[0], peers: peers)
@@ -36,14 +38,16 @@ struct ElectionTests {
         #expect(node.node.leader == peers[0])
     }
 
-    @Test("pitfall 5: a grant that arrives three times is one vote", arguments: casts)
+    @Test(
+        "pitfall 5: a candidate counts a vote once even if the reply arrives three times",
+        arguments: casts)
     func duplicates(_ peers: [NodeID]) {
         var node = Scenario.standing(peers[0], peers: peers)
         for _ in 1...3 { #expect(node.receive(.voted(true, 5), from: peers[1]) == .nothing) }
         #expect(node.node.state == .candidate)
     }
 
-    @Test("pitfall 6: a grant of an earlier term is not counted", arguments: casts)
+    @Test("pitfall 6: a candidate does not count a vote from an earlier term", arguments: casts)
     func lateGrant(_ peers: [NodeID]) {
         var node = Scenario.standing(peers[0], peers: peers)
         node.receive(.voted(true, 5), from: peers[1])
@@ -107,7 +111,7 @@ struct ElectionTests {
         #expect(node.node.state == .candidate)
     }
 
-    @Test("a candidate whose timer fires asks for pre-votes, then holds a new election")
+    @Test("a candidate whose election times out requests pre-votes, and then starts a new election")
     func again() {
         var node = Scenario.standing()
         node.now = node.now + .seconds(5)
@@ -119,7 +123,9 @@ struct ElectionTests {
         #expect(elected.observations == [.electionStarted(6, .timeout)])
     }
 
-    @Test("a cluster of one wins at once, and sends nothing", arguments: [NodeID(0), 3])
+    @Test(
+        "the only peer of a cluster wins its election at once, without sending a message",
+        arguments: [NodeID(0), 3])
     func alone(_ id: NodeID) {
         var node = Scenario(id, peers: [id])
         let outcome = node.waitForDeadline()
@@ -132,7 +138,8 @@ struct ElectionTests {
             ])
     }
 
-    @Test("nobody campaigns beyond the last term", arguments: [NodeID(0), 3])
+    @Test(
+        "a peer in the highest possible term never starts an election", arguments: [NodeID(0), 3])
     func lastTerm(_ id: NodeID) {
         for peers in [[id], [id, 1, 2]] {
             var node = Scenario.waiting(id, peers: peers, term: .last)

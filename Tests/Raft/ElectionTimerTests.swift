@@ -1,10 +1,10 @@
 import Raft
 import Testing
 
-/// "If election timeout elapses without receiving AppendEntries RPC from current leader or
-/// granting vote to candidate: convert to candidate" (Figure 2, Followers).
+/// "If election timeout elapses without receiving AppendEntries RPC from current leader or granting
+/// vote to candidate: convert to candidate" (Figure 2, Followers).
 ///
-/// Without probes a follower's deadline is its election timer and nothing else.
+/// These tests run without probes, so a follower's deadline is always its election timer.
 @Suite("§5.2 The election timer is reset in three cases only")
 struct ElectionTimerTests {
     static let log = Log(terms: [1, 4])
@@ -83,16 +83,20 @@ struct ElectionTimerTests {
         Idle(name: "a probe's answer by a peer that does not lead", message: .told(5)),
     ]
 
-    @Test("pitfall 12: no other message resets the timer", arguments: idle)
-    func notReset(_ idle: Idle) {
-        var follower = Scenario.following(1, vote: idle.vote, log: Self.log)
+    @Test(
+        "pitfall 12: refused votes, pre-votes, probes, replies and stale requests do not reset the election timer",
+        arguments: idle)
+    func notReset(_ row: Idle) {
+        var follower = Scenario.following(1, vote: row.vote, log: Self.log)
         let before = follower.node.deadline
-        follower.now = min(follower.now + idle.after, before - .milliseconds(1))
-        follower.receive(idle.message, from: idle.from)
-        #expect(follower.node.deadline == before, "\(idle.name)")
+        follower.now = min(follower.now + row.after, before - .milliseconds(1))
+        follower.receive(row.message, from: row.from)
+        #expect(follower.node.deadline == before, "\(row.name)")
     }
 
-    @Test("pitfall 12: a stale peer that campaigns every half timeout delays nobody")
+    @Test(
+        "pitfall 12: a peer with an outdated log that keeps requesting votes does not delay a follower's election"
+    )
     func staleCampaigner() {
         var follower = Scenario.following(1, log: Self.log)
         let deadline = follower.node.deadline

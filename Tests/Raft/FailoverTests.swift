@@ -6,7 +6,7 @@ struct FailoverTests {
     static let seeds = UInt64(1)...10
 
     @Test(
-        "a new cluster has a leader at once, without waiting for a timeout",
+        "a new cluster elects a leader at once, without waiting for an election timeout",
         arguments: [3, 4, 5, 7], seeds)
     func firstStart(_ count: Int, seed: UInt64) throws {
         var cluster = Cluster(count, seed: seed, restoring: .empty)
@@ -38,7 +38,7 @@ struct FailoverTests {
         #expect(try cluster.elect(otherThan: old).after < .milliseconds(300))
     }
 
-    @Test("pitfall 20: with a silent peer an election takes no longer", arguments: seeds)
+    @Test("pitfall 20: a failover takes no longer if one follower is unreachable", arguments: seeds)
     func silentPeer(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
         let old = try cluster.elect().leader
@@ -66,7 +66,8 @@ struct FailoverTests {
     }
 
     @Test(
-        "pitfall 8: two of five peers elect no leader and do not run up the term", arguments: seeds)
+        "pitfall 8: two survivors of five peers elect no leader and do not keep increasing the term",
+        arguments: seeds)
     func minority(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
         let old = try cluster.elect().leader
@@ -92,7 +93,9 @@ struct FailoverTests {
         #expect(cluster.leader == leader)
     }
 
-    @Test("pitfall 30: a transfer succeeds even if its first orders are lost", arguments: seeds)
+    @Test(
+        "pitfall 30: a leadership transfer succeeds even if the first TimeoutNow requests are lost",
+        arguments: seeds)
     func transfer(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed)
         let old = try cluster.elect().leader
@@ -107,15 +110,15 @@ struct FailoverTests {
         #expect(new.after < .milliseconds(12))
     }
 
-    @Test("the same seed produces the same history")
+    @Test("two simulated clusters with the same seed produce the same trace")
     func deterministic() throws {
-        var stories: [String] = []
+        var traces: [String] = []
         for _ in 1...2 {
             var cluster = Cluster(5, seed: 9)
             cluster.kill(try cluster.elect().leader)
             cluster.run(for: .seconds(3))
-            stories.append(cluster.story(since: .zero))
+            traces.append(cluster.story(since: .zero))
         }
-        #expect(stories[0] == stories[1])
+        #expect(traces[0] == traces[1])
     }
 }

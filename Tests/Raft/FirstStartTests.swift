@@ -1,10 +1,10 @@
 import Raft
 import Testing
 
-@Suite("A new cluster needs a majority of its peers, and no more")
+@Suite("A new cluster needs only a majority of its peers to start")
 struct FirstStartTests {
     @Test(
-        "two of three peers elect a leader, in either start order and with any delay",
+        "two of three new peers elect a leader, whichever starts first and however long the other takes",
         arguments: [0, 1, 3, 10, 100, 1_000], [true, false])
     func staggered(_ milliseconds: Int, isLowestFirst: Bool) throws {
         var cluster = Cluster(3, restoring: .empty)

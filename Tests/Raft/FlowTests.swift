@@ -4,7 +4,7 @@ import Testing
 /// Flow control for followers that report how much of the leader's log they have on disk.
 @Suite("A leader sends entries as fast as they are acknowledged")
 struct FlowTests {
-    /// A leader that both followers have answered.
+    /// Returns a leader whose log both followers have acknowledged.
     private func leader(log: Log = Log()) -> Scenario {
         var leader = Scenario.leading(log: log)
         for peer: NodeID in [1, 2] { acknowledge(log.last.index, by: peer, to: &leader) }
@@ -19,7 +19,7 @@ struct FlowTests {
         return leader.receive(.appendEntriesReply(reply), from: peer, asked: asked)
     }
 
-    /// The indexes of the entries that each message to follower 1 carries.
+    /// Returns the indexes of the entries in each message to follower 1.
     private func sent(_ outcome: Outcome) -> [[LogIndex]] {
         outcome.messages(to: 1).compactMap { message in
             guard case .appendEntries(let request) = message else { return nil }
@@ -27,7 +27,9 @@ struct FlowTests {
         }
     }
 
-    @Test("a command is sent at once if nothing is in flight, and otherwise on the next reply")
+    @Test(
+        "a leader sends a command at once if nothing is in flight, and otherwise when the next reply arrives"
+    )
     func nextReply() {
         var leader = leader()
         #expect(sent(leader.step(.proposed(command: [1]))) == [[1]])
@@ -37,20 +39,24 @@ struct FlowTests {
         #expect(sent(acknowledge(3, to: &leader)) == [])
     }
 
-    @Test("a reply after the end of a transfer leaves stepping down to the clock")
+    @Test(
+        "when a leadership transfer times out, the leader steps down on its timer and not while handling a reply"
+    )
     func replyAfterTransfer() {
         var leader = leader()
         for _ in 1...2 { leader.step(.proposed(command: [1])) }
         leader.step(.transferRequested(to: 1))
         leader.now = leader.now + .milliseconds(300)
-        // Otherwise these entries would leave from a peer that no longer leads.
+        // If the leader stepped down here, it would send these entries when it no longer leads.
         #expect(sent(acknowledge(1, to: &leader)) == [[2]])
         #expect(leader.node.isLeader)
         leader.wait(.zero)
         #expect(!leader.node.isLeader)
     }
 
-    @Test("a full datagram is sent at once, within a window that grows with each one that arrives")
+    @Test(
+        "a leader sends full datagrams at once, within a congestion window that grows with each acknowledgement"
+    )
     func window() {
         var leader = leader()
         let command = [UInt8](repeating: 7, count: 300)
@@ -60,10 +66,12 @@ struct FlowTests {
         #expect(outcomes[2] == [[2], [3]], "the rest of a burst leaves with it")
         #expect(outcomes.joined().count == 8)
         #expect(sent(acknowledge(4, to: &leader)).count == 8)
-        #expect(sent(leader.waitForDeadline()) == [[5]], "time brings no more")
+        #expect(sent(leader.waitForDeadline()) == [[5]], "the window does not grow with time alone")
     }
 
-    @Test("after a loss, one request finds where to resume; only a second loss halves the window")
+    @Test(
+        "a leader resumes with a single request after a loss, and halves its window only after a second loss"
+    )
     func loss() {
         var leader = leader()
         let command = [UInt8](repeating: 7, count: 300)
@@ -72,13 +80,16 @@ struct FlowTests {
         leader.now = leader.now + .milliseconds(1)
         let refusal = Message.appended(false, 5, conflict: 4)
         #expect(sent(leader.receive(refusal, from: 1, asked: asked)) == [[4]])
-        #expect(sent(leader.receive(refusal, from: 1, asked: asked)) == [], "that is known")
+        #expect(
+            sent(leader.receive(refusal, from: 1, asked: asked)) == [], "the loss is already known")
         #expect(sent(acknowledge(4, to: &leader)).count == 8)
         #expect(sent(leader.receive(.appended(false, 5, conflict: 5), from: 1)) == [[5]])
         #expect(sent(acknowledge(5, to: &leader)).count == 4)
     }
 
-    @Test("entries that are not acknowledged are sent again after 10 ms, once before the heartbeat")
+    @Test(
+        "a leader resends unacknowledged entries after 10 ms, but only once before the next heartbeat"
+    )
     func lastDatagram() {
         var leader = leader()
         leader.step(.proposed(command: [1]))
@@ -123,7 +134,7 @@ struct FlowTests {
     }
 }
 
-/// What a follower acknowledges while its disk is busy.
+/// These tests check what a follower acknowledges while its disk is busy.
 @Suite("A follower acknowledges what is on its disk")
 struct AcknowledgementTests {
     private func entries(
@@ -138,7 +149,7 @@ struct AcknowledgementTests {
             .received(message, from: 1, sequence: follower.node.sequence(at: follower.now)))
     }
 
-    @Test("new entries are acknowledged together, when they are on the disk")
+    @Test("a follower acknowledges each batch of new entries once the batch is on its disk")
     func groups() throws {
         var follower = Scenario.following(1)
         let first = try #require(hear(entries(1...2), &follower).saved)
@@ -150,7 +161,7 @@ struct AcknowledgementTests {
         #expect(follower.toldMatch == 4)
     }
 
-    @Test("entries that arrive early wait for those before them")
+    @Test("a follower buffers entries that arrive out of order until the preceding entries arrive")
     func early() {
         var follower = Scenario.following(1)
         _ = hear(entries(1...1), &follower)
@@ -164,7 +175,9 @@ struct AcknowledgementTests {
         #expect(saved?.log?.entries.map(\.index) == [2, 3, 4])
     }
 
-    @Test("a follower reports missing entries once they are late, however many came early")
+    @Test(
+        "a follower reports a gap in its entries after 2 ms, however many later entries have arrived"
+    )
     func lost() {
         var follower = Scenario.following(1)
         _ = hear(entries(1...1), &follower)
@@ -179,7 +192,7 @@ struct AcknowledgementTests {
         #expect(follower.patience > .milliseconds(50))
     }
 
-    @Test("a heartbeat that overtakes entries is not refused")
+    @Test("a follower does not reject a heartbeat that overtakes earlier entries")
     func earlyHeartbeat() {
         var follower = Scenario.following(1)
         _ = hear(entries(1...1), &follower)
@@ -189,7 +202,8 @@ struct AcknowledgementTests {
     }
 
     @Test(
-        "a heartbeat is answered while the disk stalls, and so are entries after half an interval")
+        "a follower whose disk stalls answers heartbeats at once, and new entries after half a heartbeat interval"
+    )
     func stall() {
         var follower = Scenario.following(1)
         _ = hear(entries(1...2), &follower)
@@ -201,12 +215,15 @@ struct AcknowledgementTests {
         #expect(late.messages.count == 1)
     }
 
-    @Test("an entry that is overwritten and restored counts only after its last write")
+    @Test(
+        "a follower acknowledges an entry that was overwritten and restored only after its last write"
+    )
     func comesBack() throws {
         var follower = Scenario.following(1)
         let first = try #require(hear(entries(1...1, term: 3), &follower).saved)
         let second = try #require(hear(entries(1...1, term: 4), &follower).saved)
-        // Only a later leader could do that; it makes no difference to the disk.
+        // In practice only a later leader could restore the entry, but the disk writes are the
+        // same.
         let third = try #require(hear(entries(1...1, term: 3), &follower).saved)
         for (change, match) in [(first, 0), (second, 0), (third, 1)] as [(DurableChange, LogIndex)]
         {

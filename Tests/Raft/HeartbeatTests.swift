@@ -4,10 +4,11 @@ import Testing
 
 /// "Upon election: send initial empty AppendEntries RPCs (heartbeat) to each server; repeat during
 /// idle periods to prevent election timeouts" (Figure 2, Leaders).
-@Suite("§5.2 Heartbeats: at once, then no more than ten in any second")
+@Suite("§5.2 A leader sends a heartbeat at once, and then at most ten per second")
 struct HeartbeatTests {
     @Test(
-        "the first heartbeat is sent on winning, then one every 102 ms", arguments: [NodeID(0), 3])
+        "a leader sends its first heartbeat when it wins, and then one every 102 ms",
+        arguments: [NodeID(0), 3])
     func rounds(_ id: NodeID) {
         var leader = Scenario.standing(id, peers: [id, 1, 2, 4, 5])
         leader.receive(.voted(true, 5), from: 1)
@@ -21,7 +22,7 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("a leader sends at most ten heartbeats in any second, however often it is called")
+    @Test("a leader sends at most ten heartbeats in any second, however often its clock ticks")
     func tenASecond() {
         var leader = Scenario.leading()
         var sent = [leader.now]
@@ -59,7 +60,9 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("the two halves stay staggered, whichever one is served late")
+    @Test(
+        "heartbeats to the two halves of the followers stay staggered even if one half is always sent late"
+    )
     func turnsKept() {
         for isFirstHalf in [true, false] {
             var leader = Scenario.leading(timing: Timing())
@@ -80,7 +83,7 @@ struct HeartbeatTests {
     }
 
     @Test(
-        "no peer gets more than ten heartbeats in any second, even while the halves drift apart",
+        "no follower gets more than ten heartbeats in any second when heartbeats are staggered",
         .long)
     func tenASecondInTurn() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], timing: Timing())
@@ -100,7 +103,9 @@ struct HeartbeatTests {
         #expect(sent.count == 4)
     }
 
-    @Test("a leader that is called late sends one round and skips the rounds it missed")
+    @Test(
+        "a leader whose timer fires late sends one round of heartbeats and skips the rounds that it missed"
+    )
     func late() {
         var leader = Scenario.leading()
         let outcome = leader.wait(.milliseconds(450))
@@ -109,7 +114,7 @@ struct HeartbeatTests {
         #expect(leader.patience == .milliseconds(1))
     }
 
-    @Test("a leader that is quickly re-elected keeps to the rate limit across both terms")
+    @Test("a leader that is quickly re-elected keeps to the heartbeat rate limit across both terms")
     func twice() {
         var leader = Scenario.leading()
         leader.receive(.appended(false, 6), from: 1)

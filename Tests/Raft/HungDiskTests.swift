@@ -2,25 +2,27 @@ import Testing
 
 @testable import Raft
 
-@Suite("A disk that hangs costs a peer a limited amount of memory")
+@Suite("A peer whose disk hangs uses a bounded amount of memory")
 struct HungDiskTests {
     private var leader = Scenario.leading()
 
-    /// Proposes this many commands, and returns their changes, which the disk has not saved.
+    /// Proposes `count` commands, and returns their changes, which the disk has not saved yet.
     private mutating func propose(_ count: Int) throws -> [DurableChange] {
         try (0..<count).map { _ in
             try #require(leader.stepWithoutDisk(.proposed(command: [7])).saved)
         }
     }
 
-    @Test("a leader keeps the entries of at most 256 unsaved changes")
+    @Test("a leader whose disk hangs keeps track of at most 256 unsaved changes")
     mutating func limit() throws {
         _ = try propose(600)
         #expect(leader.node.unsavedChanges.count == 256)
         #expect(leader.node.unsavedChanges.flatMap { $0.log?.entries ?? [] }.count == 255)
     }
 
-    @Test("the changes beyond that limit count as saved only when the last of them is saved")
+    @Test(
+        "unsaved changes beyond the limit of 256 count as saved only when the last of them is saved"
+    )
     mutating func recovery() throws {
         let changes = try propose(300)
         for (saved, persisted) in [(1, 1), (255, 255), (256, 255), (299, 255), (300, 300)] {
@@ -30,7 +32,9 @@ struct HungDiskTests {
         #expect(leader.node.unsavedChanges == [])
     }
 
-    @Test("a vote beyond that limit counts as soon as it is saved, and no sooner")
+    @Test(
+        "a vote that follows 256 unsaved changes counts as saved exactly when its own write completes"
+    )
     mutating func vote() throws {
         let changes = try propose(256)
         let request = RequestVote(

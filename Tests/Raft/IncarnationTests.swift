@@ -2,10 +2,14 @@ import Testing
 
 @testable import Raft
 
-/// The clock restarts at boot, so it can repeat the timestamp of an earlier request.
+/// An *incarnation* is one run of a peer's process.
+///
+/// The clock restarts at boot, so a new incarnation can reuse the timestamp of an earlier request.
 @Suite("Pitfall 39: replies to requests from an earlier incarnation do not count")
 struct IncarnationTests {
-    /// When the earlier incarnation sent its request; both incarnations' clocks read the same.
+    /// The time at which the earlier incarnation sent its request.
+    ///
+    /// The clocks of both incarnations show the same time.
     private let asked = Scenario.start
 
     /// An earlier incarnation of the same peer.
@@ -18,28 +22,28 @@ struct IncarnationTests {
         return peer.step(.received(answer, from: 1, sequence: sequence))
     }
 
-    @Test("a probe reply to an earlier incarnation does not grant voting rights")
+    @Test("a reply to a probe sent before a restart does not give a peer voting rights")
     func recovery() {
         var wiped = Scenario(restoring: .empty)
         #expect(replay(.told(0, isEmpty: true), to: &wiped) == .nothing)
         #expect(wiped.receive(.told(0, isEmpty: true), from: 1).observations == [.bootstrapped])
     }
 
-    @Test("a vote for an earlier incarnation does not win an election")
+    @Test("a vote that was requested before a restart does not win an election")
     func vote() {
         var candidate = Scenario.standing()
         #expect(replay(.voted(true, 5), to: &candidate) == .nothing)
         #expect(candidate.node.state == .candidate)
     }
 
-    @Test("a pre-vote for an earlier incarnation does not start an election")
+    @Test("a pre-vote that was requested before a restart does not start an election")
     func preVote() {
         var follower = Scenario.asking()
         #expect(replay(.preVoted(true, 4), to: &follower) == .nothing)
         #expect(follower.node.state == .follower)
     }
 
-    @Test("a follower's reply to an earlier incarnation does not establish a lease")
+    @Test("a reply to a heartbeat sent before a restart does not give the leader a lease")
     func lease() {
         var leader = Scenario.leading()
         leader.wait(.milliseconds(350))
@@ -49,14 +53,14 @@ struct IncarnationTests {
         #expect(leader.node.lease(at: leader.now) == .milliseconds(297))
     }
 
-    @Test("a leader's reply to an earlier incarnation does not count as a heartbeat")
+    @Test("a leader's reply to a probe sent before a restart does not count as a heartbeat")
     func probe() {
         var follower = Scenario.waiting()
         #expect(replay(.told(5, isLeader: true), to: &follower) == .nothing)
         #expect(follower.node.leader == nil)
     }
 
-    @Test("a reply to an earlier incarnation does not end a leadership transfer")
+    @Test("a reply to a TimeoutNow sent before a restart does not end a leadership transfer")
     func transfer() {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
@@ -65,7 +69,7 @@ struct IncarnationTests {
         #expect(leader.node.isLeader)
     }
 
-    @Test("two incarnations of a peer number their requests differently")
+    @Test("two runs of the same peer use different sequence numbers at the same clock reading")
     func epochs() {
         let one = Scenario(seed: 1).node
         let other = Scenario(seed: 2).node

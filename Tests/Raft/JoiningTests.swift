@@ -1,9 +1,10 @@
 import Raft
 import Testing
 
-@Suite("An empty peer that may only join")
+@Suite("A peer with an empty disk that may join a cluster but not bootstrap one")
 struct JoiningTests {
-    /// An empty peer that may not bootstrap, and that these empty peers have answered.
+    /// Returns a peer with an empty disk that may not bootstrap, after all other peers have replied
+    /// that their disks are empty too.
     private func joining(among peers: [NodeID]) -> Scenario {
         var peer = Scenario(peers: peers, restoring: .empty)
         peer.reconfigure(.bootstrap(false))
@@ -12,7 +13,9 @@ struct JoiningTests {
         return peer
     }
 
-    @Test("it gets no vote, however many peers are empty", arguments: [[0], [0, 1], [0, 1, 2]])
+    @Test(
+        "a peer that may not bootstrap gains no voting rights, even if all peers have empty disks",
+        arguments: [[0], [0, 1], [0, 1, 2]])
     func foundsNothing(_ peers: [NodeID]) {
         var peer = joining(among: peers)
         for _ in 1...20 { peer.waitForDeadline() }
@@ -20,14 +23,16 @@ struct JoiningTests {
         #expect(peer.disk == .empty)
     }
 
-    @Test("it refuses the pre-vote of a founder")
+    @Test("a peer that may not bootstrap refuses a pre-vote from a peer that is bootstrapping")
     func refusesFounder() {
         var peer = joining(among: [0, 1, 2])
         let outcome = peer.receive(.preVote(1, for: 1), from: 1)
         #expect(outcome.observations == [.preVoteRefused(1, 1, .noVotingRights)])
     }
 
-    @Test("it keeps asking, and votes above the term of a cluster that the others have founded")
+    @Test(
+        "a peer that may not bootstrap keeps probing, and gains voting rights once the others have formed a cluster"
+    )
     func joinsLater() {
         var peer = joining(among: [0, 1, 2])
         #expect(peer.waitForDeadline().messages == peer.requests(.probe(0), to: [1, 2]))
@@ -35,14 +40,14 @@ struct JoiningTests {
         #expect(outcome.observations.contains(.votingRightsRecovered(above: 1)))
     }
 
-    @Test("it founds a cluster when that is allowed again")
+    @Test("a peer with an empty disk bootstraps a cluster once bootstrapping is allowed again")
     func allowedAgain() {
         var peer = joining(among: [0, 1, 2])
         peer.reconfigure(.bootstrap(true))
         #expect(peer.waitForDeadline().observations == [.bootstrapped])
     }
 
-    @Test("a bootstrap that is under way ends when it is forbidden")
+    @Test("a bootstrapping peer loses its voting rights when bootstrapping is disabled")
     func forbiddenLater() {
         var peer = Scenario.recovering()
         peer.receive(.told(0, isEmpty: true), from: 1)

@@ -2,11 +2,12 @@ import Testing
 
 @testable import Raft
 
-@Suite("A write that found the disk full, and ends later, saves no later change")
+@Suite("A write that was postponed by a full disk does not mark later changes as saved")
 struct LateWriteTests {
     private var follower = Scenario.following(1)
 
-    /// Takes a snapshot for which the disk has no room, and returns the write that is left.
+    /// Takes a snapshot for which the disk has no room, and returns the part of the write that is
+    /// still pending.
     private mutating func postponeSnapshot() throws -> DurableChange {
         follower.receive(.append(5, by: 1, LogEntry.of([5], after: 0), commit: 1), from: 1)
         let snapshot = Snapshot(last: .at(1, term: 5), data: [1])
@@ -15,7 +16,9 @@ struct LateWriteTests {
         return change.logOnly
     }
 
-    @Test("an entry that comes during that write is acknowledged only after its own write")
+    @Test(
+        "an entry that arrives during a postponed snapshot write is acknowledged only after it is saved itself"
+    )
     mutating func entry() throws {
         let late = try postponeSnapshot()
         let append = Message.append(5, by: 1, after: .at(1, term: 5), LogEntry.of([5], after: 1))
@@ -26,11 +29,13 @@ struct LateWriteTests {
         #expect(follower.toldMatch == 2)
     }
 
-    @Test("a candidate that stands during that write wins only after its own vote is written")
+    @Test(
+        "a candidate wins only after its own vote is saved, not when a postponed snapshot write completes"
+    )
     mutating func vote() throws {
         let late = try postponeSnapshot()
-        let order = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 4)
-        let own = follower.stepWithoutDisk(order).saved
+        let timeoutNow = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 4)
+        let own = follower.stepWithoutDisk(timeoutNow).saved
         follower.receive(.voted(true, 6), from: 2)
         follower.stepWithoutDisk(.persisted(late))
         #expect(follower.node.state == .candidate)

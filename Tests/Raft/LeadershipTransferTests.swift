@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Dissertation §3.10: the leader hands over")
 struct LeadershipTransferTests {
-    /// A leader of term 5 whose heartbeat these peers have just answered.
+    /// Returns a leader of term 5 whose heartbeat the `live` peers have just answered.
     private func leader(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], answeredBy live: [NodeID] = [1, 2]
     ) -> Scenario {
@@ -26,7 +26,7 @@ struct LeadershipTransferTests {
     }
 
     @Test(
-        "by default, the leader picks the most up-to-date follower that replied recently",
+        "if no target is named, the leader hands over to the most up-to-date follower that replied recently",
         arguments: [(NodeID(1), NodeID(2)), (2, 1)])
     func mostUpToDate(_ best: NodeID, _ other: NodeID) {
         var node = Scenario.leading(log: Log(terms: [1, 2]))
@@ -36,7 +36,9 @@ struct LeadershipTransferTests {
         #expect(outcome.observations == [.transferStarted(to: best, 5)])
     }
 
-    @Test("the target must be a follower that replied within the minimum election timeout")
+    @Test(
+        "a transfer is refused unless its target is a follower that replied within the minimum election timeout"
+    )
     func live() {
         var node = leader(answeredBy: [1])
         for target in [NodeID(2), 7, 0] {
@@ -49,7 +51,7 @@ struct LeadershipTransferTests {
         #expect(outcome == Outcome(observations: [.transferRefused(.noLiveFollower(nil))]))
     }
 
-    @Test("only a leader hands over, and to one follower at a time")
+    @Test("a transfer is refused if the peer is not the leader or another transfer is in progress")
     func refused() {
         var follower = Scenario.following(1)
         let refused = follower.step(.transferRequested(to: 2))
@@ -60,23 +62,26 @@ struct LeadershipTransferTests {
         #expect(again == Outcome(observations: [.transferRefused(.underWay(to: 2))]))
     }
 
-    @Test("pitfall 30: an order that is lost is repeated every 10 ms; heartbeats go on")
+    @Test(
+        "pitfall 30: a leader repeats an unanswered TimeoutNow every 10 ms and keeps sending heartbeats"
+    )
     func repeated() {
         var node = leader(answeredBy: [2])
         let began = node.now
-        var orders = node.step(.transferRequested(to: 2)).messages.count
+        var requests = node.step(.transferRequested(to: 2)).messages.count
         var heartbeats = 0
         while node.now < began + .milliseconds(290) {
             let outcome = node.waitForDeadline()
-            let order = Message.timeoutNow(5, from: 0, lease: 303 - (node.now - began).milliseconds)
-            orders += outcome.messages.count { $0.message == order && $0.to == 2 }
+            let request = Message.timeoutNow(
+                5, from: 0, lease: 303 - (node.now - began).milliseconds)
+            requests += outcome.messages.count { $0.message == request && $0.to == 2 }
             heartbeats += outcome.messages.count { $0.message.brief == "append5" && $0.to == 2 }
         }
-        #expect(orders == 30)
+        #expect(requests == 30)
         #expect(heartbeats == 2)
     }
 
-    @Test("pitfall 30: the order is due again after 10 ms, even with probing on")
+    @Test("pitfall 30: a leader repeats TimeoutNow after 10 ms even when probing is enabled")
     func repeatedInTime() {
         var node = Scenario.leading(timing: Timing())
         for peer: NodeID in [1, 2] { node.receive(.appended(true, 5), from: peer) }
@@ -84,7 +89,7 @@ struct LeadershipTransferTests {
         #expect(node.patience == .milliseconds(10))
     }
 
-    @Test("a leader steps down and stops sending orders if the transfer times out")
+    @Test("a leader steps down and stops sending TimeoutNow if the transfer times out")
     func failed() {
         var node = leader(answeredBy: [2])
         let began = node.now
@@ -96,7 +101,9 @@ struct LeadershipTransferTests {
         #expect(node.waitForDeadline().messages.allSatisfy { $0.message.brief == "preVote6" })
     }
 
-    @Test("a leader that cannot hand over stands for election itself, and waits for no timeout")
+    @Test(
+        "after a failed transfer, the former leader campaigns again without waiting for an election timeout"
+    )
     func standsAgain() {
         var node = leader(answeredBy: [2])
         node.step(.transferRequested(to: 2))
@@ -106,7 +113,9 @@ struct LeadershipTransferTests {
         #expect(node.now - lost <= .microseconds(2_500))
     }
 
-    @Test("a leader in cooldown does not campaign after a failed transfer")
+    @Test(
+        "after a failed transfer, the former leader does not campaign if it is in an election cooldown"
+    )
     func staysAway() {
         var node = leader(answeredBy: [2])
         node.step(.electionCooldown(for: .seconds(10)))
@@ -115,23 +124,23 @@ struct LeadershipTransferTests {
         #expect(node.waitForDeadline() == .nothing)
     }
 
-    @Test("a successor that does not answer three orders is skipped and retried later")
+    @Test("a leader skips a successor that ignores three TimeoutNow requests, and retries it later")
     func passedOver() {
         var node = leader()
         node.step(.transferRequested(to: 2))
-        var told: [NodeID] = [2]
+        var targets: [NodeID] = [2]
         for _ in 1...8 {
-            told += node.waitForDeadline().messages.filter { $0.message.brief == "timeoutNow5" }
+            targets += node.waitForDeadline().messages.filter { $0.message.brief == "timeoutNow5" }
                 .map(\.to)
         }
-        #expect(told == [2, 2, 2, 1, 1, 1, 2, 2, 2])
+        #expect(targets == [2, 2, 2, 1, 1, 1, 2, 2, 2])
     }
 
-    @Test("a successor whose host refuses the order is passed over at once")
+    @Test("a leader tries the next successor at once if TimeoutNow fails with connection refused")
     func refusedOrder() {
         var node = leader()
         node.step(.transferRequested(to: 2))
-        #expect(node.step(.connectionRefused(by: 1)) == .nothing, "not the one that was told")
+        #expect(node.step(.connectionRefused(by: 1)) == .nothing, "peer 1 is not the target")
         let outcome = node.step(.connectionRefused(by: 2))
         #expect(outcome.messages == node.requests(.timeoutNow(5, from: 0, lease: 303), to: [1]))
         #expect(outcome.observations == [.transferStarted(to: 1, 5)])
@@ -139,7 +148,9 @@ struct LeadershipTransferTests {
         #expect(taken.observations.first == .leadershipLost(5, .transferred(to: 1)))
     }
 
-    @Test("a refusal after the deadline is ignored, and the timeout ends the transfer")
+    @Test(
+        "a leader ignores a connection-refused error after the transfer's deadline, and the transfer times out"
+    )
     func lateRefusal() {
         var node = leader()
         let began = node.now
@@ -152,28 +163,30 @@ struct LeadershipTransferTests {
         #expect(outcome.observations == [.leadershipLost(5, .transferFailed(to: 2))])
     }
 
-    @Test("if all successors' hosts refuse, the leader paces its retries until the timeout")
+    @Test(
+        "if every successor refuses the connection, the leader paces its retries until the transfer times out"
+    )
     func allRefuse() {
         var node = leader()
         let began = node.now
-        var orders = node.step(.transferRequested(to: 2)).messages
+        var messages = node.step(.transferRequested(to: 2)).messages
         var observations: [Observation] = []
-        var told = 0
-        while node.node.isLeader, told < 100 {
-            while told < 100,
-                let target = orders.last(where: { $0.message.brief == "timeoutNow5" })?.to
+        var attempts = 0
+        while node.node.isLeader, attempts < 100 {
+            while attempts < 100,
+                let target = messages.last(where: { $0.message.brief == "timeoutNow5" })?.to
             {
-                told += 1
+                attempts += 1
                 let outcome = node.step(.connectionRefused(by: target))
-                orders = outcome.messages
+                messages = outcome.messages
                 observations += outcome.observations
             }
             let outcome = node.waitForDeadline()
-            orders = outcome.messages
+            messages = outcome.messages
             observations += outcome.observations
         }
         #expect(node.now - began == .milliseconds(300))
-        #expect((30...62).contains(told), "each successor gets at most one order in 10 ms")
+        #expect((30...62).contains(attempts), "each successor gets at most one request in 10 ms")
         #expect(observations.first == .transferStarted(to: 1, 5), "each is logged once")
         guard case .leadershipLost(5, .transferFailed) = observations.last else {
             Issue.record("\(observations)")
@@ -191,7 +204,9 @@ struct LeadershipTransferTests {
         #expect(outcome == Outcome(observations: [.leadershipLost(5, .transferFailed(to: 1))]))
     }
 
-    @Test("a distant successor gets an extra round trip to answer")
+    @Test(
+        "a leader gives a distant successor an extra round trip to answer before it tries the next follower"
+    )
     func farSuccessor() {
         var node = Scenario.leading()
         let asked = node.now
@@ -209,7 +224,7 @@ struct LeadershipTransferTests {
         #expect(last - began == .milliseconds(110))
     }
 
-    @Test("among equal followers, one that answered either of the last two rounds comes first")
+    @Test("a leader prefers a successor that answered one of the last two heartbeats")
     func recent() {
         var node = leader(answeredBy: [1, 2])
         for _ in 1...2 {
@@ -219,7 +234,7 @@ struct LeadershipTransferTests {
         #expect(node.node.successors(at: node.now) == [2, 1])
     }
 
-    @Test("the leader steps down and votes for its successor")
+    @Test("a leader that is handing over steps down and votes for its successor when asked")
     func stepsDown() {
         var node = leader()
         node.step(.transferRequested(to: 2))
@@ -260,16 +275,17 @@ struct LeadershipTransferTests {
             ])
         #expect(outcome.messages.isEmpty)
         #expect(node.node.state == .follower)
-        #expect(node.patience >= .milliseconds(300), "it does not stand against its successor")
+        #expect(node.patience >= .milliseconds(300), "it does not run against its successor")
     }
 
-    @Test("the order says how long a client may still rely on the lease")
+    @Test(
+        "TimeoutNow tells the successor how long a client may still rely on the old leader's lease")
     func leaseInUse() {
         var peer = Scenario.leading()
         peer.now = peer.now + .seconds(1)
         peer.receive(.appended(true, 5), from: 1)
         peer.useLease(.until(peer.now + .milliseconds(70)))
-        let order = TimeoutNow(term: 5, leader: 0, lease: .milliseconds(70))
-        #expect(peer.step(.transferRequested(to: 1)).messages(to: 1) == [.timeoutNow(order)])
+        let request = TimeoutNow(term: 5, leader: 0, lease: .milliseconds(70))
+        #expect(peer.step(.transferRequested(to: 1)).messages(to: 1) == [.timeoutNow(request)])
     }
 }

@@ -2,14 +2,16 @@ import Raft
 import Testing
 
 /// "The leader would use the normal heartbeat mechanism to maintain a lease" (dissertation §6.4.1).
-@Suite("Dissertation §6.4.1: a lease runs from the send time of a round that a majority answered")
+@Suite("Dissertation §6.4.1: a lease starts when a heartbeat that a majority answers is sent")
 struct LeaseTests {
-    /// The lease time left this long after the round was sent.
+    /// Returns the lease time that is left the given number of milliseconds after a round of
+    /// heartbeats was sent.
     ///
     /// A lease lasts the minimum election timeout minus 1 % for clock drift.
     private func lease(sent milliseconds: Int) -> Duration { .milliseconds(297 - milliseconds) }
 
-    /// A leader after `rounds` rounds of 102 ms, with the last round still unanswered.
+    /// Returns a leader that has sent `rounds` rounds of heartbeats, 102 ms apart, of which the
+    /// last is still unanswered.
     private func leader(
         peers: [NodeID] = [0, 1, 2], rounds: Int = 3, answeredBy live: [NodeID] = [1, 2]
     ) -> Scenario {
@@ -30,7 +32,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: elected + .milliseconds(303)) == lease(sent: 99))
     }
 
-    @Test("a lease runs from when the round was sent, however late the reply is")
+    @Test("a lease is measured from when the heartbeat was sent, however late the reply is")
     func fromSending() {
         var node = leader()
         let round = node.now
@@ -41,7 +43,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: round + .milliseconds(297)) == nil)
     }
 
-    @Test("a reply to an older round does not extend the lease")
+    @Test("a reply to an older heartbeat does not extend the lease")
     func lateAnswer() {
         var node = leader()
         let older = node.now
@@ -61,7 +63,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: node.now) == lease(sent: 0))
     }
 
-    @Test("renewing a lease takes a majority: two followers in a cluster of five")
+    @Test("a leader of five peers needs replies from two followers to renew its lease")
     func majority() {
         var node = leader(peers: [0, 1, 2, 3, 4], answeredBy: [1, 2])
         node.receive(.appended(true, 5), from: 4)
@@ -93,7 +95,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("a transfer order says whether the successor may claim a lease at once")
+    @Test("TimeoutNow tells the successor how long it must wait before it may claim a lease")
     func transfer() {
         var early = leader(rounds: 1)
         let before = early.step(.transferRequested(to: 1))
@@ -104,7 +106,7 @@ struct LeaseTests {
     }
 
     @Test(
-        "a successor claims a lease at once only if the order allows it",
+        "a successor claims a lease at once only if TimeoutNow says that no earlier lease remains",
         arguments: [true, false])
     func successor(_ isLeaseFree: Bool) {
         var node = Scenario.following(1)
@@ -115,7 +117,8 @@ struct LeaseTests {
         #expect(node.node.lease(at: node.now + .milliseconds(303)) == nil)
     }
 
-    /// The leader's observations over `rounds` rounds if a majority takes `roundTrip` to reply.
+    /// Returns the leader's observations over `rounds` rounds of heartbeats, if a majority takes
+    /// `roundTrip` to reply.
     private func saying(
         roundTrip: Duration, rounds: Int = 20, notice: Duration = .zero
     ) -> [Observation] {
@@ -138,7 +141,9 @@ struct LeaseTests {
         return observations
     }
 
-    @Test("a leader reports once that its majority is too slow for a continuous lease")
+    @Test(
+        "a leader reports once that its followers reply too slowly for it to hold a continuous lease"
+    )
     func outOfReach() {
         #expect(saying(roundTrip: .milliseconds(190)) == [])
         #expect(
@@ -149,9 +154,11 @@ struct LeaseTests {
                         timeoutToConfigure: .milliseconds(1_050) ... .milliseconds(2_100))
                 ])
         #expect(saying(roundTrip: .milliseconds(400)).count == 1)
-        #expect(saying(roundTrip: .milliseconds(400), rounds: 9) == [], "an accident")
+        #expect(
+            saying(roundTrip: .milliseconds(400), rounds: 9) == [],
+            "a few late rounds are not reported")
         let late = saying(roundTrip: .milliseconds(190), notice: .milliseconds(60))
-        #expect(late.count == 1, "too late for a command that needs a notice")
+        #expect(late.count == 1, "too late for a service that needs time to stop")
     }
 
     @Test("only a leader has a lease")
@@ -161,19 +168,20 @@ struct LeaseTests {
         }
     }
 
-    @Test("a successor waits out the remaining lease time given in the order")
+    @Test("a successor waits out the remaining lease time that TimeoutNow reports")
     func told() {
-        for (told, from) in [(100, 102), (0, 0), (9_000, 303)] as [(Int64, UInt64)] {
+        for (reported, wait) in [(100, 102), (0, 0), (9_000, 303)] as [(Int64, UInt64)] {
             var node = Scenario.following(1)
-            let order = TimeoutNow(term: Term(5), leader: NodeID(1), lease: .milliseconds(told))
-            node.receive(.timeoutNow(order), from: 1)
+            let request = TimeoutNow(
+                term: Term(5), leader: NodeID(1), lease: .milliseconds(reported))
+            node.receive(.timeoutNow(request), from: 1)
             node.receive(.voted(true, 6), from: 2)
-            let free = node.now + .milliseconds(Int64(from))
-            #expect(node.node.leaseFreeFrom == free, "told \(told) ms")
+            let free = node.now + .milliseconds(Int64(wait))
+            #expect(node.node.leaseFreeFrom == free, "reported \(reported) ms")
         }
     }
 
-    @Test("only a leader lists successors, best first, and not during a transfer")
+    @Test("a peer lists possible successors only while it leads and no transfer is in progress")
     func successors() {
         var node = leader(rounds: 1)
         #expect(node.node.successors(at: node.now).first == NodeID(1))

@@ -1,18 +1,21 @@
 import Raft
 import Testing
 
-/// A new leader's wait starts when one of its voters last acknowledged an earlier leader, not when
-/// it wins.
+/// A new leader's wait for earlier leases starts when one of its voters last acknowledged an
+/// earlier leader, not when the new leader wins.
 @Suite("A vote reports the time left on any lease that the voter supported")
 struct LeaseWaitTests {
-    /// The remaining lease time that the voter reports with its vote.
+    /// Requests a vote from `voter`, and returns the remaining lease time that it reports with the
+    /// vote.
     private func told(by voter: inout Scenario, in term: Term = 6) -> Duration? {
         let outcome = voter.receive(.vote(term, for: 2, isLeadershipTransfer: true), from: 2)
         #expect(outcome.messages.last?.message == .voted(true, term))
         return voter.toldLease
     }
 
-    @Test("a voter counts 300 ms from its last reply, whether or not the log check passed")
+    @Test(
+        "a voter assumes that a lease lasts 300 ms from its last reply to the leader, even if that was a rejection"
+    )
     func acknowledged() {
         for isFitting in [true, false] {
             var voter = Scenario.following(1)
@@ -24,7 +27,7 @@ struct LeaseWaitTests {
         }
     }
 
-    @Test("a repeated vote reports the time left by then, down to zero")
+    @Test("a repeated vote reports the lease time that remains at that moment, down to zero")
     func silent() {
         var voter = Scenario.following(1)
         voter.now = voter.now + .milliseconds(299)
@@ -33,14 +36,14 @@ struct LeaseWaitTests {
         #expect(told(by: &voter) == .zero)
     }
 
-    @Test("a peer that has restarted may have acknowledged a round just before it stopped")
+    @Test("a restarted voter assumes that it renewed a lease just before it started")
     func restarted() {
         var voter = Scenario(restoring: .remembering(5))
         voter.now = voter.now + .milliseconds(120)
         #expect(told(by: &voter) == .milliseconds(180))
     }
 
-    @Test("a peer of a new cluster has acknowledged nobody yet")
+    @Test("a voter in a new cluster reports no remaining lease until it has acknowledged a leader")
     func bootstrapping() {
         var voter = Scenario(restoring: .empty)
         voter.receive(.told(0, isEmpty: true), from: 1)
@@ -49,7 +52,7 @@ struct LeaseWaitTests {
         #expect(told(by: &voter, in: 2) == .milliseconds(300))
     }
 
-    @Test("a peer with a new disk may have acknowledged a round before it lost the old one")
+    @Test("a voter with a new disk assumes that it renewed a lease before it lost its old disk")
     func newDisk() {
         var voter = Scenario(restoring: .empty)
         for peer: NodeID in [1, 2] { voter.receive(.told(5), from: peer) }
@@ -57,7 +60,7 @@ struct LeaseWaitTests {
         #expect(told(by: &voter) == .milliseconds(200))
     }
 
-    @Test("a leader acknowledges its own rounds until it stops leading")
+    @Test("a leader that steps down to vote reports a full 300 ms of remaining lease")
     func formerLeader() {
         var voter = Scenario.leading()
         voter.receive(.appended(true, 5), from: 1)
@@ -65,7 +68,7 @@ struct LeaseWaitTests {
         #expect(told(by: &voter) == .milliseconds(300))
     }
 
-    @Test("refused votes and pre-votes report no lease time")
+    @Test("a voter reports no lease time when it refuses a vote or grants a pre-vote")
     func refused() {
         var voter = Scenario.waiting(vote: 1)
         let no = voter.receive(.vote(5, for: 2), from: 2)
@@ -76,7 +79,8 @@ struct LeaseWaitTests {
         #expect(voter.toldLease == nil)
     }
 
-    /// A candidate in term 5 among five peers, 300 ms after its last possible acknowledgement.
+    /// Returns a candidate in term 5 among five peers, 300 ms after its last possible
+    /// acknowledgement.
     private func candidate() -> Scenario { .standing(peers: [0, 1, 2, 3, 4]) }
 
     private func freeFrom(_ votes: [(NodeID, Duration?)]) -> Duration? {
@@ -93,13 +97,15 @@ struct LeaseWaitTests {
         #expect(freeFrom([(1, .zero), (2, .zero)]) == .zero)
     }
 
-    @Test("a missing or excessive lease time counts as the longest possible lease")
+    @Test(
+        "a new leader waits for the longest possible lease if a vote reports no lease time or an excessive one"
+    )
     func untold() {
         #expect(freeFrom([(1, .zero), (2, nil)]) == .milliseconds(303))
         #expect(freeFrom([(1, .seconds(9)), (2, .zero)]) == .milliseconds(303))
     }
 
-    @Test("a reported lease time runs from the arrival of the vote")
+    @Test("a candidate measures a reported lease time from the arrival of the vote")
     func slowVote() {
         var node = candidate()
         let asked = node.now
@@ -118,7 +124,7 @@ struct LeaseWaitTests {
         #expect(node.node.leaseFreeFrom == node.now + .milliseconds(102))
     }
 
-    @Test("a candidate counts its own acknowledgements as well")
+    @Test("a new leader also waits out the lease that it acknowledged itself as a follower")
     func own() {
         var node = Scenario.following(1, timing: Timing())
         node.receive(.timeoutNow(5, from: 1), from: 1)
@@ -126,14 +132,17 @@ struct LeaseWaitTests {
         #expect(node.node.leaseFreeFrom == node.now + .milliseconds(303))
     }
 
-    @Test("a successor that knows the lease was released tells the next candidate")
+    @Test(
+        "a successor that was told that the lease is released reports no remaining lease to the next candidate"
+    )
     func failedSuccessor() {
         var voter = Scenario.following(1)
         voter.receive(.timeoutNow(5, from: 1, isLeaseFree: true), from: 1)
         #expect(told(by: &voter, in: 7) == .zero)
     }
 
-    @Test("the very first leader has a lease as soon as a majority answers")
+    @Test(
+        "the first leader of a new cluster has a lease as soon as a majority answers its heartbeat")
     func firstLeader() {
         var node = Scenario(restoring: .empty)
         for peer: NodeID in [1, 2] { node.receive(.told(0, isEmpty: true), from: peer) }

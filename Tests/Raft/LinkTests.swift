@@ -2,11 +2,12 @@ import Raft
 import Testing
 
 /// All times are simulated, so they are the same in every run.
-@Suite("Data uses the link, and never costs the lease", .long)
+@Suite("Replication uses the available bandwidth without costing the leader its lease", .long)
 struct LinkTests {
     private typealias Network = LinkedCluster.Network
 
-    /// The time until peer 1 has a snapshot of this size, after which the network is as given.
+    /// Makes peer 1 fall behind a snapshot of the given size, switches to `network`, and returns
+    /// the time until peer 1 has the snapshot.
     private func catchUp(bytes: Int, _ cluster: inout LinkedCluster, over network: Network)
         -> Duration
     {
@@ -17,7 +18,9 @@ struct LinkTests {
         return duration
     }
 
-    @Test("a snapshot travels 50 ms at 1 MiB in 2 s, and no piece is sent twice")
+    @Test(
+        "a 1 MiB snapshot arrives within 2 s over a 50 ms round trip, with almost no piece sent twice"
+    )
     func farSnapshot() {
         let network = Network(roundTrip: 50_000)
         var cluster = LinkedCluster(3, network)
@@ -25,14 +28,15 @@ struct LinkTests {
         #expect(cluster.dataRequests <= (1 << 20) / 430 + 3)
     }
 
-    @Test("with 1 % loss, a snapshot travels 50 ms at 1 MiB in 5 s")
+    @Test("a 1 MiB snapshot arrives within 5 s over a 50 ms round trip with 1 % packet loss")
     func lossySnapshot() {
         var cluster = LinkedCluster(3, Network(roundTrip: 50_000))
         let lossy = Network(roundTrip: 50_000, lostPerMille: 10)
         #expect(catchUp(bytes: 1 << 20, &cluster, over: lossy) < .seconds(5))
     }
 
-    @Test("reordered and duplicated pieces are not sent again")
+    @Test(
+        "a leader resends almost no snapshot pieces when the network reorders and duplicates them")
     func jitteredSnapshot() {
         let network = Network(roundTrip: 50_000, jitter: 2_000, duplicatedPerMille: 100)
         var cluster = LinkedCluster(3, network)
@@ -41,24 +45,24 @@ struct LinkTests {
         #expect(cluster.dataRequests <= (1 << 19) / 430 + 6)
     }
 
-    @Test("reordered and duplicated entries are not sent again")
+    @Test("a leader does not resend entries when the network reorders and duplicates them")
     func jitteredEntries() {
         let networks = [
             Network(roundTrip: 50_000),
             Network(roundTrip: 50_000, jitter: 2_000, duplicatedPerMille: 100),
         ]
-        let spans = networks.map { network in
+        let totals = networks.map { network in
             var cluster = LinkedCluster(3, network)
-            let spans = (0..<3).map { _ in cluster.commit(153) }
+            let durations = (0..<3).map { _ in cluster.commit(153) }
             cluster.run(for: .seconds(1))
             #expect(cluster.dataRequests == 2 * 3 * 153)
-            return spans.reduce(Duration.zero, +)
+            return durations.reduce(Duration.zero, +)
         }
-        #expect(spans[1] < spans[0] * 3 / 2)
+        #expect(totals[1] < totals[0] * 3 / 2)
     }
 
     @Test(
-        "large values and a catch-up fill a slow link, and the lease holds", .long,
+        "a leader keeps its lease while large values and a snapshot saturate a slow link", .long,
         arguments: [3, 5],
         [
             Network(kilobitsPerSecond: 2_000), Network(kilobitsPerSecond: 1_000, flush: 20_000),
@@ -71,13 +75,13 @@ struct LinkTests {
         let datagram = Duration.microseconds(853 * 8_000 / network.kilobitsPerSecond)
         #expect(duration < datagram * 2 * 153 * (peers - 1) * 2)
         cluster.run(for: .seconds(3))
-        // A short queue drops pieces, and those behind them are sent again too.
+        // A short queue drops pieces, and the pieces behind a dropped one are sent again too.
         let copies = network.longestQueue < 30_000 ? 3 : 2
         #expect(catchUp(bytes: 430 * 400, &cluster, over: network) < datagram * 400 * copies)
         #expect(cluster.leastLease > .zero)
     }
 
-    @Test("a link that became slow during a pause does not get the window of the fast one")
+    @Test("a leader keeps its lease if a fast link becomes slow while it is idle")
     func slowerLink() {
         var cluster = LinkedCluster(3, Network())
         cluster.commit(500)
@@ -87,27 +91,29 @@ struct LinkTests {
         #expect(cluster.leastLease > .zero)
     }
 
-    @Test("the queue does not grow during a long load")
+    @Test("a leader keeps its lease during a long burst of writes over a slow link")
     func longLoad() {
         var cluster = LinkedCluster(3, Network(kilobitsPerSecond: 600))
         cluster.commit(500)
         #expect(cluster.leastLease > .zero)
     }
 
-    @Test("a route that becomes longer is not taken for a queue for ever")
+    @Test("flow control does not permanently mistake a longer route for congestion")
     func longerRoute() {
         var cluster = LinkedCluster(3, Network())
         cluster.network.roundTrip = 80_000
         #expect(cluster.commit(1_000) < .seconds(4))
     }
 
-    @Test("a slow disk is not taken for a queue")
+    @Test("flow control does not mistake a slow disk for congestion")
     func slowDisk() {
         var cluster = LinkedCluster(3, Network(flush: 45_000))
         #expect(cluster.commit(1_000) < .milliseconds(45) * 30)
     }
 
-    @Test("a follower tells how much of a snapshot it has, or how many entries it lacks")
+    @Test(
+        "a follower that is catching up reports how much of the snapshot it has, or how many entries it lacks"
+    )
     func catchingUp() {
         var cluster = LinkedCluster(3, Network(roundTrip: 50_000))
         _ = cluster.leaveBehindSnapshot(bytes: 10_000)
@@ -123,10 +129,13 @@ struct LinkTests {
         #expect(cluster.nodes.allSatisfy { $0.catchUp == nil })
     }
 
-    @Test("a follower that lacks a few entries for longer than a transfer may take is catching up")
+    @Test(
+        "a follower reports that it is catching up once it has lacked an entry for the minimum election timeout"
+    )
     func arrears() {
         var peer = Scenario(restoring: .remembering(1))
-        func hear(entries: UInt64, commit: UInt64, after duration: Duration) -> CatchUpProgress? {
+        func progress(entries: UInt64, commit: UInt64, after duration: Duration) -> CatchUpProgress?
+        {
             peer.now = peer.now + duration
             let request = AppendEntries(
                 term: 1, leader: 1, previous: .zero,
@@ -136,16 +145,16 @@ struct LinkTests {
             return peer.node.catchUp
         }
         let limit = peer.node.timing.electionTimeout.lowerBound
-        #expect(hear(entries: 1, commit: 5, after: .zero) == nil)
-        #expect(hear(entries: 2, commit: 5, after: limit) == nil)
-        #expect(hear(entries: 3, commit: 5, after: .milliseconds(1)) == .entries(missing: 2))
-        // It stays late until it gets some entries in time.
-        #expect(hear(entries: 5, commit: 9, after: .zero) == .entries(missing: 4))
-        #expect(hear(entries: 6, commit: 9, after: .zero) == .entries(missing: 3))
-        #expect(hear(entries: 9, commit: 9, after: .zero) == nil)
-        // A busy cluster: the follower always lacks entries, but never the same ones for long.
+        #expect(progress(entries: 1, commit: 5, after: .zero) == nil)
+        #expect(progress(entries: 2, commit: 5, after: limit) == nil)
+        #expect(progress(entries: 3, commit: 5, after: .milliseconds(1)) == .entries(missing: 2))
+        // The follower counts as catching up until it receives some entries in time.
+        #expect(progress(entries: 5, commit: 9, after: .zero) == .entries(missing: 4))
+        #expect(progress(entries: 6, commit: 9, after: .zero) == .entries(missing: 3))
+        #expect(progress(entries: 9, commit: 9, after: .zero) == nil)
+        // In a busy cluster, the follower always lacks entries, but never the same ones for long.
         for entries: UInt64 in 10...16 {
-            #expect(hear(entries: entries, commit: entries + 1, after: limit) == nil)
+            #expect(progress(entries: entries, commit: entries + 1, after: limit) == nil)
         }
     }
 }

@@ -7,7 +7,9 @@ struct LogBaseTests {
     /// Entries 4 to 6, after a snapshot of entries 1 to 3.
     private let log = Log(LogEntry.of([3, 3, 5], after: 3), after: .at(3, term: 2))
 
-    @Test("entries are found by index, and there are none before the base")
+    @Test(
+        "a compacted log finds entries by index, and has none of the entries that its snapshot covers"
+    )
     func indexes() {
         #expect(log.last == .at(6, term: 5))
         #expect((2...7).map { log.term(at: LogIndex($0)) } == [nil, 2, 3, 3, 5, nil])
@@ -18,7 +20,7 @@ struct LogBaseTests {
         #expect(Log(after: .at(3, term: 2)).last == .at(3, term: 2))
     }
 
-    @Test("entries up to the base count as committed and are not delivered again")
+    @Test("entries that a snapshot covers count as committed and are not delivered again")
     func committed() {
         var follower = Scenario.following(1, log: log)
         #expect(follower.node.commitIndex == 3)
@@ -36,7 +38,7 @@ struct LogBaseTests {
         #expect(outcome.saved?.log == LogChange(start: 7, entries: [entries[4]]))
     }
 
-    @Test("an entry that contradicts the base is rejected")
+    @Test("a follower ignores and reports an entry that contradicts the last entry of its snapshot")
     func contradiction() {
         var follower = Scenario.following(1, log: log)
         let entries = LogEntry.of([4], after: 2)
@@ -45,14 +47,14 @@ struct LogBaseTests {
         #expect(outcome == Outcome(observations: [.contradicted(by: 1, 5)]))
     }
 
-    @Test("a conflict hint never points into the snapshot")
+    @Test("a follower's rejection never asks the leader to back up into the follower's snapshot")
     func hint() {
         var follower = Scenario.following(1, log: log)
         let outcome = follower.receive(.append(5, by: 1, after: .at(5, term: 4)), from: 1)
         #expect(outcome.messages(to: 1) == [.appended(false, 5, conflict: 4)])
     }
 
-    @Test("a leader sends what comes after its base, and nothing from before it")
+    @Test("a leader with a compacted log sends only the entries after its snapshot")
     func leader() {
         var leader = Scenario.leading(log: log)
         for conflict in [5, 2, 1] as [LogIndex] {

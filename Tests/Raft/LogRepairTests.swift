@@ -2,7 +2,9 @@ import Raft
 import Testing
 
 extension Probe.Reply {
-    /// The reply of a peer whose log ends at this index; an earlier version has `isWhole: nil`.
+    /// Returns the reply of a peer whose log ends at `index`.
+    ///
+    /// A peer that runs an earlier release has `isWhole: nil`.
     fileprivate static func upTo(
         _ index: LogIndex, isWhole: Bool? = true, leads: Term? = nil, led: Term? = nil,
         isEmpty: Bool = false, remembers: Bool = true
@@ -17,18 +19,23 @@ extension Probe.Reply {
     }
 }
 
-@Suite("A damaged log is given up only if the others have its entries")
+@Suite("A peer discards its damaged log only if other peers have its entries")
 struct LogRepairTests {
-    /// Peer 0 with a damaged log, and the replies to its questions.
+    /// The situation of peer 0, whose log is damaged and which probes the other peers before it
+    /// discards that log.
     private struct Damage {
         var record: MembershipRecord?
         var state = DurableState.remembering(4, vote: 2)
         var members: [NodeID] = [0, 1, 2]
 
-        /// What peer 2 says about itself, if that differs from the record.
+        /// The header that peer 2 sends, or `nil` if that header agrees with the membership record.
         var membershipHeader: MembershipHeader?
 
-        /// Expects these waits, or else that the peer votes only for logs that reach entry 9.
+        /// Delivers the replies, and expects the damaged peer to keep waiting for the peers in
+        /// `waits`.
+        ///
+        /// If `waits` is empty, the peer must instead discard its log, and from then on vote only
+        /// for logs that reach entry 9.
         func expect(
             _ replies: [NodeID: Probe.Reply], waits: [NodeID: LogRepair.WaitReason] = [:],
             at line: SourceLocation = #_sourceLocation
@@ -40,11 +47,11 @@ struct LogRepairTests {
             }
             var node = peer.node
             var repair = LogRepair(at: peer.now)
-            for question in repair.beginRound(of: node, at: peer.now) {
-                guard let reply = replies[question.to] else { continue }
-                let told =
-                    (question.to == 2 ? membershipHeader : nil) ?? record?.standing(of: question.to)
-                repair.recordReply(reply, from: question.to, told, question.sequence)
+            for probe in repair.beginRound(of: node, at: peer.now) {
+                guard let reply = replies[probe.to] else { continue }
+                let header =
+                    (probe.to == 2 ? membershipHeader : nil) ?? record?.standing(of: probe.to)
+                repair.recordReply(reply, from: probe.to, header, probe.sequence)
             }
             let memory = ClusterMemory(members: members, lastReplies: [.init(1, in: 4)])
             #expect(repair.waitReasons(for: node, memory) == waits, sourceLocation: line)
@@ -59,11 +66,11 @@ struct LogRepairTests {
 
     private func recorded(
         _ ids: [NodeID] = [0, 1, 2], _ phase: MembershipRecord.Phase = .settled,
-        _ parts: [Int: MembershipRecord.Member.Status] = [:]
+        _ statuses: [Int: MembershipRecord.Member.Status] = [:]
     ) -> Damage {
         var record = MembershipRecord.of(ids)
         record.phase = phase
-        for (id, status) in parts { record.members[id].status = status }
+        for (id, status) in statuses { record.members[id].status = status }
         return Damage(record: record)
     }
 
@@ -73,16 +80,22 @@ struct LogRepairTests {
     private let whole = Probe.Reply.upTo(9)
     private let stranger = Probe.Reply.upTo(9, remembers: false)
 
-    @Test("a peer that has never been in a term has no entries, and waits for no other peer")
+    @Test(
+        "a peer that has never entered a term discards its damaged log without waiting for other peers"
+    )
     func neverInTerm() { Damage(state: .empty).expect([:]) }
 
-    @Test("with a record, the members do not have to remember the peer, nor it the members")
+    @Test(
+        "with a membership record, a damaged log is discarded even if the peers do not remember each other"
+    )
     func withoutMemory() {
         recorded().expect([1: stranger, 2: stranger])
         Damage(record: .of([0, 1]), members: [0]).expect([1: whole])
     }
 
-    @Test("the leader of its term is enough, even after it has stepped down")
+    @Test(
+        "a reply from the leader of the peer's term suffices to discard a damaged log, even if it no longer leads"
+    )
     func leaderIsEnough() {
         let leader = Probe.Reply.upTo(9, led: 4)
         recorded().expect([1: leader])
@@ -93,13 +106,17 @@ struct LogRepairTests {
         recorded().expect([1: .upTo(9, led: 3)], waits: [2: .silent])
     }
 
-    @Test("a member with an entry of a later term is enough, and one with its own term is not")
+    @Test(
+        "a single member's reply suffices to discard a damaged log only if it has an entry from a later term"
+    )
     func laterEntry() {
         Damage(record: .of(term: 3), state: .remembering(3)).expect([1: whole])
         recorded().expect([1: whole], waits: [2: .silent])
     }
 
-    @Test("without that leader, it waits if an entry may be only on its disk and a replaced one")
+    @Test(
+        "a peer keeps its damaged log if the only other copy of an entry may have been on a replaced disk"
+    )
     func replacedDisk() {
         newDisk.expect([1: whole, 2: whole], waits: [2: .replaced])
         newDisk.expect([1: whole, 2: .upTo(9, led: 4)], waits: [2: .replaced])
@@ -108,7 +125,8 @@ struct LogRepairTests {
         recorded([0, 1, 2], .joint, [0: .replacing]).expect([1: whole, 2: whole])
     }
 
-    @Test("it keeps asking a member for which another disk has answered")
+    @Test(
+        "a peer with a damaged log keeps probing a member that has answered with a different disk")
     func vacancy() {
         var peer = Scenario(under: .of())
         peer.reconfigure(.diskObserved(2, disk: 999))
@@ -116,7 +134,9 @@ struct LogRepairTests {
         #expect(repair.beginRound(of: peer.node, at: peer.now).map(\.to) == [1, 2])
     }
 
-    @Test("during a change, it waits if it may have committed alone, or may have the best log")
+    @Test(
+        "during a membership change, a peer keeps its damaged log if it may hold the only copy of an entry"
+    )
     func lastCopy() {
         recorded([0, 1], .joint, [1: .joining]).expect([1: whole], waits: [1: .changing])
         recorded([0, 1], .joint, [1: .leaving]).expect([1: whole], waits: [1: .changing])
@@ -126,7 +146,9 @@ struct LogRepairTests {
         recorded([0, 1, 2], .joint, [2: .joining]).expect([1: whole, 2: .upTo(0)])
     }
 
-    @Test("without that leader, a member counts only with its whole log and the same record")
+    @Test(
+        "a peer with a damaged log waits for a member that has an incomplete log or another membership record"
+    )
     func sameRecord() {
         Damage(record: .of(), membershipHeader: MembershipRecord.of(number: 2).standing(of: 2))
             .expect([1: whole, 2: whole], waits: [2: .changing])
@@ -134,7 +156,8 @@ struct LogRepairTests {
     }
 
     @Test(
-        "in a fixed cluster, it waits for a silent, empty or incomplete peer, even under a leader")
+        "with fixed members, a peer with a damaged log waits for every silent, empty or incomplete peer"
+    )
     func fixed() {
         let leader = Probe.Reply.upTo(9, leads: 4)
         Damage().expect([1: leader], waits: [2: .silent])
@@ -143,7 +166,9 @@ struct LogRepairTests {
         Damage().expect([1: leader, 2: .upTo(9, isWhole: false)], waits: [2: .incomplete])
     }
 
-    @Test("a peer of an earlier version counts only with the log of a leader that is recent enough")
+    @Test(
+        "a peer with a damaged log trusts a peer on an older release only if that peer has a current leader's log"
+    )
     func earlierVersion() {
         let old = Probe.Reply.upTo(9, isWhole: nil)
         let leader = Probe.Reply.upTo(9, leads: 4)
@@ -153,20 +178,24 @@ struct LogRepairTests {
         Damage().expect([1: leader, 2: old])
     }
 
-    @Test("it waits if the fixed peers have changed and have no leader, or if they all began anew")
+    @Test(
+        "a peer keeps its damaged log if its fixed member list changed without a leader, or no peer remembers it"
+    )
     func otherCluster() {
         Damage(members: [0, 1, 2, 3])
             .expect([1: whole, 2: whole], waits: [1: .leaderless, 2: .leaderless])
         Damage().expect([1: stranger, 2: stranger], waits: [1: .unacquainted, 2: .unacquainted])
     }
 
-    @Test("a peer that has never had the right to vote does not wait to be remembered")
+    @Test(
+        "a peer that never had voting rights discards its damaged log even if no other peer remembers it"
+    )
     func neverHeard() {
         Damage(state: DurableState(term: 4, vote: nil, votingRights: nil))
             .expect([1: stranger, 2: stranger])
     }
 
-    @Test("a reply from another history does not count")
+    @Test("a peer with a damaged log ignores a reply from a cluster with another cluster id")
     func otherHistory() {
         Damage(
             record: .of(),
@@ -175,12 +204,12 @@ struct LogRepairTests {
         .expect([1: whole, 2: whole], waits: [2: .silent])
     }
 
-    @Test("a reply to an earlier incarnation does not count")
+    @Test("a peer with a damaged log ignores a reply to a probe that was sent before its restart")
     func earlierIncarnation() {
         let peer = Scenario(peers: [0, 1])
         var repair = LogRepair(at: peer.now)
-        for question in repair.beginRound(of: peer.node, at: peer.now) {
-            repair.recordReply(whole, from: question.to, nil, question.sequence + 1)
+        for probe in repair.beginRound(of: peer.node, at: peer.now) {
+            repair.recordReply(whole, from: probe.to, nil, probe.sequence + 1)
         }
         #expect(repair.waitReasons(for: peer.node, ClusterMemory()) == [1: .silent])
     }
@@ -191,7 +220,9 @@ struct LogRepairTests {
         return .probe(probe)
     }
 
-    @Test("the probe of a damaged peer stops a founding")
+    @Test(
+        "a probe from a peer with a damaged log stops another peer from bootstrapping a new cluster"
+    )
     func noFounding() {
         var peer = Scenario.recovering()
         peer.receive(.told(0, isEmpty: true), from: 1)
@@ -201,15 +232,15 @@ struct LogRepairTests {
     }
 
     @Test(
-        "another peer calls its log whole only if it has the log of its rights, and can write",
+        "a peer reports its log as whole only if it has voting rights, lacks no entries, and can write to its disk",
         arguments: [nil, VotingRights(floor: 0, log: .at(1, term: 4)), .unlimited],
         [RaftNode.StorageState.writable, .unwritable])
     func wholeLog(_ rights: VotingRights?, _ storage: RaftNode.StorageState) {
         var peer = Scenario(restoring: DurableState(term: 4, vote: nil, votingRights: rights))
         peer.reconfigure(.storage(storage))
-        let told = peer.receive(question, from: 2).messages(to: 2).compactMap {
+        let reported = peer.receive(question, from: 2).messages(to: 2).compactMap {
             if case .probeReply(let reply) = $0 { reply.hasWholeLog } else { nil }
         }
-        #expect(told == [rights == .unlimited && storage == .writable])
+        #expect(reported == [rights == .unlimited && storage == .writable])
     }
 }

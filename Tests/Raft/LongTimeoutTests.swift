@@ -1,11 +1,13 @@
 import Raft
 import Testing
 
-@Suite("Under a long timeout, proof of death acts at once, and silence waits")
+@Suite(
+    "With a long election timeout, a crashed leader is replaced at once, but a silent leader is given time"
+)
 struct LongTimeoutTests {
     private let timing = Timing(shortestTimeout: .seconds(3))
 
-    /// A cluster whose leader holds the lease.
+    /// Returns a cluster whose leader holds the lease, together with that leader.
     private func settled() throws -> (Cluster, NodeID) {
         var cluster = Cluster(3, timing: timing)
         let leader = try cluster.elect().leader
@@ -14,18 +16,18 @@ struct LongTimeoutTests {
     }
 
     @Test(
-        "the longest timeout and the survived pause follow from the shortest timeout",
+        "the maximum election timeout and the survivable outage are derived from the minimum election timeout",
         arguments: [
             (200, 400, 0), (1_000, 2_000, 400), (3_000, 4_500, 2_000), (3_333, 5_000, 2_200),
         ])
-    func spans(shortest: Int, longest: Int, pause: Int) {
+    func derivedDurations(shortest: Int, longest: Int, outage: Int) {
         let timing = Timing(shortestTimeout: .milliseconds(shortest))
         #expect(timing.electionTimeout == .milliseconds(shortest) ... .milliseconds(longest))
-        #expect(timing.survivableOutage == .milliseconds(pause))
+        #expect(timing.survivableOutage == .milliseconds(outage))
     }
 
     @Test(
-        "a silent leader is suspected after 2.7 s, whatever prompted the probes",
+        "with a 3 s timeout, a follower suspects a silent leader after 2.7 s, even if another peer warns it earlier",
         arguments: [false, true])
     func silence(isPrompted: Bool) {
         var follower = Scenario.following(1, timing: timing)
@@ -38,7 +40,9 @@ struct LongTimeoutTests {
         #expect(follower.now == end)
     }
 
-    @Test("a refusal during the silence hastens the election, but not the lease")
+    @Test(
+        "a connection-refused error speeds up the election, but the new leader still waits out the old lease"
+    )
     func refusal() throws {
         var (cluster, leader) = try settled()
         let end = try cluster.now + #require(cluster[leader].node?.lease(at: cluster.now))
@@ -50,7 +54,7 @@ struct LongTimeoutTests {
         #expect(try #require(cluster[next].node?.leaseFreeFrom) > end)
     }
 
-    @Test("a follower that has missed three rounds is no successor")
+    @Test("a leader does not hand over to a follower that has missed three heartbeats")
     func deadSuccessor() throws {
         var (cluster, leader) = try settled()
         let others = cluster.others(than: leader)
@@ -62,7 +66,7 @@ struct LongTimeoutTests {
     }
 
     @Test(
-        "a hand-over turns to another follower if its target dies before it has the log",
+        "a leader hands over to another follower if the first target dies before it has the whole log",
         arguments: [false, true])
     func dyingSuccessor(isNamed: Bool) throws {
         var (cluster, leader) = try settled()
@@ -74,13 +78,15 @@ struct LongTimeoutTests {
         #expect(cluster.leader == successors[1])
     }
 
-    @Test("a client is told of 300 ms of the lease and a round trip")
+    @Test("a leader promises a client at most 300 ms of its lease plus one round trip")
     func toldLease() throws {
         let (cluster, leader) = try settled()
         #expect(cluster[leader].node?.leaseForClient(at: cluster.now) == .milliseconds(301))
     }
 
-    @Test("a pause of a follower does not lengthen the lease that clients are told")
+    @Test(
+        "a reply that a suspended follower delayed does not lengthen the lease that clients are promised"
+    )
     func toldAfterPause() {
         var leader = Scenario.leading(timing: timing)
         leader.wait(.seconds(4))
@@ -89,7 +95,9 @@ struct LongTimeoutTests {
         #expect(leader.node.leaseForClient(at: leader.now) == .milliseconds(300))
     }
 
-    @Test("followers that are paused stay in the will")
+    @Test(
+        "followers that have fallen silent remain the successors to notify if the leader's process dies"
+    )
     func pausedFollowers() throws {
         var (cluster, leader) = try settled()
         let others = cluster.others(than: leader)
@@ -99,7 +107,9 @@ struct LongTimeoutTests {
         #expect(cluster[leader].node?.successorsAfterDeath(at: cluster.now) == others)
     }
 
-    @Test("a leader that still waits for an earlier lease hands on only the rest of that wait")
+    @Test(
+        "if a leader hands over while waiting out an earlier lease, its successor waits only for the remainder"
+    )
     func secondHandOver() throws {
         var (cluster, first) = try settled()
         cluster.unplug(first)
@@ -112,7 +122,9 @@ struct LongTimeoutTests {
         #expect((end...end + .milliseconds(20)).contains(start))
     }
 
-    @Test("no timeout is advised whose time to stop leaves no room for the round trip")
+    @Test(
+        "no election timeout is recommended if the time to stop the service leaves no room for the round trip"
+    )
     func advice() {
         var timing = Timing()
         #expect(timing.electionTimeout(forRoundTrip: .milliseconds(2_500)) != nil)

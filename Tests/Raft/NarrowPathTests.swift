@@ -1,12 +1,12 @@
 import Raft
 import Testing
 
-@Suite("A path that drops long datagrams")
+@Suite("A network path that drops large datagrams")
 struct NarrowPathTests {
     private let long = [UInt8](repeating: 1, count: 400)
 
     @Test(
-        "writes stall until the path is mended, and every heartbeat renews the lease",
+        "while the network drops large datagrams, writes stall but heartbeats keep renewing the lease",
         arguments: [1, 7, 300])
     func stall(writes: Int) throws {
         var cluster = Cluster(3)
@@ -29,7 +29,8 @@ struct NarrowPathTests {
     }
 
     @Test(
-        "an old follower's yes to a heartbeat confirms no long request", arguments: [false, true])
+        "a heartbeat reply from a follower on an older release does not acknowledge a large request",
+        arguments: [false, true])
     func oldFollower(isSameInstant: Bool) {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)

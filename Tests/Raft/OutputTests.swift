@@ -30,7 +30,7 @@ struct OutputTests {
         }
     }
 
-    @Test("a change is saved once, and then the replies are released")
+    @Test("a peer saves a change once, and then releases its replies")
     func success() {
         var saves: [DurableChange] = []
         let messages = grant().release { saves.append($0) }.replies
@@ -40,8 +40,8 @@ struct OutputTests {
 
     @Test("a candidate requests votes before saving its own vote, but replies only afterwards")
     func candidacy() {
-        let order = Message.timeoutNow(5, from: 1)
-        let output = step(.following(1), .received(order, from: 1, sequence: 3))
+        let timeoutNow = Message.timeoutNow(5, from: 1)
+        let output = step(.following(1), .received(timeoutNow, from: 1, sequence: 3))
         #expect(output.requests.map(\.message.brief) == ["transfer6", "transfer6"])
         var saves: [DurableChange] = []
         let replies = output.release { saves.append($0) }.replies
@@ -49,7 +49,7 @@ struct OutputTests {
         #expect(replies.map(\.message.brief) == ["ack6"])
     }
 
-    @Test("nothing is saved if nothing changed")
+    @Test("a step that changes no durable state saves nothing")
     func unchanged() {
         let output = step(.following(1), .received(.append(5, by: 1), from: 1, sequence: 3))
         let messages = output.release { _ in Issue.record("there is nothing to save") }.replies
@@ -57,7 +57,7 @@ struct OutputTests {
         #expect(messages == [Envelope(to: 1, sequence: 3, message: .appendEntriesReply(reply))])
     }
 
-    @Test("term, vote and entries of one step are saved together")
+    @Test("a new term and new entries from the same step are saved in a single write")
     func together() {
         let entries = LogEntry.of([6], after: 0)
         let request = Message.append(6, by: 1, entries)

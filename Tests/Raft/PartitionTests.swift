@@ -1,12 +1,13 @@
 import Raft
 import Testing
 
-@Suite("Partitions neither unseat a healthy leader nor leave a majority without one")
+@Suite("Partitions neither depose a healthy leader nor leave a majority without a leader")
 struct PartitionTests {
     static let seeds = UInt64(1)...10
 
     @Test(
-        "pitfall 26: a peer that can send and hears nothing unseats nobody", .long, arguments: seeds
+        "pitfall 26: a follower that can send but not receive does not depose the leader", .long,
+        arguments: seeds
     )
     func deafPeer(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed)
@@ -23,7 +24,8 @@ struct PartitionTests {
     }
 
     @Test(
-        "pitfall 12: a peer that is cut off and comes back unseats nobody", .long, arguments: seeds)
+        "pitfall 12: a follower that is isolated and then reconnected does not depose the leader",
+        .long, arguments: seeds)
     func isolatedPeer(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
         let leader = try cluster.elect().leader
@@ -37,7 +39,7 @@ struct PartitionTests {
     }
 
     @Test(
-        "pitfall 27: a leader stays if only its own links and the links 4–2 and 5–3 are up",
+        "pitfall 27: a leader that reaches all followers stays, even if most links between followers are down",
         .long, arguments: seeds)
     func chain(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
@@ -80,7 +82,9 @@ struct PartitionTests {
         }
     }
 
-    @Test("pitfall 23: an ex-leader that lost its majority is elected again", arguments: seeds)
+    @Test(
+        "pitfall 23: a leader that lost its majority is re-elected after the partition heals if its log is longest",
+        arguments: seeds)
     func exLeader(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed)
         let leader = try cluster.elect().leader
@@ -94,7 +98,9 @@ struct PartitionTests {
         #expect(try cluster.elect(within: .seconds(2)).leader == leader, "its log is the longer")
     }
 
-    @Test("pitfall 24: both survivors ask at once, and one of them wins", arguments: seeds)
+    @Test(
+        "pitfall 24: if both surviving peers request pre-votes at the same time, one of them is elected",
+        arguments: seeds)
     func bothSurvivors(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed, timing: .withoutProbes)
         let old = try cluster.elect().leader
@@ -108,7 +114,7 @@ struct PartitionTests {
     }
 
     @Test(
-        "a leader cut off from all stops leading, and follows when it comes back",
+        "an isolated leader steps down, and follows the new leader when it is reconnected",
         arguments: seeds)
     func cutOff(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)

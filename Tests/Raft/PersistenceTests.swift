@@ -10,8 +10,8 @@ struct PersistenceTests {
     @Test("a candidate has not won before its own vote is on its disk")
     func ownVote() throws {
         var node = Scenario.following(1)
-        let order = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
-        let change = try #require(node.stepWithoutDisk(order).saved)
+        let timeoutNow = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
+        let change = try #require(node.stepWithoutDisk(timeoutNow).saved)
         #expect(node.stepWithoutDisk(vote(of: 2, for: node)) == .nothing)
         #expect(node.node.state == .candidate)
         let outcome = node.stepWithoutDisk(.persisted(change))
@@ -23,8 +23,8 @@ struct PersistenceTests {
         "a candidate with a majority does not time out while its own vote is being flushed")
     func slowOwnVote() throws {
         var node = Scenario.following(1)
-        let order = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
-        let change = try #require(node.stepWithoutDisk(order).saved)
+        let timeoutNow = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
+        let change = try #require(node.stepWithoutDisk(timeoutNow).saved)
         node.stepWithoutDisk(vote(of: 2, for: node))
         for _ in 0..<20 {
             node.now = max(node.now, node.node.deadline)
@@ -35,7 +35,7 @@ struct PersistenceTests {
         #expect(node.node.isLeader)
     }
 
-    @Test("a voter's timer does not run out while its vote is being saved")
+    @Test("a voter's election timer does not expire while its vote is being saved")
     func slowVote() throws {
         var voter = Scenario.waiting()
         let change = try #require(voter.stepWithoutDisk(request(.vote(6, for: 1), of: voter)).saved)
@@ -48,7 +48,7 @@ struct PersistenceTests {
     }
 
     @Test(
-        "a peer that saves a term campaigns only if that flush is not slow",
+        "a peer that is still saving a new term does not campaign if the flush is slow",
         arguments: [false, true])
     func slowTerm(isSlow: Bool) throws {
         var peer = Scenario.waiting()
@@ -61,7 +61,9 @@ struct PersistenceTests {
         #expect(peer.wait(.seconds(1)).observations == campaign)
     }
 
-    @Test("a save from an earlier term does not count as a vote in the current term")
+    @Test(
+        "a candidate does not mistake a completed write from an earlier term for its current vote being saved"
+    )
     func earlierTerm() throws {
         var node = Scenario.standing()
         let earlier = try #require(standAgain(&node).saved)
@@ -82,13 +84,15 @@ struct PersistenceTests {
         }
     }
 
-    @Test("on a full disk a vote counts, but earlier entries count only once they are saved")
+    @Test(
+        "a peer with a full disk can win an election, but its entries count only once they are saved"
+    )
     func fullDisk() throws {
         var node = Scenario.following(1)
         let append = Event.received(.append(5, by: 1, [entry]), from: 1, sequence: 2)
         let entries = try #require(node.stepWithoutDisk(append).saved)
-        let order = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
-        let both = entries.followed(by: try #require(node.stepWithoutDisk(order).saved))
+        let timeoutNow = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
+        let both = entries.followed(by: try #require(node.stepWithoutDisk(timeoutNow).saved))
         node.stepWithoutDisk(vote(of: 2, for: node))
         node.stepWithoutDisk(.persisted(both.withoutLog))
         #expect(node.node.isLeader)
@@ -97,7 +101,7 @@ struct PersistenceTests {
         #expect(node.node.persistedIndex == 1)
     }
 
-    @Test("the leader's own copy counts toward a majority once it is on disk")
+    @Test("the leader's own copy of an entry counts toward a majority once it is on disk")
     func ownEntry() {
         var leader = busyLeader()
         sendRound(of: &leader)
@@ -107,7 +111,9 @@ struct PersistenceTests {
         #expect(outcome == Outcome(observations: [.committed(1)], committed: [entry]))
     }
 
-    @Test("followers that are a majority by themselves commit before the leader's disk is done")
+    @Test(
+        "an entry is committed before the leader has saved it if the followers alone form a majority"
+    )
     func followersAlone() {
         var leader = busyLeader()
         sendRound(of: &leader)
@@ -140,7 +146,7 @@ struct PersistenceTests {
         #expect(persist(writes[3]) == [4])
     }
 
-    @Test("a leader that is a majority by itself commits only what is on its disk")
+    @Test("the leader of a single-peer cluster commits only the entries that are on its disk")
     func alone() throws {
         var leader = Scenario(peers: [0], restoring: .remembering(4))
         leader.waitForDeadline()
@@ -196,7 +202,8 @@ struct PersistenceTests {
         #expect(cluster.applied.count > before)
     }
 
-    /// A leader that all followers have answered, with a new command that is not yet on disk.
+    /// Returns a leader that all followers have answered, with a new command that is not yet on
+    /// disk.
     private func busyLeader() -> Scenario {
         var leader = Scenario.leading()
         for peer: NodeID in [1, 2] { leader.receive(.appended(true, 5), from: peer) }

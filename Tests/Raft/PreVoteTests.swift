@@ -4,7 +4,8 @@ import Testing
 @Suite("Dissertation §9.6: pre-vote")
 struct PreVoteTests {
     @Test(
-        "a peer backs off if it gets no replies, but not if it gets refusals")
+        "a peer backs off from requesting pre-votes if it gets no replies, but not if it gets refusals"
+    )
     func patience() {
         for isAnswered in [false, true] {
             var node = Scenario.asking()
@@ -23,33 +24,33 @@ struct PreVoteTests {
     static let casts: [[NodeID]] = [[0, 1, 2], [1, 0, 2], [2, 1, 0]]
 
     @Test(
-        "pitfall 22: granting changes nothing at the voter: no term, no vote, no timer",
+        "pitfall 22: granting a pre-vote does not change the voter's term, vote or election timer",
         arguments: casts)
-    func grantChangesNothing(_ cast: [NodeID]) {
+    func grantChangesNothing(_ peers: [NodeID]) {
         for var voter in [
-            Scenario.waiting(cast[0]), .waiting(cast[0], vote: cast[2]), .standing(cast[0]),
+            Scenario.waiting(peers[0]), .waiting(peers[0], vote: peers[2]), .standing(peers[0]),
         ] {
             let before = voter.node
-            let outcome = voter.receive(.preVote(9, for: cast[1]), from: cast[1])
-            #expect(outcome == Outcome(messages: voter.reply(.preVoted(true, 5), to: cast[1])))
+            let outcome = voter.receive(.preVote(9, for: peers[1]), from: peers[1])
+            #expect(outcome == Outcome(messages: voter.reply(.preVoted(true, 5), to: peers[1])))
             #expect(voter.node == before)
         }
     }
 
     @Test(
-        "refusing changes nothing at the voter, and the reply carries the voter's term",
+        "refusing a pre-vote does not change the voter's state, and the reply carries the voter's term",
         arguments: casts)
-    func refusalChangesNothing(_ cast: [NodeID]) {
+    func refusalChangesNothing(_ peers: [NodeID]) {
         for (scenario, term, refusal) in [
-            (Scenario.following(cast[2], cast[0]), Term(6), VoteRefusal.leaderIsAlive(cast[2])),
-            (.waiting(cast[0]), 5, .staleTerm(5)), (.waiting(cast[0]), 1, .staleTerm(5)),
-            (.leading(cast[0]), 9, .leaderIsAlive(cast[0])),
+            (Scenario.following(peers[2], peers[0]), Term(6), VoteRefusal.leaderIsAlive(peers[2])),
+            (.waiting(peers[0]), 5, .staleTerm(5)), (.waiting(peers[0]), 1, .staleTerm(5)),
+            (.leading(peers[0]), 9, .leaderIsAlive(peers[0])),
         ] {
             var voter = scenario
-            let outcome = voter.receive(.preVote(term, for: cast[1]), from: cast[1])
+            let outcome = voter.receive(.preVote(term, for: peers[1]), from: peers[1])
             let reply = Message.preVoted(false, 5, isLeader: scenario.node.isLeader)
-            #expect(outcome.messages == voter.reply(reply, to: cast[1]))
-            #expect(outcome.observations == [.preVoteRefused(cast[1], term, refusal)])
+            #expect(outcome.messages == voter.reply(reply, to: peers[1]))
+            #expect(outcome.observations == [.preVoteRefused(peers[1], term, refusal)])
             #expect(outcome.saved == nil)
             #expect(voter.node == scenario.node)
         }
@@ -63,7 +64,8 @@ struct PreVoteTests {
         #expect(asker.disk == .remembering(4))
     }
 
-    @Test("an election begins with the grant that makes a majority, and never without one")
+    @Test(
+        "a peer starts an election only when a majority of distinct peers has granted its pre-vote")
     func majority() {
         var asker = Scenario.asking(peers: [0, 1, 2, 3, 4])
         for _ in 1...3 { #expect(asker.receive(.preVoted(true, 4), from: 3) == .nothing) }
@@ -79,7 +81,7 @@ struct PreVoteTests {
         #expect(asker.node.durable == .remembering(4))
     }
 
-    @Test("a grant to an earlier round of requests does not count")
+    @Test("a peer does not count a pre-vote that answers an earlier round of requests")
     func lateGrant() {
         var asker = Scenario.asking()
         let asked = asker.now
@@ -89,7 +91,9 @@ struct PreVoteTests {
         #expect(asker.receive(.preVoted(true, 4), from: 1).observations.count == 1)
     }
 
-    @Test("a voter in a lower term may grant; a grant may carry the term that was asked for")
+    @Test(
+        "a granted pre-vote counts whether the reply carries a lower term, the current term or the requested term"
+    )
     func grantsOfOtherTerms() {
         for term in [Term(1), 4, 5] {
             var asker = Scenario.asking()
@@ -99,7 +103,9 @@ struct PreVoteTests {
         }
     }
 
-    @Test("pitfall 21: a refusal carries the voter's higher term, and the peer retries above it")
+    @Test(
+        "pitfall 21: a peer whose pre-vote is refused from a higher term adopts that term and retries above it"
+    )
     func lowerTerm() {
         var voter = Scenario.waiting(1, term: 5)
         let answer = voter.receive(.preVote(2, for: 0), from: 0)
@@ -113,19 +119,19 @@ struct PreVoteTests {
     }
 
     @Test(
-        "pitfall 24: two peers that ask at once grant each other, and only one proceeds",
+        "pitfall 24: if two peers request pre-votes at once, both grant them but only the lower id proceeds",
         arguments: casts)
-    func bothAsk(_ cast: [NodeID]) {
-        var asker = Scenario.asking(cast[0])
+    func bothAsk(_ peers: [NodeID]) {
+        var asker = Scenario.asking(peers[0])
         let before = asker.node
-        let outcome = asker.receive(.preVote(5, for: cast[1]), from: cast[1])
-        #expect(outcome == Outcome(messages: asker.reply(.preVoted(true, 4), to: cast[1])))
+        let outcome = asker.receive(.preVote(5, for: peers[1]), from: peers[1])
+        #expect(outcome == Outcome(messages: asker.reply(.preVoted(true, 4), to: peers[1])))
         #expect(asker.node.durable == before.durable)
-        asker.receive(.preVoted(true, 4), from: cast[1])
-        #expect(asker.node.state == (cast[0] < cast[1] ? .candidate : .follower))
+        asker.receive(.preVoted(true, 4), from: peers[1])
+        #expect(asker.node.state == (peers[0] < peers[1] ? .candidate : .follower))
     }
 
-    @Test("a heartbeat from the leader cancels the pre-vote")
+    @Test("a follower abandons its pre-vote when it receives a heartbeat from the leader")
     func leaderIsHeard() {
         var asker = Scenario.asking()
         asker.receive(.append(4, by: 2), from: 2)
@@ -134,7 +140,7 @@ struct PreVoteTests {
         #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= asker.patience)
     }
 
-    @Test("granting a vote cancels the pre-vote")
+    @Test("a follower abandons its pre-vote when it grants a vote to another peer")
     func votedMeanwhile() {
         var asker = Scenario.asking()
         asker.receive(.vote(5, for: 2), from: 2)
@@ -156,7 +162,7 @@ struct PreVoteTests {
         #expect(granted.messages == voter.reply(.voted(true, 9), to: 1))
     }
 
-    @Test("a leader with a recent majority refuses a vote, even in a later term")
+    @Test("a leader that has recently heard from a majority refuses a vote, even for a later term")
     func leaderRefuses() {
         var leader = Scenario.leading()
         let outcome = leader.receive(.vote(9, for: 1), from: 1)

@@ -1,9 +1,9 @@
 import Raft
 import Testing
 
-@Suite("Priorities: who goes first, who takes over, and who never leads")
+@Suite("Priorities decide which peer campaigns first, which takes over, and which never leads")
 struct PriorityTests {
-    /// A leader whose heartbeats these peers have answered for `duration`.
+    /// Returns a leader whose heartbeats the `live` peers have answered for `duration`.
     private func leading(
         _ priorities: [NodeID: Int], for duration: Duration = .zero,
         answeredBy live: [NodeID] = [1, 2],
@@ -34,7 +34,8 @@ struct PriorityTests {
         #expect(Membership([1, 2]) == Membership([2, 1], priorities: [1: 1]))
     }
 
-    /// The delay from suspicion to pre-vote, in turns of 10 ms.
+    /// Returns the peer's election slot, which is the delay from suspecting the leader to
+    /// requesting pre-votes, in units of 10 ms.
     private func turn(_ id: NodeID, _ priorities: [NodeID: Int], leader: NodeID = 0) -> Int64 {
         var node = Scenario.following(
             leader, id, peers: [0, 1, 2, 3], priorities: priorities, timing: Timing())
@@ -47,7 +48,9 @@ struct PriorityTests {
         return (node.now - suspected).milliseconds / 10
     }
 
-    @Test("among peers that suspect the leader, the highest priority campaigns first")
+    @Test(
+        "among the peers that suspect the leader, the peer with the highest priority campaigns first"
+    )
     func order() {
         #expect([1, 2, 3].map { turn($0, [:]) } == [0, 1, 2])
         #expect([1, 2, 3].map { turn($0, [3: 9]) } == [1, 2, 0])
@@ -68,7 +71,9 @@ struct PriorityTests {
         #expect(node.node.state == (priority == 1 ? .candidate : .follower))
     }
 
-    @Test("a witness neither campaigns on a suspicion nor accepts a hand-over")
+    @Test(
+        "a witness (priority 0) neither campaigns when it suspects the leader nor accepts a hand-over"
+    )
     func witness() {
         var node = Scenario.following(0, 1, priorities: [1: 0], timing: Timing())
         node.step(.connectionRefused(by: 0))
@@ -76,12 +81,12 @@ struct PriorityTests {
         var messages: [Message] = []
         while node.now < end { messages += node.waitForDeadline().messages.map(\.message) }
         #expect(messages.allSatisfy { $0 == .probe(5) })
-        let order = node.receive(.timeoutNow(5, from: 0), from: 0)
-        #expect(order.messages == node.reply(.timeoutNowReply(5), to: 0))
+        let declined = node.receive(.timeoutNow(5, from: 0), from: 0)
+        #expect(declined.messages == node.reply(.timeoutNowReply(5), to: 0))
         #expect(node.node.state == .follower)
     }
 
-    @Test("a witness votes, and says that it does not want to lead")
+    @Test("a witness (priority 0) votes, and tells the leader that it is unwilling to lead")
     func witnessVotes() {
         var node = Scenario.following(0, 1, priorities: [1: 0])
         let heard = node.receive(.append(5, by: 0), from: 0)
@@ -91,13 +96,15 @@ struct PriorityTests {
         #expect(outcome.messages == node.reply(.voted(true, 6), to: 2))
     }
 
-    @Test("a cluster of witnesses has no leader")
+    @Test("a witness (priority 0) does not campaign even if it is the only peer")
     func onlyWitnesses() {
         var alone = Scenario(0, peers: [0], priorities: [0: 0])
         for _ in 0..<100 { #expect(alone.waitForDeadline() == .nothing) }
     }
 
-    @Test("a leader hands over to the highest priority among equals, and never to a witness")
+    @Test(
+        "a leader prefers the successor with the highest priority, and never hands over to a witness (priority 0)"
+    )
     func successor() {
         var node = leading([2: 2])
         #expect(node.node.successors(at: node.now) == [2, 1])
@@ -106,7 +113,9 @@ struct PriorityTests {
         #expect(node.node.transferRefusal(to: 1, at: node.now) == .unwilling(1))
     }
 
-    @Test("an up-to-date log outranks priority")
+    @Test(
+        "a leader prefers a successor with an up-to-date log over a successor with a higher priority"
+    )
     func logFirst() {
         var node = Scenario.leading(priorities: [2: 100], log: Log(terms: [1]))
         node.receive(.appended(true, 5), from: 1)
@@ -114,7 +123,9 @@ struct PriorityTests {
         #expect(node.node.successors(at: node.now) == [1, 2])
     }
 
-    @Test("a follower that missed the last two rounds ranks below one with lower priority")
+    @Test(
+        "a follower that missed the last two heartbeats ranks below a lower-priority follower as a successor"
+    )
     func recentFirst() {
         var node = leading([2: 100])
         lead(&node, for: .milliseconds(200), [1])
@@ -137,7 +148,9 @@ struct PriorityTests {
         }
     }
 
-    @Test("silence for the minimum election timeout restarts the 30 s wait for preemption")
+    @Test(
+        "a higher-priority follower that falls silent for an election timeout must wait another 30 s to preempt"
+    )
     func pause() {
         var node = leading([2: 5], for: .seconds(20))
         lead(&node, for: .milliseconds(400), [1])
@@ -149,7 +162,9 @@ struct PriorityTests {
         #expect(preempted(node) == nil, "it is not heard now")
     }
 
-    @Test("one lost heartbeat does not restart the wait for preemption")
+    @Test(
+        "one lost heartbeat does not restart the 30 s that a higher-priority follower must wait to preempt"
+    )
     func lost() {
         var node = leading([2: 5], for: .seconds(20))
         lead(&node, for: .milliseconds(100), [1])
@@ -157,7 +172,9 @@ struct PriorityTests {
         #expect(preempted(node) == 2)
     }
 
-    @Test("a peer that resigned must be willing for 30 s before it preempts the leader")
+    @Test(
+        "a higher-priority follower that was unwilling to lead must be willing for 30 s before it preempts"
+    )
     func resigned() {
         var node = leading([2: 5], for: .seconds(29))
         node.receive(.appended(true, 5, isWilling: false), from: 2)
@@ -167,7 +184,7 @@ struct PriorityTests {
         #expect(preempted(node) == 2)
     }
 
-    @Test("a peer that lacks an entry does not preempt the leader")
+    @Test("a higher-priority follower that lacks an entry does not preempt the leader")
     func behind() {
         var node = Scenario.leading(priorities: [2: 5], log: Log(terms: [1]))
         for _ in 0..<400 {

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Probing: a follower probes a late leader before suspecting it")
 struct ProbeTests {
-    /// A follower with probing on that has just heard leader 1.
+    /// Returns a follower with probing enabled that has just received a heartbeat from leader 1.
     private func watcher(_ id: NodeID = 0, peers: [NodeID] = [0, 1, 2]) -> Scenario {
         .following(1, id, peers: peers, timing: Timing())
     }
@@ -20,7 +20,7 @@ struct ProbeTests {
             #expect(outcome.messages(to: 1) == [.probe(5)])
             #expect(
                 outcome.messages(to: 2) == (count == 0 ? [.probe(5, isLeaderLate: true)] : []),
-                "the others are told once")
+                "the other followers are warned once")
             #expect(outcome.observations == (count == 0 ? [.heartbeatLate(leader: 1)] : []))
         }
         let outcome = follower.waitForDeadline()
@@ -29,7 +29,7 @@ struct ProbeTests {
         #expect(follower.node.leader == 1, "a suspicion is a hint, never a proof")
     }
 
-    @Test("an answer by the leader counts as a heartbeat")
+    @Test("a follower treats the leader's reply to a probe as a heartbeat")
     func answered() {
         var follower = watcher()
         follower.waitForDeadline()
@@ -70,7 +70,9 @@ struct ProbeTests {
         #expect(follower.step(.connectionRefused(by: 1)) == .nothing, "one suspicion is enough")
     }
 
-    @Test("the leader gets a round trip plus 1 ms to disprove a forged refusal")
+    @Test(
+        "after a connection-refused error, the leader has a round trip plus 1 ms to show that it is alive"
+    )
     func forgedRefusal() {
         var follower = watcher()
         follower.step(.connectionRefused(by: 1))
@@ -79,7 +81,9 @@ struct ProbeTests {
         #expect(outcome == Outcome(observations: [.suspicionLifted(leader: 1)]))
     }
 
-    @Test("a refused datagram is ignored if it was not sent to the leader or probing is off")
+    @Test(
+        "a connection-refused error is ignored unless it comes from a follower's leader and probing is enabled"
+    )
     func otherRefusals() {
         var follower = watcher()
         let before = follower.node
@@ -95,7 +99,7 @@ struct ProbeTests {
         }
     }
 
-    @Test("a heartbeat lifts the suspicion")
+    @Test("a follower stops suspecting its leader when a heartbeat arrives")
     func lifted() {
         var follower = watcher()
         follower.step(.connectionRefused(by: 1))
@@ -135,7 +139,9 @@ struct ProbeTests {
         }
     }
 
-    @Test("without a measured round trip, a warned follower waits for the next heartbeat")
+    @Test(
+        "a follower that knows no round-trip time suspects a late leader only once the next heartbeat is overdue"
+    )
     func warnedAtUnknownDistance() {
         var follower = Scenario.waiting(timing: Timing())
         follower.receive(.append(5, by: 1), from: 1)
@@ -146,7 +152,7 @@ struct ProbeTests {
         #expect(follower.now - heard == .milliseconds(110))
     }
 
-    @Test("neither a plain probe nor a warning from an earlier term triggers probing")
+    @Test("only a current-term warning that the leader is late makes a follower probe its leader")
     func notWarned() {
         var follower = watcher()
         for probe in [Message.probe(4, isLeaderLate: true), .probe(5)] {
@@ -158,7 +164,7 @@ struct ProbeTests {
         #expect(leader.receive(.probe(5, isLeaderLate: true), from: 2).messages.count == 1)
     }
 
-    @Test("a warned follower trusts the leader again once it replies")
+    @Test("a follower that was warned of a late leader stops probing once the leader replies")
     func contradicted() {
         var follower = watcher()
         follower.receive(.probe(5, isLeaderLate: true), from: 2)
@@ -176,7 +182,7 @@ struct ProbeTests {
         #expect(follower.patience == .milliseconds(1_020 + 50 + 4))
     }
 
-    @Test("jitter fades: after 200 punctual heartbeats it is as if there had been none")
+    @Test("a follower's allowance for jitter returns to normal after 200 punctual heartbeats")
     func fading() {
         var follower = watcher()
         follower.now = follower.now + .milliseconds(102 + 40)
@@ -189,7 +195,7 @@ struct ProbeTests {
         #expect(follower.patience < .milliseconds(111))
     }
 
-    @Test("a probe allows for twice the recent jitter, once for each direction")
+    @Test("a follower waits for a probe reply for twice the recent jitter, once for each direction")
     func patientProbes() {
         var follower = watcher()
         follower.now = follower.now + .milliseconds(102 + 20)
@@ -201,7 +207,9 @@ struct ProbeTests {
         }
     }
 
-    @Test("a probe reply gives the term, whether there is a leader, and whether the peer is empty")
+    @Test(
+        "a probe reply reports the peer's term, its last log entry, and whether it leads or has no leader"
+    )
     func told() {
         for (scenario, isLeader) in [
             (Scenario.leading(log: Log(terms: [1, 3])), true),

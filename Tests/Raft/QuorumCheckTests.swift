@@ -5,7 +5,8 @@ import Testing
 /// heartbeats to a majority of its cluster" (dissertation §6.2).
 @Suite("Dissertation §6.2: a leader without answers from a majority steps down")
 struct QuorumCheckTests {
-    /// Lets the leader send its rounds for two seconds, each answered by these peers.
+    /// Lets the leader send heartbeats for up to two seconds, which `peers` answer, and returns its
+    /// observations.
     private func lead(_ leader: inout Scenario, answeredBy peers: [NodeID]) -> [Observation] {
         let end = leader.now + .seconds(2)
         var observations: [Observation] = []
@@ -33,7 +34,8 @@ struct QuorumCheckTests {
         #expect(leader.disk == .remembering(5, vote: id))
     }
 
-    @Test("a leader stays with a bare majority and steps down with one reply fewer")
+    @Test(
+        "a leader keeps leading while a bare majority replies, and steps down with one reply fewer")
     func majority() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4])
         #expect(lead(&leader, answeredBy: [2, 4]) == [])
@@ -42,7 +44,9 @@ struct QuorumCheckTests {
         #expect(lead(&leader, answeredBy: [4]) == [.leadershipLost(5, .lostQuorum)])
     }
 
-    @Test("a refusal counts as a reply, but a reply from an earlier term does not")
+    @Test(
+        "the quorum check counts a rejected AppendEntries as a reply, but not a reply from an earlier term"
+    )
     func answers() {
         var leader = Scenario.leading()
         for _ in 0..<20 {
@@ -57,7 +61,9 @@ struct QuorumCheckTests {
         #expect(!leader.node.isLeader)
     }
 
-    @Test("the timeout runs from when the request was sent, not from the reply")
+    @Test(
+        "the quorum check measures its timeout from when the heartbeat was sent, not from the reply"
+    )
     func fromSending() {
         var leader = Scenario.leading()
         let round = leader.now
@@ -67,7 +73,7 @@ struct QuorumCheckTests {
         #expect(outcome == Outcome(observations: [.leadershipLost(5, .lostQuorum)]))
     }
 
-    @Test("a leader that is a majority by itself never loses it")
+    @Test("the leader of a single-peer cluster never loses its quorum")
     func alone() {
         var leader = Scenario(peers: [0])
         leader.waitForDeadline()
@@ -92,7 +98,9 @@ struct QuorumCheckTests {
         #expect(leader.node.state == .follower)
     }
 
-    @Test("pitfall 24: an ex-leader grants the first pre-vote that it is asked for")
+    @Test(
+        "pitfall 24: a leader that has lost its quorum grants the first pre-vote that it is asked for"
+    )
     func exLeaderGrants() {
         var leader = Scenario.leading()
         _ = lead(&leader, answeredBy: [])
@@ -100,7 +108,7 @@ struct QuorumCheckTests {
         #expect(asked.messages == leader.reply(.preVoted(true, 5), to: 1))
     }
 
-    @Test("pitfall 23: an ex-leader that steps down may campaign, and is elected")
+    @Test("pitfall 23: a leader that has lost its quorum can campaign and be elected again")
     func exLeader() {
         var leader = Scenario.leading()
         _ = lead(&leader, answeredBy: [])

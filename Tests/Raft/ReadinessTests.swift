@@ -1,7 +1,11 @@
 import Raft
 import Testing
 
-@Suite("The readiness of standbys steers elections and hand-overs")
+/// A peer's readiness says how soon the service would be available on it.
+///
+/// A *ready* peer can take over at once, a *cold* peer would have to start the service first, and
+/// on a *warming* peer the service is not ready to take over yet.
+@Suite("The readiness of each peer's service steers elections and hand-overs")
 struct ReadinessTests {
     private func answer(_ leader: inout Scenario, _ readiness: [Fitness.Readiness]) {
         for (peer, readiness) in zip(leader.node.others, readiness) {
@@ -25,7 +29,7 @@ struct ReadinessTests {
         return .requestVote(request)
     }
 
-    /// A follower of peer 2 that has just learned that the leader no longer leads.
+    /// Returns a follower of peer 2 that has just learned that peer 2 no longer leads.
     private func orphan(_ id: NodeID, _ readiness: Fitness.Readiness) -> Scenario {
         var peer = Scenario.following(2, id, timing: Timing())
         peer.become(readiness)
@@ -33,14 +37,16 @@ struct ReadinessTests {
         return peer
     }
 
-    @Test("successors come in the order ready, cold, warming, whatever their priorities")
+    @Test(
+        "a leader ranks successors by their service's readiness (ready, cold, warming) before their priority"
+    )
     func order() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3], priorities: [1: 3, 2: 2])
         answer(&leader, [.warming, .cold, .ready])
         #expect(leader.node.successors(at: leader.now) == [3, 2, 1])
     }
 
-    @Test("failing successors come after warming ones, the oldest failure first")
+    @Test("successors whose service has failed rank last, with the oldest failure first")
     func failingOrder() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], priorities: [1: 4, 2: 3, 3: 2])
         let all: [Fitness] = [
@@ -55,7 +61,9 @@ struct ReadinessTests {
         #expect(leader.node.successors(at: leader.now) == [4, 3, 2, 1])
     }
 
-    @Test("a cold peer takes its turn instead of answering a failing one")
+    @Test(
+        "a peer whose service is not started answers a failing peer's pre-vote request by campaigning itself"
+    )
     func coldGoesFirst() {
         var failing = orphan(0, .cold)
         var cold = orphan(1, .cold)
@@ -64,7 +72,9 @@ struct ReadinessTests {
         #expect(cold.receive(request, from: 0).messages(to: 0) == [preVote(of: 1, isReady: false)])
     }
 
-    @Test("a leader hands over for readiness only if it is warming and a follower is ready")
+    @Test(
+        "a leader hands over for readiness only if its service is warming up and a follower's service is ready"
+    )
     func warmingLeader() {
         var leader = Scenario.leading()
         answer(&leader, [.cold, .ready])
@@ -75,7 +85,9 @@ struct ReadinessTests {
         #expect(leader.node.warmSuccessor(at: leader.now) == nil)
     }
 
-    @Test("a warming peer that was handed the leadership keeps it for a second")
+    @Test(
+        "a peer that took over while its service is warming up waits a second before it hands over again"
+    )
     func pause() {
         var peer = Scenario.following(1)
         peer.become(.warming)
@@ -87,7 +99,9 @@ struct ReadinessTests {
         #expect(peer.node.warmSuccessor(at: peer.now) == 1)
     }
 
-    @Test("a higher priority takes over only after 30 s of readiness")
+    @Test(
+        "a higher-priority follower preempts the leader only after its service has been ready for 30 s"
+    )
     func preemption() {
         var leader = Scenario.leading(priorities: [1: 3])
         lead(&leader, rounds: 310, [.warming, .ready])
@@ -97,14 +111,16 @@ struct ReadinessTests {
         #expect(leader.node.preferredSuccession(at: leader.now, isPreempting: true)?.successor == 1)
     }
 
-    @Test("a warming peer stands for election after all others, but it does stand")
+    @Test("a peer whose service is warming up still campaigns, but later than other peers")
     func warmingComesLast() {
         var first = orphan(0, .warming)
         #expect(first.patience > orphan(1, .cold).patience)
         #expect(first.waitForDeadline().messages(to: 1).map(\.brief) == ["preVote6"])
     }
 
-    @Test("a ready peer takes its turn instead of answering one that is not ready, but only once")
+    @Test(
+        "a peer whose service is ready campaigns instead of granting an unready peer's first pre-vote request"
+    )
     func readyGoesFirst() {
         var peer = orphan(1, .ready)
         let request = preVote(of: 0, isReady: false)
@@ -112,7 +128,9 @@ struct ReadinessTests {
         #expect(peer.receive(request, from: 0).messages(to: 0) == [.preVoted(true, 5)])
     }
 
-    @Test("of two requests that cross, the peer that is not ready withdraws its own")
+    @Test(
+        "if two pre-vote requests cross, the peer whose service is not ready yields to the ready peer"
+    )
     func yielding() {
         for isReady in [true, false] {
             var peer = orphan(0, .cold)
@@ -123,7 +141,9 @@ struct ReadinessTests {
         }
     }
 
-    @Test("after a split vote, the order decides, because an earlier version ignores readiness")
+    @Test(
+        "after a split vote, peers ignore readiness and campaign in the usual order, as older releases do"
+    )
     func splitVote() {
         var peer = orphan(1, .ready)
         peer.waitForDeadline()
@@ -139,27 +159,31 @@ struct ReadinessTests {
     }
 
     @Test(
-        "only a later will of the term before ends the wait for the lease",
+        "a new leader stops waiting for the old lease only if the previous term's dead leader releases it",
         arguments: [(Term(4), true, 0), (Term(3), true, 303), (Term(4), false, 303)])
     func laterWill(term: Term, isLeaderDead: Bool, wait: Int) {
         var leader = Scenario.leading()
-        let order = TimeoutNow(term: term, leader: 1, lease: .zero, isLeaderDead: isLeaderDead)
-        leader.receive(.timeoutNow(order), from: 1)
+        let request = TimeoutNow(term: term, leader: 1, lease: .zero, isLeaderDead: isLeaderDead)
+        leader.receive(.timeoutNow(request), from: 1)
         #expect(leader.node.leaseFreeFrom == leader.now + .milliseconds(wait))
     }
 
-    @Test("a later will also counts if it arrives during the election", arguments: [0, 100])
-    func laterWillToCandidate(told: Int) {
+    @Test(
+        "a dead leader's report of its remaining lease shortens the wait even if it arrives during the election",
+        arguments: [0, 100])
+    func leaseReleaseDuringElection(remaining: Int) {
         var peer = Scenario.following(1)
-        for lease in [nil, Duration.milliseconds(told), nil] {
-            let order = TimeoutNow(term: 5, leader: 1, lease: lease, isLeaderDead: true)
-            peer.receive(.timeoutNow(order), from: 1)
+        for lease in [nil, Duration.milliseconds(remaining), nil] {
+            let request = TimeoutNow(term: 5, leader: 1, lease: lease, isLeaderDead: true)
+            peer.receive(.timeoutNow(request), from: 1)
         }
         peer.receive(.voted(true, 6), from: 2)
-        #expect(peer.node.leaseFreeFrom == peer.now + .milliseconds(told * 102 / 100))
+        #expect(peer.node.leaseFreeFrom == peer.now + .milliseconds(remaining * 102 / 100))
     }
 
-    @Test("a higher priority without a standby does not take over from a ready leader")
+    @Test(
+        "a higher-priority follower whose service is not started does not preempt a leader whose service is ready"
+    )
     func coldPreemption() {
         var leader = Scenario.leading(priorities: [1: 3])
         leader.become(.ready)
@@ -168,7 +192,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a follower has caught up only if its leader's log is empty, or has a committed entry of its term"
+        "a follower counts as caught up only if the leader's log is empty or has a committed entry of its term"
     )
     func caughtUp() {
         func isCurrent(_ terms: [Term], commit: LogIndex) -> Bool {

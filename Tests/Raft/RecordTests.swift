@@ -1,11 +1,12 @@
 import Raft
 import Testing
 
-@Suite("§6 The rules of a change of the members")
+/// The rule numbers refer to the list in `Sources/Raft/Raft.docc/Safety.md`.
+@Suite("§6 The rules for membership changes")
 struct RecordTests {
     private let first = MembershipRecord.of()
 
-    /// Peer 0, which stands for election in term 6 under a record.
+    /// Returns peer 0 as a candidate in term 6, with the given membership record.
     private func candidate(under record: MembershipRecord = .of()) -> Scenario {
         var peer = Scenario(under: record)
         peer.waitForDeadline()
@@ -14,7 +15,7 @@ struct RecordTests {
         return peer
     }
 
-    /// Peer 0, which has just won term 6.
+    /// Returns peer 0 just after it has won term 6.
     private func leader(under record: MembershipRecord = .of()) -> Scenario {
         var peer = candidate(under: record)
         for other in peer.node.others { peer.hear(.voted(true, 6), from: other) }
@@ -22,7 +23,8 @@ struct RecordTests {
         return peer
     }
 
-    /// Has a leader write and save a record, and lets the earlier leases end.
+    /// Makes the leader write and save a membership record, and waits until earlier leases have
+    /// expired.
     private func write(_ record: MembershipRecord, by leader: inout Scenario) throws {
         leader.reconfigure(.write(record))
         leader.reconfigure(.saved(try #require(leader.node.record)))
@@ -36,7 +38,7 @@ struct RecordTests {
     // MARK: Votes
 
     @Test(
-        "rule 1: a request for a vote under another version gets no reply, and changes no term",
+        "rule 1: a peer ignores a vote request from a peer with another version of the membership record",
         arguments: [MembershipRecord.of(term: 3), .of(term: 4, number: 2)])
     func otherVersion(_ theirs: MembershipRecord) {
         var voter = Scenario(under: first)
@@ -44,7 +46,9 @@ struct RecordTests {
         #expect(voter.hear(.vote(6, for: 2), from: 2).messages(to: 2) == [.voted(true, 6)])
     }
 
-    @Test("rule 1: a peer that gets a record enters its term, as soon as it can save")
+    @Test(
+        "rule 1: a peer that receives a membership record enters the record's term as soon as its disk is writable"
+    )
     func entersTerm() {
         var peer = Scenario(under: first)
         peer.reconfigure(.storage(.unwritable))
@@ -56,7 +60,7 @@ struct RecordTests {
         #expect(peer.node.abstention == nil)
     }
 
-    @Test("rule 5: a vote is repeated under its record, but not under the next one")
+    @Test("rule 5: a peer repeats a vote only while its membership record is unchanged")
     func repeatedVote() {
         var voter = Scenario(under: first)
         for _ in 1...2 {
@@ -67,23 +71,29 @@ struct RecordTests {
         #expect(outcome.observations == [.voteRefused(2, 6, .alreadyVoted(for: 2))])
     }
 
-    @Test("rule 5: a vote from before the start is not repeated")
+    @Test(
+        "rule 5: a peer with a membership record does not repeat a vote that it cast before a restart"
+    )
     func voteBeforeStart() {
         var voter = Scenario(under: first, restoring: .remembering(6, vote: 2))
         #expect(voter.hear(.vote(6, for: 2), from: 2).messages(to: 2) == [.voted(false, 6)])
     }
 
-    @Test("rule 5: the vote of another disk under a member's id does not count")
+    @Test(
+        "rule 5: a candidate does not count a vote from a peer that has a member's id but a different disk"
+    )
     func voteOfTwin() {
         var peer = candidate()
-        var twin = first.standing(of: 1)
-        twin.disk = 999
-        peer.hear(.voted(true, 6), from: 1, twin)
+        var duplicate = first.standing(of: 1)
+        duplicate.disk = 999
+        peer.hear(.voted(true, 6), from: 1, duplicate)
         #expect(!peer.node.isLeader)
         #expect(peer.node.vacancies == [1])
     }
 
-    @Test("rule 6: a peer grants no vote in the term of its record, even if it has cast none")
+    @Test(
+        "rule 6: a peer grants no vote in the term of its membership record, even if it has not voted yet"
+    )
     func termOfRecord() {
         var voter = Scenario(under: .of(term: 5))
         let outcome = voter.hear(.vote(5, for: 1), from: 1)
@@ -91,13 +101,16 @@ struct RecordTests {
         #expect(voter.disk == .remembering(5))
     }
 
-    @Test("rule 6: a peer that has not entered the term of its record does not stand for election")
+    @Test(
+        "rule 6: a peer does not campaign before it has entered the term of its membership record")
     func standsOnlyAbove() {
         var peer = Scenario(under: .of(term: 6))
         for _ in 1...3 { #expect(peer.waitForDeadline() == .nothing) }
     }
 
-    @Test("rule 6: another record ends a campaign, even with the same members")
+    @Test(
+        "rule 6: a candidate abandons its election when it adopts a new membership record with the same members"
+    )
     func campaignEnds() {
         var peer = candidate()
         #expect(peer.reconfigure(.adopt(.of(term: 5))).observations == [.electionLost(6)])
@@ -105,7 +118,9 @@ struct RecordTests {
         #expect(peer.node.state == .follower)
     }
 
-    @Test("rule 7: a leader that cannot save commits nothing with the quorums of another's record")
+    @Test(
+        "rule 7: a leader with an unwritable disk steps down and commits nothing when it adopts another's record"
+    )
     func leaderStepsDown() {
         var peer = leader()
         peer.step(.proposed(command: [7]))
@@ -114,14 +129,16 @@ struct RecordTests {
         #expect(outcome == Outcome(observations: [.leadershipLost(6, .lostQuorum)]))
     }
 
-    @Test("a candidate that its file makes a witness gives up")
+    @Test("a candidate abandons its election when the cluster file makes it a witness (priority 0)")
     func newWitness() {
         var peer = candidate()
         let outcome = peer.reconfigure(.file(Membership([0, 1, 2], priorities: [0: 0])))
         #expect(outcome.observations == [.electionLost(6)])
     }
 
-    @Test("a disk that is no member, or has not saved its first record, says why it does not vote")
+    @Test(
+        "a peer with a new disk abstains first because its record is unsaved, and then because it is not a member"
+    )
     func newDisk() {
         var peer = Scenario(disk: 999, under: nil, restoring: .empty)
         peer.reconfigure(.adopt(first))
@@ -133,11 +150,13 @@ struct RecordTests {
         #expect(peer.hear(.vote(6, for: 1), from: 1).messages(to: 1) == [.voted(false, 6)])
     }
 
-    @Test("a newcomer that was stopped after its first record saves its term only when it starts")
+    @Test(
+        "a new peer that stopped after saving its first membership record saves the term once its disk is writable"
+    )
     func stoppedNewcomer() {
         var peer = Scenario(disk: 999, under: first, restoring: .empty)
-        for order in [Reconfiguration.bootstrap(false), .quarantined(true), .storage(.damaged)] {
-            #expect(peer.reconfigure(order) == .nothing)
+        for change in [Reconfiguration.bootstrap(false), .quarantined(true), .storage(.damaged)] {
+            #expect(peer.reconfigure(change) == .nothing)
             #expect(peer.node.awaitsRecordSave)
         }
         peer.reconfigure(.storage(.writable))
@@ -155,7 +174,9 @@ struct RecordTests {
 
     // MARK: Changes
 
-    @Test("rule 2: a leader replaces a record only when it has written it, and a majority saved it")
+    @Test(
+        "rule 2: a leader replaces a membership record only after rewriting it and having a majority save it"
+    )
     func savedByMajority() throws {
         var peer = leader()
         peer.now = peer.now + .milliseconds(400)
@@ -176,7 +197,9 @@ struct RecordTests {
         #expect(peer.node.record?.nextIDs == [0, 1])
     }
 
-    @Test("rule 2: a peer that has saved the record does not count if it is in a later term")
+    @Test(
+        "rule 2: a peer in a later term does not count toward the majority that has saved a membership record"
+    )
     func savedInLaterTerm() throws {
         var peer = leader()
         try write(first, by: &peer)
@@ -186,7 +209,9 @@ struct RecordTests {
         #expect(!peer.node.mayReplaceRecord(at: peer.now))
     }
 
-    @Test("rule 5: a leader forgets what a disk has acknowledged when another one has its id")
+    @Test(
+        "rule 5: a leader forgets what a follower has acknowledged when the follower's disk changes"
+    )
     func matchOfOtherDisk() {
         var peer = leader()
         peer.step(.proposed(command: [7]))
@@ -196,14 +221,18 @@ struct RecordTests {
         #expect(!peer.node.hasCaughtUp(1, at: peer.now))
     }
 
-    @Test("a fixed peer that has been in a term keeps its ids")
+    @Test(
+        "a peer with fixed members that has entered a term ignores a cluster file with different members"
+    )
     func fixedIDs() {
         var peer = Scenario(under: nil)
         peer.reconfigure(.file(Membership([0, 1])))
         #expect(peer.node.others == [1, 2])
     }
 
-    @Test("rule 3: that majority must have the log")
+    @Test(
+        "rule 3: a leader replaces a membership record only after a majority has caught up with its log"
+    )
     func logOfMajority() throws {
         var peer = leader()
         peer.step(.proposed(command: [7]))
@@ -214,7 +243,9 @@ struct RecordTests {
         #expect(peer.node.mayReplaceRecord(at: peer.now))
     }
 
-    @Test("rule 4: the leases of earlier leaders must be over")
+    @Test(
+        "rule 4: a leader replaces a membership record only after the leases of earlier leaders have expired"
+    )
     func earlierLeases() throws {
         var peer = leader()
         let victory = peer.now
@@ -226,7 +257,9 @@ struct RecordTests {
         #expect(peer.node.mayReplaceRecord(at: later))
     }
 
-    @Test("rule 4: both halves must have answered a round that began after the joint record")
+    @Test(
+        "rule 4: a leader leaves joint consensus only after the old and new majorities answer a later heartbeat"
+    )
     func laterRound() throws {
         let joint = first.changing(to: [0, 2])
         var peer = leader(under: joint)
@@ -240,7 +273,7 @@ struct RecordTests {
         #expect(peer.node.mayReplaceRecord(at: peer.now))
     }
 
-    @Test("a leader refuses to change ids or disks without a joint consensus")
+    @Test("a leader refuses to change its members or their disks without joint consensus")
     func noJump() throws {
         var peer = leader()
         try write(first, by: &peer)
@@ -257,7 +290,7 @@ struct RecordTests {
         }
     }
 
-    @Test("every quorum of a record shares a disk with every quorum of its neighbours")
+    @Test("every quorum of a membership record overlaps every quorum of the next record")
     func quorumsOverlap() {
         func quorums(of record: MembershipRecord) -> [Set<UInt64>] {
             (0..<32).compactMap { (mask: Int) -> Set<UInt64>? in
@@ -269,8 +302,8 @@ struct RecordTests {
         }
         var replacing = first
         replacing.replaceDisk(of: 2, by: 999)
-        let wishes: [[NodeID]] = [[0], [2, 3], [0, 1, 2, 3, 4], [2, 3, 4]]
-        for joint in wishes.map(first.changing) + [replacing] {
+        let newMemberLists: [[NodeID]] = [[0], [2, 3], [0, 1, 2, 3, 4], [2, 3, 4]]
+        for joint in newMemberLists.map(first.changing) + [replacing] {
             for (old, new) in [(first, joint), (joint, joint.settled(keepingNew: true))] {
                 #expect(old.canBeFollowed(by: new))
                 #expect(!quorums(of: new).isEmpty)
@@ -281,9 +314,11 @@ struct RecordTests {
         }
     }
 
-    // MARK: Histories
+    // MARK: Cluster ids and recovery
 
-    @Test("a peer takes no older record, and with entries none of a history that it had no part in")
+    @Test(
+        "a peer adopts neither an older membership record nor, if it has entries, the record of an unrelated cluster"
+    )
     func refusedRecords() {
         var member = Scenario(under: first)
         member.reconfigure(.adopt(.of(term: 3, number: 9)))
@@ -294,7 +329,7 @@ struct RecordTests {
         #expect(fixed.node.record == nil)
     }
 
-    @Test("a leader of another history is ignored")
+    @Test("a peer ignores a leader with another cluster id")
     func otherHistory() {
         var peer = Scenario(under: first)
         var foreign = first.standing(of: 1)
@@ -302,7 +337,9 @@ struct RecordTests {
         #expect(peer.hear(.append(9, by: 1), from: 1, foreign) == .nothing)
     }
 
-    @Test("a recovery needs the vote of every member", arguments: [false, true])
+    @Test(
+        "while a cluster recovers from a lost majority, a candidate needs the vote of every member",
+        arguments: [false, true])
     func unanimous(isLossless: Bool) {
         var record = first
         record.phase = isLossless ? .regrouping : .recovering
@@ -313,7 +350,9 @@ struct RecordTests {
         #expect(peer.node.isLeader)
     }
 
-    @Test("a peer that finds its disk rolled back in a recovery votes only once in that term")
+    @Test(
+        "a peer whose disk is found to be rolled back during a recovery does not vote twice in the same term"
+    )
     func rolledBackInRecovery() {
         var record = first
         record.phase = .recovering
@@ -327,14 +366,14 @@ struct RecordTests {
         #expect(voter.disk.vote == 2)
     }
 
-    @Test("only the leader of a recovery commits entries that no majority has")
+    @Test("outside a recovery, a leader refuses to commit entries that no majority has")
     func commitsOnlyInRecovery() {
         var peer = leader()
         peer.step(.proposed(command: [7]))
         #expect(peer.reconfigure(.commitWholeLog) == .nothing)
     }
 
-    @Test("the first vote in a new history reports the longest lease")
+    @Test("a peer's first vote under a new cluster id reports the longest possible remaining lease")
     func leaseOfOldHistory() {
         var record = MembershipRecord(clusterID: 8, version: .init(6, 2), members: first.members)
         record.ancestors = [7]
@@ -345,7 +384,7 @@ struct RecordTests {
         #expect(voter.toldLease == voter.node.timing.electionTimeout.lowerBound)
     }
 
-    @Test("a leader steps down if its cluster may not be the only one")
+    @Test("a leader steps down when it is quarantined because a second cluster may exist")
     func barredLeader() {
         var peer = leader()
         #expect(

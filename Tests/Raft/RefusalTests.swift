@@ -2,9 +2,10 @@ import Testing
 
 @testable import Raft
 
-@Suite("Pitfall 47: a refused datagram counts only after the leader has had time to disprove it")
+@Suite("Pitfall 47: a connection-refused error counts only after the leader has had time to reply")
 struct RefusalTests {
-    /// A follower of leader 1, which is 80 ms away and whose host has just refused a datagram.
+    /// Returns a follower of leader 1, which is 80 ms away and whose host has just answered with
+    /// "connection refused".
     private func refused() -> Scenario {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(80)), from: 1)
@@ -12,7 +13,9 @@ struct RefusalTests {
         return follower
     }
 
-    @Test("after a refusal, a peer grants pre-votes at once but waits before it grants a vote")
+    @Test(
+        "after a connection-refused error from the leader, a follower grants pre-votes at once but delays votes"
+    )
     func voter() {
         var voter = refused()
         let early = voter.receive(.preVote(6, for: 2), from: 2)
@@ -25,7 +28,9 @@ struct RefusalTests {
         #expect(vote.messages == voter.reply(.voted(true, 6), to: 2))
     }
 
-    @Test("a leader disproves its host's refusal by denying a pre-vote as leader")
+    @Test(
+        "a follower drops its suspicion if the leader itself refuses the pre-vote and says that it still leads"
+    )
     func contradictsItself() {
         for isLeader in [true, false] {
             var follower = refused()
@@ -40,7 +45,9 @@ struct RefusalTests {
         #expect(outcome.messages.last?.message == .preVoted(false, 5, isLeader: true))
     }
 
-    @Test("the leader's denial of an older pre-vote disproves nothing")
+    @Test(
+        "a follower keeps suspecting the leader if the leader only refuses an earlier pre-vote request"
+    )
     func olderRefusal() {
         var follower = refused()
         follower.waitForDeadline()
@@ -63,7 +70,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "while a peer waits for the leader, it asks its voters again, and they may take a grant back"
+        "while a peer waits for a suspected leader, it repeats its pre-vote requests, and voters may retract a grant"
     )
     func grantTakenBack() {
         var follower = refused()
@@ -77,7 +84,7 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate)
     }
 
-    @Test("a peer that finds its leader by probing also learns the round trip")
+    @Test("a peer that finds its leader by probing also learns the round-trip time to that leader")
     func foundLeader() {
         var node = Scenario(timing: Timing())
         let asked = node.now
@@ -104,7 +111,8 @@ struct RefusalTests {
         #expect(outcome.messages.map(\.message) == [.vote(6, for: 0), .vote(6, for: 0)])
     }
 
-    /// A follower that knows the round trip, got a late heartbeat, and then had a datagram refused.
+    /// Returns a follower that knows the round-trip time, received a heartbeat `late` milliseconds
+    /// late, and then got "connection refused" from its leader.
     private func refused(roundTrip: Int64, late: Int64) -> Scenario {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(roundTrip)), from: 1)
@@ -118,17 +126,19 @@ struct RefusalTests {
     @Test(
         "before campaigning, a peer gives a jittery leader up to one extra round trip",
         arguments: [(80, 6, 97_000), (20, 40, 43_500)])
-    func jitter(roundTrip: Int64, late: Int64, patience: Int64) {
+    func jitter(roundTrip: Int64, late: Int64, expectedWait: Int64) {
         var follower = refused(roundTrip: roundTrip, late: late)
         let refusedAt = follower.now
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(6, .refused)])
         follower.receive(.preVoted(true, 5), from: 2)
         for _ in 1...20 where follower.node.state == .follower { follower.waitForDeadline() }
         #expect(follower.node.state == .candidate)
-        #expect(follower.now - refusedAt == .microseconds(patience))
+        #expect(follower.now - refusedAt == .microseconds(expectedWait))
     }
 
-    @Test("a voter does not wait extra time for jitter")
+    @Test(
+        "after a connection-refused error, a voter does not add the leader's jitter to its wait before voting"
+    )
     func jitterOfVoters() {
         var follower = refused(roundTrip: 80, late: 6)
         follower.wait(.microseconds(90_999))
@@ -139,7 +149,9 @@ struct RefusalTests {
         #expect(granted.messages.contains { $0.message.brief == "yes6" })
     }
 
-    @Test("if the round trip is unknown, the leader gets about a heartbeat interval to reply")
+    @Test(
+        "if the round-trip time is unknown, a suspected leader gets about one heartbeat interval to reply"
+    )
     func unmeasured() {
         var follower = Scenario.waiting(timing: Timing())
         follower.receive(.append(5, by: 1), from: 1)
@@ -152,7 +164,9 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate)
     }
 
-    @Test("once a leader disproves a refusal, further refusals from its host are ignored")
+    @Test(
+        "a follower ignores further connection-refused errors from a leader that has proved to be alive"
+    )
     func contradicted() {
         var follower = refused()
         follower.waitForDeadline()
@@ -168,7 +182,9 @@ struct RefusalTests {
         )
     }
 
-    @Test("a peer whose turn is later withdraws its pre-vote once, then retries")
+    @Test(
+        "a peer with a later election slot yields to another peer's pre-vote request once, and then retries"
+    )
     func yields() {
         var follower = refused()
         follower.waitForDeadline()
@@ -186,7 +202,7 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate, "it yields once")
     }
 
-    @Test("the peer whose turn is first proceeds even if others request pre-votes")
+    @Test("the peer with the first election slot proceeds even if another peer requests pre-votes")
     func first() {
         var follower = Scenario.following(2, timing: Timing())
         follower.suspect(2, .refused)

@@ -6,7 +6,7 @@ import Testing
 struct ReplicationTests {
     static let log = Log(terms: [1, 2, 4])
 
-    /// The request to follower 1 in the next round.
+    /// Returns the request that the leader sends to follower 1 in its next round of heartbeats.
     private func nextRequest(of leader: inout Scenario) -> Message? {
         leader.waitForDeadline().messages(to: 1).first?.withoutRoundTrip
     }
@@ -34,7 +34,9 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 
-    @Test("a follower's hint can speed up backtracking, but never slows it down")
+    @Test(
+        "a follower's conflict index can speed up the leader's backtracking, but never slows it down"
+    )
     func hint() {
         for (conflict, previous) in [
             (1, LogPosition.zero), (2, .at(1, term: 1)), (3, .at(2, term: 2)),
@@ -46,7 +48,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a duplicated refusal decrements nextIndex only once")
+    @Test("a duplicated rejection decrements nextIndex only once")
     func duplicateRefusal() {
         var leader = Scenario.leading(log: Self.log)
         let asked = leader.now
@@ -55,7 +57,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(2, term: 2)))
     }
 
-    @Test("a refusal of an earlier request does not decrement nextIndex")
+    @Test("a rejection of an earlier request does not decrement nextIndex")
     func lateRefusal() {
         var leader = Scenario.leading(log: Self.log)
         let first = leader.now
@@ -78,7 +80,9 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(2, term: 2)))
     }
 
-    @Test("a reply from another term, to no request, or from an unknown peer is ignored")
+    @Test(
+        "a leader ignores a reply from another term, from an unknown peer, or to a request that it never sent"
+    )
     func foreignAnswers() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 4), from: 1)
@@ -88,7 +92,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 
-    @Test("an unanswered request is resent indefinitely")
+    @Test("a leader keeps resending an unanswered AppendEntries")
     func retry() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 5), from: 1)
@@ -98,7 +102,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a reply to any copy of a resent request counts")
+    @Test("a leader accepts a reply to any copy of a resent AppendEntries")
     func resent() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 5), from: 1)

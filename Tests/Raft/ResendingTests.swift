@@ -11,8 +11,8 @@ struct ResendingTests {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
         node.receive(.voted(true, 5), from: 1)
         node.receive(.voted(false, 5), from: 4)
-        for pause in Self.pauses.prefix(4) {
-            #expect(node.patience == .milliseconds(pause))
+        for backoff in Self.pauses.prefix(4) {
+            #expect(node.patience == .milliseconds(backoff))
             let outcome = node.waitForDeadline()
             #expect(
                 outcome == Outcome(messages: node.requests(.vote(5, for: 0), to: [2, 3])))
@@ -21,7 +21,8 @@ struct ResendingTests {
 
     @Test("a heartbeat and a resent request never carry different entries at the same instant")
     func sameInstant() {
-        // A follower of an earlier version names only the instant of the request that it answers.
+        // A follower on an earlier release identifies the request that it answers only by its send
+        // time.
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
         for _ in 1...2 { leader.step(.proposed(command: [1])) }
@@ -31,7 +32,9 @@ struct ResendingTests {
         #expect(sent == [2])
     }
 
-    @Test("an old follower's yes does not count if it may answer another request of that instant")
+    @Test(
+        "a reply from a follower on an older release commits nothing if it could answer either of two requests"
+    )
     func ambiguousReply() {
         var leader = Scenario.leading()
         leader.wait(.milliseconds(1))
@@ -41,7 +44,8 @@ struct ResendingTests {
         leader.wait(.milliseconds(10))
         let first = leader.now
         leader.step(.proposed(command: [2]))
-        // A heartbeat repeats the first entry. In that instant its reply comes, and the second leaves.
+        // A heartbeat repeats the first entry. In the same instant, the reply for that entry
+        // arrives and the second entry is sent.
         #expect(leader.wait(.milliseconds(100)).messages(to: 1).count == 1)
         #expect(leader.receive(.appended(true, 5), from: 1, asked: first).committed.count == 1)
         let shared = leader.now
@@ -61,7 +65,7 @@ struct ResendingTests {
         #expect(node.node.state == .leader)
     }
 
-    @Test("a reply to a request that was never sent does not count")
+    @Test("a candidate does not count a vote that answers a request it never sent")
     func inventedAnswers() {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
         node.waitForDeadline()
@@ -74,13 +78,13 @@ struct ResendingTests {
         #expect(node.node.state == .candidate)
     }
 
-    @Test("pre-vote requests are also resent to peers that refused")
+    @Test("a peer resends its pre-vote request both to silent peers and to peers that refused")
     func preVotes() {
         var node = Scenario.asking(peers: [0, 1, 2, 3, 4])
         node.receive(.preVoted(true, 4), from: 1)
         node.receive(.preVoted(false, 4), from: 4)
-        for pause in Self.pauses {
-            #expect(node.patience == .milliseconds(pause))
+        for backoff in Self.pauses {
+            #expect(node.patience == .milliseconds(backoff))
             let outcome = node.waitForDeadline()
             let request = Message.preVote(5, for: 0)
             #expect(outcome == Outcome(messages: node.requests(request, to: [2, 3, 4])))

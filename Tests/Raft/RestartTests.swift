@@ -4,7 +4,7 @@ import Testing
 @Suite("A peer that restarts keeps what it promised (pitfall 16)")
 struct RestartTests {
     @Test(
-        "pitfall 16: it refuses votes and their terms for the minimum election timeout",
+        "pitfall 16: a restarted peer refuses votes and ignores their terms for the minimum election timeout",
         arguments: [NodeID(0), 3])
     func refusesVotes(_ id: NodeID) {
         var peer = Scenario(id, peers: [id, 1, 2])
@@ -21,7 +21,7 @@ struct RestartTests {
     }
 
     @Test(
-        "pitfall 16: it does not campaign before it could hear the leader",
+        "pitfall 16: a restarted peer waits a full election timeout for a leader before it campaigns",
         arguments: UInt64(0)..<50)
     func waits(_ seed: UInt64) {
         var peer = Scenario(seed: seed)
@@ -68,7 +68,7 @@ struct RestartTests {
         #expect(peer.node.leader == nil)
     }
 
-    /// A peer that has just restarted and has asked the others.
+    /// Returns a peer that has just restarted and has probed the other peers for a leader.
     private func asking() -> Scenario {
         var peer = Scenario(timing: Timing())
         let outcome = peer.waitForDeadline()
@@ -83,7 +83,9 @@ struct RestartTests {
         return peer.receive(.vote(6, for: 1), from: 1).messages.last?.message == .voted(true, 6)
     }
 
-    @Test("a restarted peer probes for a leader and retries the peers that might know one")
+    @Test(
+        "a restarted peer probes for a leader, and probes again only the peers that have not replied"
+    )
     func asks() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -92,7 +94,9 @@ struct RestartTests {
         #expect(again == Outcome(messages: peer.requests(.probe(5), to: [2])))
     }
 
-    @Test("if all others report no leader, the peer votes at once and campaigns in its turn")
+    @Test(
+        "if all other peers report no leader, a restarted peer votes and campaigns without waiting for a timeout"
+    )
     func nobodyLeads() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -104,7 +108,7 @@ struct RestartTests {
         #expect(peer.now < Scenario.start + .milliseconds(20))
     }
 
-    @Test("peers that restart together space their turns by the round trip")
+    @Test("peers that restart together space their elections apart by the round-trip time")
     func standsFarApart() {
         var peer = Scenario(3, peers: [3, 1, 2], timing: Timing())
         peer.waitForDeadline()
@@ -113,13 +117,15 @@ struct RestartTests {
         for other in [NodeID(1), 2] {
             peer.receive(.told(5, isLeaderless: true), from: other, asked: asked)
         }
-        let told = peer.now
+        let replyTime = peer.now
         #expect(peer.waitForDeadline().observations == [.preVoteStarted(6, .firstStart)])
-        let turn = Duration.milliseconds(20) + .milliseconds(2 * 50)
-        #expect(turn + .microseconds(1_250)...turn + .microseconds(2_500) ~= peer.now - told)
+        let slot = Duration.milliseconds(20) + .milliseconds(2 * 50)
+        #expect(slot + .microseconds(1_250)...slot + .microseconds(2_500) ~= peer.now - replyTime)
     }
 
-    @Test("a peer whose process is down counts as reporting no leader")
+    @Test(
+        "a restarted peer treats a connection-refused error as a report that the other peer has no leader"
+    )
     func refusedConnection() {
         var peer = asking()
         peer.step(.connectionRefused(by: 1))
@@ -128,7 +134,9 @@ struct RestartTests {
         #expect(mayVote(peer))
     }
 
-    @Test("the peer keeps its promise unless all others report that there is no leader")
+    @Test(
+        "a restarted peer refuses votes for 300 ms unless all other peers report that they have no leader"
+    )
     func somebodyMayLead() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -141,7 +149,9 @@ struct RestartTests {
         #expect(mayVote(peer))
     }
 
-    @Test("a peer that finds a leader stops searching and refuses to vote against it")
+    @Test(
+        "a restarted peer that finds a leader stops searching and refuses to vote for another candidate"
+    )
     func leaderHeard() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -154,7 +164,7 @@ struct RestartTests {
         #expect(peer.now >= Scenario.start + .milliseconds(102))
     }
 
-    @Test("a probe reply says when the peer knows no live leader, as after a restart")
+    @Test("a probe reply says whether the peer is without a live leader, as it is after a restart")
     func leaderless() {
         func answer(_ scenario: Scenario) -> Message? {
             var scenario = scenario
@@ -169,9 +179,12 @@ struct RestartTests {
         #expect(answer(silent) == .told(5, isLeaderless: true))
     }
 
-    @Test("after a full restart, turns begin after the peer they voted for, which goes last")
+    @Test(
+        "after all peers restart, they campaign in id order starting after the peer that they last voted for"
+    )
     func yields() {
-        // For each saved vote of peer 1: the peers that it yields to if both request pre-votes.
+        // Each row has a saved vote of peer 1, and the peers that peer 1 yields to if they request
+        // pre-votes at the same time.
         let orders: [(vote: NodeID?, yieldsTo: [NodeID])] = [
             (1, [0, 2]), (0, []), (2, [0]), (nil, [0]),
         ]
@@ -192,7 +205,9 @@ struct RestartTests {
         }
     }
 
-    @Test("a peer yields for two round trips, even if another peer still hears a leader")
+    @Test(
+        "a restarted peer yields to another candidate for two round trips, even if a peer reported a live leader"
+    )
     func yieldsFar() {
         var peer = Scenario(restoring: .remembering(5, vote: 0), timing: Timing())
         peer.waitForDeadline()
@@ -206,7 +221,7 @@ struct RestartTests {
         #expect(peer.now - yielded == .milliseconds(2 * 200 + 20))
     }
 
-    @Test("a peer that is alone leads at once")
+    @Test("the only peer of a cluster leads at once after a restart")
     func alone() {
         var peer = Scenario(0, peers: [0], timing: Timing())
         while !peer.node.isLeader { peer.waitForDeadline() }

@@ -1,11 +1,11 @@
 import Raft
 import Testing
 
-@Suite("The peers' memory shows a disk that went back")
+@Suite("What other peers remember reveals a disk that was rolled back")
 struct RollbackTests {
     private let peer = Scenario(under: .of())
 
-    /// The memory of a peer that has started in term 5.
+    /// The cluster memory of a peer that has started in term 5.
     private var started: ClusterMemoryTracker {
         ClusterMemoryTracker(ClusterMemory(), restoring: peer.disk, others: [1, 2], at: peer.now)
     }
@@ -17,7 +17,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "a probe names the last term in which the member's own disk has answered",
+        "a probe carries the last term in which its receiver replied, unless that reply came from another disk",
         arguments: [(101, 7), (999, nil)] as [(UInt64, Term?)])
     func tells(disk: UInt64, remembered: Term?) {
         var memory = started
@@ -27,7 +27,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "a remembered answer proves a rollback if neither the disk nor this process has its term",
+        "a peer detects a rollback if another peer remembers it in a term beyond both its disk and its own replies",
         arguments: [(5, 0, false), (6, 0, true), (6, 6, false), (7, 6, true)]
             as [(Term, Term, Bool)])
     func proves(remembered: Term, answered: Term, isProof: Bool) {
@@ -39,7 +39,9 @@ struct RollbackTests {
         #expect(memory.isRollbackPending == isProof)
     }
 
-    @Test("an answer that is older than this process proves a rollback, whatever its term is now")
+    @Test(
+        "a peer detects a rollback if another peer remembers a later-term reply from before this process started"
+    )
     func olderAnswer() {
         var memory = started
         _ = memory.annotate(.voted(false, 6), to: 1, at: peer.now)
@@ -51,7 +53,7 @@ struct RollbackTests {
         #expect(rollback == .ownDisk(5, 1, remembers: 6))
     }
 
-    @Test("a peer saves the ids of its cluster as soon as it follows a leader")
+    @Test("a peer saves the ids of its cluster's members as soon as it follows a leader")
     func members() {
         var memory = started
         #expect(memory.update(from: peer.node, at: peer.now) == nil)

@@ -2,8 +2,8 @@ import Testing
 
 @testable import Raft
 
-/// Lost requests, lost replies and changes of leader, while entries are under way.
-@Suite("Replication returns to full speed after a setback")
+/// These tests lose requests and replies, or change the leader, while entries are in flight.
+@Suite("Replication returns to full speed after lost messages or a change of leader")
 struct SetbackTests {
     private var cluster = Cluster(3)
     private let leader: NodeID
@@ -18,7 +18,7 @@ struct SetbackTests {
         cluster.run(for: .milliseconds(10))
     }
 
-    /// Proposes commands that fill a datagram each.
+    /// Proposes commands that each fill a datagram.
     private mutating func propose(_ count: Int) {
         let commands = Array(repeating: [UInt8](repeating: 7, count: 300), count: count)
         cluster.handle(.proposedTogether(commands), at: leader)
@@ -33,7 +33,8 @@ struct SetbackTests {
         return snapshot
     }
 
-    /// Loses this many commands on their way to the slow follower, and then compacts them.
+    /// Drops `count` commands on their way to the slow follower, and then compacts them into a
+    /// snapshot.
     private mutating func compact(afterLosing count: Int) -> Snapshot {
         cluster.cut(slow, [leader, fast])
         propose(count)
@@ -60,7 +61,7 @@ struct SetbackTests {
         #expect(cluster.elections == 1)
     }
 
-    @Test("a follower whose replies are lost learns of a commit from one heartbeat")
+    @Test("a follower whose replies are lost still learns of a commit from the next heartbeat")
     mutating func commitWithoutReplies() {
         cluster.cut = [Link(from: slow, to: leader)]
         cluster.handle(.proposed(command: [2]), at: leader)
@@ -75,7 +76,9 @@ struct SetbackTests {
         #expect(cluster[leader].node?.matchIndices.sorted() == [1, 2])
     }
 
-    @Test("one answered heartbeat restores full speed to a follower whose replies were lost")
+    @Test(
+        "after a follower's replies were lost, one answered heartbeat restores replication to full speed"
+    )
     mutating func heartbeatEndsProbing() {
         cluster.cut = [Link(from: slow, to: leader)]
         propose(1)
@@ -88,7 +91,7 @@ struct SetbackTests {
     }
 
     @Test(
-        "a snapshot of the whole log restores full speed, even after a whole window was lost",
+        "replication returns to full speed after a snapshot, even if a whole window of entries was lost before it",
         arguments: [5, 100])
     mutating func snapshotOfEverything(lost: Int) {
         let snapshot = compact(afterLosing: lost)
@@ -99,7 +102,9 @@ struct SetbackTests {
         expectFullSpeed()
     }
 
-    @Test("a follower finishes its snapshot and then gets entries, even if there is a newer one")
+    @Test(
+        "a follower finishes receiving a snapshot and then gets entries, even if the leader has a newer snapshot"
+    )
     mutating func newerSnapshot() {
         let snapshot = compact(afterLosing: 5)
         cutAfterFirstPiece()
@@ -115,7 +120,9 @@ struct SetbackTests {
         #expect(cluster[leader].node?.matchIndices == [9, 9])
     }
 
-    @Test("if the last pieces of a snapshot are lost, they all follow the next heartbeat")
+    @Test(
+        "if the last pieces of a snapshot are lost, the leader resends them all after the next heartbeat"
+    )
     mutating func lostLastPieces() {
         let snapshot = compact(afterLosing: 5)
         cutAfterFirstPiece()
@@ -126,14 +133,16 @@ struct SetbackTests {
         #expect(cluster[slow].node?.snapshot?.last == snapshot.last)
     }
 
-    @Test("a follower that lacks an entry never starts a term, and gets it from the next leader")
+    @Test(
+        "a follower that lacks an entry fails its pre-vote, and receives the entry from the next leader"
+    )
     mutating func laggingSurvivor() throws {
         let term = try #require(cluster.term)
         cluster.cut(slow, [leader])
         propose(1)
         cluster.run(for: .milliseconds(1))
         cluster.unplug(leader)
-        // The cooldown makes the lagging follower ask first.
+        // The cooldown makes the lagging follower request pre-votes first.
         cluster.handle(.electionCooldown(for: .seconds(2)), at: fast)
         #expect(try cluster.elect(otherThan: leader).leader == fast)
         cluster.run(for: .milliseconds(10))

@@ -18,7 +18,8 @@ struct SnapshotTests {
                     offset: range.lowerBound, total: 1_000, bytes: Array(snapshot.data[range]))))
     }
 
-    /// How many bytes of the snapshot a follower says it has after each of these pieces.
+    /// Delivers the given pieces of the snapshot, and returns how many bytes the follower reports
+    /// after each piece.
     private func received(_ ranges: [Range<Int>], by follower: inout Scenario) -> [Int?] {
         ranges.map { range in
             let event = Event.received(piece(range), from: 1, sequence: 3)
@@ -42,11 +43,13 @@ struct SnapshotTests {
         #expect(follower.step(.snapshotTaken(snapshot)) == .nothing, "an old one changes nothing")
     }
 
-    @Test("a follower keeps pieces that come early, and reports how many bytes it has in order")
+    @Test(
+        "a follower buffers snapshot pieces that arrive out of order, and reports how many contiguous bytes it has"
+    )
     func pieces() {
         var follower = Scenario.following(1, log: Log(terms: [1, 1]))
-        let told = received([0..<400, 600..<800, 0..<400, 400..<600], by: &follower)
-        #expect(told == [400, nil, nil, 800])
+        let reported = received([0..<400, 600..<800, 0..<400, 400..<600], by: &follower)
+        #expect(reported == [400, nil, nil, 800])
         #expect(follower.node.log.terms == [1, 1])
         #expect(received([800..<1_000], by: &follower) == [1_000])
         #expect(follower.node.log == Log(after: snapshot.last))
@@ -55,14 +58,14 @@ struct SnapshotTests {
         #expect(follower.toldMatch == 3)
     }
 
-    @Test("a follower discards even the later entries of a log that the snapshot contradicts")
+    @Test("a follower discards its whole log if the log conflicts with a snapshot from the leader")
     func conflicting() {
         var follower = Scenario.following(1, log: Log(terms: [1, 2, 2, 4, 4]))
         #expect(received([0..<1_000], by: &follower) == [1_000])
         #expect(follower.node.log == Log(after: snapshot.last))
     }
 
-    @Test("a follower frees half a snapshot when the term ends")
+    @Test("a follower discards a partly received snapshot when the term changes")
     func abandoned() {
         var follower = Scenario.following(1)
         #expect(received([0..<400], by: &follower) == [400])
@@ -126,7 +129,7 @@ struct SnapshotTests {
         #expect(leader.node.matchIndices.first == 3)
     }
 
-    /// A leader that has begun to send ``snapshot`` to peer 1, and has committed entry 5.
+    /// Returns a leader that has begun to send ``snapshot`` to peer 1, and has committed entry 5.
     private func sending() -> Scenario {
         var leader = Scenario.leading(log: log)
         leader.step(.proposed(command: [9]))
@@ -137,7 +140,8 @@ struct SnapshotTests {
         return leader
     }
 
-    /// The last entry of the snapshot in the next heartbeat to peer 1, while only peer 2 answers.
+    /// Returns the last index of the snapshot in the next heartbeat to peer 1, while only peer 2
+    /// answers.
     private func nextSnapshot(of leader: inout Scenario) -> LogIndex? {
         for _ in 0..<10 {
             tell(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
@@ -149,7 +153,7 @@ struct SnapshotTests {
     }
 
     @Test(
-        "a follower that was silent gets the present snapshot, unless the log continues what it has",
+        "a stalled snapshot transfer switches to the newest snapshot, unless the log continues a partly sent one",
         arguments: [
             (hasPart: false, isContinued: false, 5), (true, false, 5), (false, true, 5),
             (true, true, 3),
@@ -165,7 +169,9 @@ struct SnapshotTests {
         #expect(nextSnapshot(of: &leader) == expected)
     }
 
-    @Test("a transfer that makes progress keeps its snapshot, even if the log has moved on")
+    @Test(
+        "a snapshot transfer that is making progress continues even if the leader takes a newer snapshot"
+    )
     func progressing() {
         var leader = sending()
         for _ in 0..<5 { _ = nextSnapshot(of: &leader) }

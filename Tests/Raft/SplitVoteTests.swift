@@ -5,7 +5,7 @@ import Testing
 @Suite("§5.2 Split votes end quickly and do not repeat")
 struct SplitVoteTests {
     @Test(
-        "a peer that lost an election yields to another for two round trips",
+        "a peer that lost an election yields to another peer's pre-vote request for two round trips",
         arguments: UInt64(1)...10)
     func loserYields(_ seed: UInt64) {
         var loser = Scenario.standing(timing: Timing(), seed: seed)
@@ -22,7 +22,9 @@ struct SplitVoteTests {
         #expect(loser.now - lost >= .milliseconds(2 * 80 + 20))
     }
 
-    @Test("a peer whose timer is about to expire yields to a candidate, but only once")
+    @Test(
+        "a follower whose election timer is about to expire postpones it for another candidate, but only once"
+    )
     func timerYields() {
         var follower = Scenario.following(1)
         follower.now = follower.node.deadline - .milliseconds(5)
@@ -33,7 +35,9 @@ struct SplitVoteTests {
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(6, .timeout)])
     }
 
-    @Test("the first peer in the order yields only to a newer log", arguments: [false, true])
+    @Test(
+        "the peer with the first election slot abandons its pre-vote only for a candidate with a newer log",
+        arguments: [false, true])
     func newerLog(isNewer: Bool) {
         var first = Scenario.asking(log: Log(terms: [1]))
         let last = LogPosition(term: 1, index: isNewer ? 2 : 1)
@@ -41,7 +45,9 @@ struct SplitVoteTests {
         #expect((first.node.role.follower?.preVote == nil) == isNewer)
     }
 
-    @Test("a candidate with an older log does not cut the random pause after a lost election")
+    @Test(
+        "a candidate with an older log does not shorten a peer's random backoff after a lost election"
+    )
     func pauseStays() {
         var loser = Scenario.standing(log: Log(terms: [1]), timing: Timing())
         let asked = loser.now
@@ -52,7 +58,9 @@ struct SplitVoteTests {
         #expect(loser.node.deadline == end)
     }
 
-    @Test("a peer can yield again after it hears a leader")
+    @Test(
+        "a follower can postpone its election for another candidate again after it hears from a leader"
+    )
     func yieldsAnew() {
         var follower = Scenario.following(1)
         for _ in 1...2 {
@@ -63,7 +71,7 @@ struct SplitVoteTests {
         }
     }
 
-    @Test("a pre-vote request does not move a timer that has enough time left")
+    @Test("a pre-vote request does not postpone an election timer that has enough time left")
     func timerStays() {
         var follower = Scenario.following(1)
         let end = follower.node.deadline
@@ -75,7 +83,9 @@ struct SplitVoteTests {
         #expect(follower.patience == .milliseconds(20), "it has not yielded before")
     }
 
-    @Test("after a refusal, a candidate gives silent peers another round trip plus 100 ms")
+    @Test(
+        "after one peer refuses its vote, a candidate gives silent peers another round trip plus 100 ms"
+    )
     func split() {
         var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
         let asked = candidate.now
@@ -89,7 +99,7 @@ struct SplitVoteTests {
         #expect(candidate.node.durable.term == 5, "its next try is not at once")
     }
 
-    @Test("each lost election doubles the wait for silent peers")
+    @Test("each lost election doubles the time that a candidate waits for silent peers")
     func splitAgain() {
         var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
         candidate.receive(.voted(false, 5), from: 2)
@@ -115,8 +125,8 @@ struct SplitVoteTests {
     @Test("a candidate refuses pre-votes until its own vote is saved")
     func savingVote() throws {
         var peer = Scenario.following(1)
-        let order = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
-        let change = try #require(peer.stepWithoutDisk(order).saved)
+        let timeoutNow = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
+        let change = try #require(peer.stepWithoutDisk(timeoutNow).saved)
         let refusal = Observation.preVoteRefused(2, 7, .alreadyVoted(for: 0))
         #expect(peer.receive(.preVote(7, for: 2), from: 2).observations == [refusal])
         _ = peer.step(.persisted(change))

@@ -8,7 +8,8 @@ struct SuccessorTests {
     /// The last entry on the disk of each follower.
     private var disks: [NodeID: LogIndex] = [1: 0, 2: 0]
 
-    /// Lets 50 ms pass in each round, after which these followers have saved everything.
+    /// Runs rounds of 50 ms, at the end of each of which the followers in `saving` have saved the
+    /// whole log.
     private mutating func run(rounds: Int, proposing: Bool = true, saving: [NodeID]) {
         for _ in 0..<rounds {
             if proposing { leader.step(.proposed(command: [7])) }
@@ -33,7 +34,9 @@ struct SuccessorTests {
         leader.node.preferredSuccession(at: leader.now, isPreempting: true)?.successor
     }
 
-    @Test("entries that are under way do not count against a follower")
+    @Test(
+        "a follower remains a preferred successor while the newest entries are still in flight to it"
+    )
     mutating func busy() {
         run(rounds: 10, saving: [1, 2])
         run(rounds: 1, saving: [2])
@@ -41,7 +44,9 @@ struct SuccessorTests {
         #expect(ready == [1, 2])
     }
 
-    @Test("a follower that answers but saves nothing comes last, whatever its priority")
+    @Test(
+        "a follower that replies but saves no entries ranks last as a successor, whatever its priority"
+    )
     mutating func fullDisk() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 4, saving: [2])
@@ -51,7 +56,7 @@ struct SuccessorTests {
         #expect(ready == [1, 2])
     }
 
-    @Test("if no follower saves anything, none is ready, and the one with more entries comes first")
+    @Test("if no follower saves entries, none counts as keeping up, and the longer log ranks first")
     mutating func allFull() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 1, saving: [2])
@@ -60,7 +65,9 @@ struct SuccessorTests {
         #expect(!leader.node.hasSuccessorThatKeepsUp(nil, at: leader.now))
     }
 
-    @Test("if all followers lag, the one that sets the pace is ready")
+    @Test(
+        "if all followers lag, the follower that is furthest ahead and still saving counts as keeping up"
+    )
     mutating func overload() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 8, saving: [])
@@ -69,7 +76,9 @@ struct SuccessorTests {
         #expect(ready == [2])
     }
 
-    @Test("a leader drops its own choice if that follower's disk fills up just before the transfer")
+    @Test(
+        "a transfer switches away from a follower whose disk has just filled up, unless that follower was named"
+    )
     mutating func justFilled() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 1, saving: [2])
@@ -83,7 +92,9 @@ struct SuccessorTests {
         #expect(named.leader.node.transferRefusal(to: nil, at: leader.now) == .underWay(to: 1))
     }
 
-    @Test("a drained leader waits for a follower that has the log or has just saved entries")
+    @Test(
+        "a drained leader hands over only to a follower that has the whole log or has just saved entries"
+    )
     mutating func drained() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 1, saving: [])
@@ -97,7 +108,7 @@ struct SuccessorTests {
         #expect(preferred == 2, "under load, some entries are always under way")
     }
 
-    @Test("a new leader does not take a follower's first reply for progress")
+    @Test("a new leader does not mistake a lagging follower's first reply for progress")
     mutating func drainedAfterElection() {
         leader = Scenario.leading(log: Log(terms: [1, 1, 1, 1]))
         leader.step(.willingness(false))
@@ -107,7 +118,7 @@ struct SuccessorTests {
         #expect(preferred == nil)
     }
 
-    @Test("a leader without network does not wait for a follower that lags")
+    @Test("a leader whose network check has failed hands over even to a follower that lags")
     mutating func cannotWait() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 8, saving: [])
@@ -115,7 +126,7 @@ struct SuccessorTests {
         #expect(preferred == 1)
     }
 
-    @Test("a higher priority takes over only after its disk has kept up for 30 s")
+    @Test("a higher-priority follower preempts the leader only after its disk has kept up for 30 s")
     mutating func preemption() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 1, saving: [2])

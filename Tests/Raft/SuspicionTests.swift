@@ -1,9 +1,11 @@
 import Raft
 import Testing
 
-@Suite("Only a shared suspicion starts an election, and peers campaign in turn")
+@Suite(
+    "An election starts only if a majority suspects the leader, and peers campaign one after another"
+)
 struct SuspicionTests {
-    /// A follower that suspects leader 1 and has given it time to reply.
+    /// Returns a follower that suspects leader 1 and has given the leader time to reply.
     private func suspecting(_ id: NodeID = 0, peers: [NodeID] = [0, 1, 2]) -> Scenario {
         var follower = Scenario.following(1, id, peers: peers, timing: Timing())
         follower.suspect(1, .refused)
@@ -35,7 +37,7 @@ struct SuspicionTests {
         #expect(granted.messages == voter.reply(.preVoted(true, 5), to: 2))
     }
 
-    @Test("a suspicion that no other peer shares never advances the term")
+    @Test("a follower never advances its term if no other peer shares its suspicion of the leader")
     func notShared() {
         var loner = suspecting()
         for _ in 0..<200 {
@@ -48,7 +50,7 @@ struct SuspicionTests {
     }
 
     @Test(
-        "a shared suspicion starts an election one round trip later and is named as its cause",
+        "if a majority suspects the leader, an election starts one round trip later and reports why",
         arguments: [ElectionCause.refused, .silent, .deposed])
     func shared(_ cause: ElectionCause) {
         var follower = Scenario.following(1, timing: Timing())
@@ -67,8 +69,8 @@ struct SuspicionTests {
         arguments: [NodeID(0), 1, 3, 4])
     func order(_ leader: NodeID) {
         let peers: [NodeID] = [0, 1, 2, 3, 4]
-        let turns = (1...4).map { NodeID((leader.number + $0) % 5) }
-        for (rank, id) in turns.enumerated() {
+        let followers = (1...4).map { NodeID((leader.number + $0) % 5) }
+        for (rank, id) in followers.enumerated() {
             var follower = Scenario.following(
                 leader, id, peers: peers, timing: Timing(), seed: id.number)
             follower.suspect(leader, .deposed)
@@ -77,7 +79,7 @@ struct SuspicionTests {
         }
     }
 
-    @Test("a suspicion never delays an election")
+    @Test("suspecting the leader never makes a follower campaign later than its election timeout")
     func neverLater() {
         var follower = Scenario.following(
             1, 0, peers: [0, 1, 2, 3, 4], timing: Timing(), seed: 3)
@@ -98,7 +100,7 @@ struct SuspicionTests {
         #expect(outcome == Outcome(observations: [.electionLost(6)]))
     }
 
-    @Test("a vote from the suspected leader counts like any other")
+    @Test("a candidate counts a vote from the suspected leader like any other vote")
     func absentVotes() {
         var candidate = suspecting(peers: [0, 1, 2, 3, 4])
         candidate.waitForDeadline()

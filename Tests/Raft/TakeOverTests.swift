@@ -4,7 +4,7 @@ import Testing
 @Suite("Dissertation §3.10: a follower takes over")
 struct TakeOverTests {
     @Test(
-        "the successor campaigns at once in the next term, without a pre-vote",
+        "a follower that receives TimeoutNow starts an election at once, without a pre-vote",
         arguments: [NodeID(0), 3])
     func obeys(_ id: NodeID) {
         var target = Scenario.following(1, id, peers: [id, 1, 2])
@@ -17,17 +17,18 @@ struct TakeOverTests {
         #expect(outcome.saved == DurableChange(state: .remembering(6, vote: id), log: nil))
     }
 
-    @Test("an order from a dead leader's guard starts an election with the cause `refused`")
+    @Test(
+        "a TimeoutNow sent on behalf of a dead leader starts an election with the cause `refused`")
     func lastOrder() {
         var target = Scenario.following(1)
-        let order = TimeoutNow(term: 5, leader: 1, lease: nil, isLeaderDead: true)
-        let outcome = target.receive(.timeoutNow(order), from: 1)
+        let request = TimeoutNow(term: 5, leader: 1, lease: nil, isLeaderDead: true)
+        let outcome = target.receive(.timeoutNow(request), from: 1)
         #expect(outcome.observations == [.electionStarted(6, .refused)])
         target.receive(.voted(true, 6), from: 2)
         #expect(target.node.cause == .refused)
     }
 
-    @Test("pitfall 30: an order that arrives again is obeyed once")
+    @Test("pitfall 30: a duplicated TimeoutNow starts only one election")
     func duplicate() {
         var target = Scenario.following(1)
         target.receive(.timeoutNow(5, from: 1), from: 1)
@@ -37,7 +38,9 @@ struct TakeOverTests {
         }
     }
 
-    @Test("pitfall 30: an order that arrives ten timeouts late, in a later term, does nothing")
+    @Test(
+        "pitfall 30: a TimeoutNow that arrives ten timeouts late, in a later term, starts no election"
+    )
     func late() {
         var target = Scenario.following(1)
         target.receive(.append(6, by: 2), from: 2)
@@ -50,7 +53,7 @@ struct TakeOverTests {
         #expect(target.node.leader == 2)
     }
 
-    @Test("pitfall 30: a heartbeat in between cancels nothing")
+    @Test("pitfall 30: heartbeats from the old leader do not cancel its successor's election")
     func heartbeatBetween() {
         var target = Scenario.following(1)
         target.receive(.append(5, by: 1), from: 1)
@@ -62,7 +65,9 @@ struct TakeOverTests {
         #expect(target.node.isLeader)
     }
 
-    @Test("a successor detects a split vote when the old leader's host refuses a datagram")
+    @Test(
+        "a successor gives up its election if one peer refuses to vote and the old leader's process is gone"
+    )
     func split() {
         var target = Scenario.following(1, timing: Timing())
         target.receive(.timeoutNow(5, from: 1), from: 1)
@@ -73,7 +78,9 @@ struct TakeOverTests {
         #expect(target.patience <= .milliseconds(40), "the next election is near")
     }
 
-    @Test("a refused datagram does not end a winnable election, and the old leader's vote counts")
+    @Test(
+        "a connection-refused error does not end a winnable election, and the old leader's vote still counts"
+    )
     func refusalBeforeVotes() {
         var target = Scenario.following(1, timing: Timing())
         target.receive(.timeoutNow(5, from: 1), from: 1)
@@ -82,14 +89,16 @@ struct TakeOverTests {
         #expect(target.node.isLeader)
     }
 
-    @Test("an order from a peer that is not the leader is declined")
+    @Test("a follower declines a TimeoutNow from a peer that is not its leader")
     func notTheLeader() {
         var target = Scenario.following(1)
         let outcome = target.receive(.timeoutNow(5, from: 2), from: 2)
         #expect(outcome == Outcome(messages: target.reply(.timeoutNowReply(5), to: 2)))
     }
 
-    @Test("the others vote for the successor although they have just heard the leader")
+    @Test(
+        "a follower votes for the target of a leadership transfer even if it has just heard from the leader"
+    )
     func voters() {
         var voter = Scenario.following(1, 2)
         let outcome = voter.receive(.vote(6, for: 0, isLeadershipTransfer: true), from: 0)

@@ -25,9 +25,14 @@ struct TermRuleTests {
 
     /// Each cell gives the resulting role and term of a peer in term 5, and the messages it sends.
     ///
-    /// The words are those of `Message.brief`. The columns: a follower that has just heard leader
-    /// 2; one that has heard nobody for the minimum election timeout; a candidate; a leader that a
-    /// majority has heard lately; one that had no reply for the minimum election timeout.
+    /// The rows name messages as `Message.named` does, and the cells abbreviate them as
+    /// `Message.brief` does. The five columns are:
+    ///
+    /// 1. A follower that has just heard from leader 2.
+    /// 2. A follower that has heard from no leader for the minimum election timeout.
+    /// 3. A candidate.
+    /// 4. A leader that a majority has heard from recently.
+    /// 5. A leader that has had no reply for the minimum election timeout.
     static let table = """
         vote        4  F5:no5   F5:no5    C5:no5   L5:no5     L5:no5
         vote        5  F5:no5   F5:yes5   C5:no5   L5:no5     L5:no5
@@ -74,7 +79,8 @@ struct TermRuleTests {
         """.split(separator: "\n").map(TermRow.init)
 
     @Test(
-        "each role handles each message as the table specifies", arguments: table,
+        "each role handles each message from a lower, equal or higher term as the table specifies",
+        arguments: table,
         [[0, 1, 2], [3, 1, 2]])
     func row(_ row: TermRow, peers: [NodeID]) throws {
         for (scenario, expected) in zip(Self.columns(peers), row.outcomes) {
@@ -88,9 +94,9 @@ struct TermRuleTests {
         }
     }
 
-    /// A reply goes to the requester, with its sequence number.
+    /// Expects every reply to go to the requester, with the request's sequence number.
     ///
-    /// It "contains currentTerm" as of *after* the message was handled.
+    /// The reply "contains currentTerm" as of *after* the message was handled.
     private func expectAnswers(_ outcome: Outcome, _ scenario: Scenario) {
         for answer in outcome.messages where answer.message.isReply {
             #expect(answer.to == 2)
@@ -100,17 +106,17 @@ struct TermRuleTests {
     }
 
     private static func columns(_ peers: [NodeID]) -> [Scenario] {
-        var lonely = Scenario.leading(peers[0], peers: peers)
-        lonely.wait(.milliseconds(300))
+        var unansweredLeader = Scenario.leading(peers[0], peers: peers)
+        unansweredLeader.wait(.milliseconds(300))
         return [
             .following(2, peers[0], peers: peers), .waiting(peers[0], peers: peers),
-            .standing(peers[0], peers: peers), .leading(peers[0], peers: peers), lonely,
+            .standing(peers[0], peers: peers), .leading(peers[0], peers: peers), unansweredLeader,
         ]
     }
 }
 
 extension Message {
-    /// The message of peer 2 that the table calls by this name.
+    /// Returns the message from peer 2 that has the given name in the table.
     static func named(_ name: String, _ term: Term) -> Message? {
         let all: [String: Message] = [
             "vote": .vote(term, for: 2),

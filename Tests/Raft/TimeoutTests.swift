@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// A generator that returns predefined numbers.
+/// A random number generator that returns predefined numbers.
 struct Script: RandomNumberGenerator {
     var numbers: [UInt64]
 
@@ -10,7 +10,9 @@ struct Script: RandomNumberGenerator {
 
 @Suite("§5.2 \"Election timeouts are chosen randomly from a fixed interval\"")
 struct TimeoutTests {
-    @Test("pitfall 14: timeouts are uniform (chi-square over 10,000 draws in 20 bins)")
+    @Test(
+        "pitfall 14: election timeouts are uniformly distributed (chi-square over 10,000 draws in 20 bins)"
+    )
     func even() {
         var follower = Scenario.following(1)
         var counts = [Int](repeating: 0, count: 20)
@@ -25,11 +27,12 @@ struct TimeoutTests {
         let deviation = counts.reduce(0.0) { sum, count in
             sum + (Double(count) - expected) * (Double(count) - expected) / expected
         }
-        // 19 degrees of freedom, 0.1 % to 99.9 % quantile. Too even a spread suggests a cycle.
+        // These are the 0.1 % and 99.9 % quantiles for 19 degrees of freedom. A spread that is too
+        // even suggests a cycle.
         #expect(5.41...43.82 ~= deviation)
     }
 
-    @Test("pitfall 14: each heartbeat draws a new timeout")
+    @Test("pitfall 14: a follower draws a new election timeout at each heartbeat")
     func anew() {
         var follower = Scenario.following(1)
         var seen: Set<Duration> = []
@@ -41,7 +44,7 @@ struct TimeoutTests {
         #expect(seen.count > 95)
     }
 
-    @Test("pitfall 14: a clock tick does not draw a new timeout")
+    @Test("pitfall 14: a follower does not draw a new election timeout at a clock tick")
     func ticks() {
         var follower = Scenario.following(1)
         let deadline = follower.node.deadline
@@ -51,7 +54,9 @@ struct TimeoutTests {
         }
     }
 
-    @Test("pitfall 14: two peers with the same first timeout diverge on the second")
+    @Test(
+        "pitfall 14: two peers that draw the same first election timeout can draw different second timeouts"
+    )
     func part() {
         var scripts = [Script(numbers: [7, 1, 2]), Script(numbers: [7, 3, 4])]
         var nodes = scripts.indices.map { index in

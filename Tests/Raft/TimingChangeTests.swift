@@ -1,9 +1,11 @@
 import Raft
 import Testing
 
-@Suite("A promise under a longer timeout outlasts a restart")
+@Suite("A promise not to vote that was made under a longer election timeout outlasts a restart")
 struct TimingChangeTests {
-    @Test("a peer refuses votes and keeps the longer span on its disk until that has passed")
+    @Test(
+        "a peer restarted with a shorter timeout refuses votes until the longer timeout on its disk has passed"
+    )
     func shorterTimeout() {
         var peer = Scenario()
         var saved = SavedPromiseDuration(.seconds(2))
@@ -17,7 +19,8 @@ struct TimingChangeTests {
         #expect(saved.changeToSave(for: peer.node)?.promiseDuration == present)
     }
 
-    @Test("a peer saves a longer span at once, and only once")
+    @Test(
+        "a peer restarted with a longer election timeout saves that timeout at once, and only once")
     func longerTimeout() {
         let node = Scenario().node
         var saved = SavedPromiseDuration(.milliseconds(1))
@@ -27,7 +30,7 @@ struct TimingChangeTests {
         #expect(saved.changeToSave(for: node) == nil)
     }
 
-    @Test("without a saved span, a peer abstains until all others have answered")
+    @Test("a peer with no saved election timeout abstains until all other peers have replied")
     func assumedSpan() {
         var peer = Scenario()
         peer.keepEarlierPromises(of: nil)
@@ -37,7 +40,9 @@ struct TimingChangeTests {
         #expect(peer.node.abstention == nil)
     }
 
-    @Test("no leader shortens a saved span, and meanwhile the peer answers no probe")
+    @Test(
+        "a peer that is waiting out a longer saved timeout ignores probes, and a heartbeat does not end the wait"
+    )
     func savedSpan() {
         var peer = Scenario()
         peer.keepEarlierPromises(of: .seconds(2))

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// Two logs, by their last entries, and whether the voter votes for the candidate's.
+/// The terms in a candidate's log and a voter's log, and whether the voter grants its vote.
 struct LogComparison: Sendable, CustomTestStringConvertible {
     let candidate: [Term]
     let voter: [Term]
@@ -18,7 +18,9 @@ struct LogComparison: Sendable, CustomTestStringConvertible {
 
 /// "The voter denies its vote if its own log is more up-to-date than that of the candidate"
 /// (§5.4.1).
-@Suite("§5.4.1 \"The log with the later term is more up-to-date\"; of one term, the longer")
+@Suite(
+    "§5.4.1 \"The log with the later term is more up-to-date\", and for equal terms the longer log is"
+)
 struct UpToDateTests {
     static let table = [
         LogComparison([], [], true),
@@ -63,7 +65,7 @@ struct UpToDateTests {
         }
     }
 
-    @Test("a candidate sends the index and term of its last entry")
+    @Test("a vote request carries the index and term of the candidate's last entry")
     func candidateTells() {
         var candidate = Scenario.asking(0, log: Log(terms: [1, 1, 3]))
         let outcome = candidate.receive(.preVoted(true, 4), from: 1)

@@ -1,9 +1,9 @@
 import Raft
 import Testing
 
-@Suite("§5.2 The tally: won with a majority, lost when it is out of reach, pending between")
+@Suite("§5.2 An election is won with a majority, and lost as soon as a majority is out of reach")
 struct VoteResultTests {
-    /// The result of an election among `peers`, given the other peers' grants and refusals.
+    /// Returns the result of an election among `peers`, given the other peers' grants and refusals.
     private func expected(_ peers: Int, granted: Int, refused: Int) -> State {
         let needed = peers / 2 + 1
         if granted + 1 >= needed { return .leader }
@@ -11,7 +11,8 @@ struct VoteResultTests {
     }
 
     @Test(
-        "every combination of grants and refusals gives the expected result", arguments: 2...7,
+        "a candidate wins, loses or keeps waiting correctly for every combination of grants and refusals",
+        arguments: 2...7,
         [true, false])
     func table(_ count: Int, isGrantFirst: Bool) {
         for granted in 0..<count {
@@ -28,7 +29,8 @@ struct VoteResultTests {
         }
     }
 
-    /// The first reply that decides the election decides it for good.
+    /// Returns the expected result for replies in the given order, where the first decisive reply
+    /// settles the election.
     private func expectedInOrder(_ count: Int, _ answers: [Bool]) -> State {
         for end in answers.indices {
             let soFar = answers[...end]
@@ -48,7 +50,7 @@ struct VoteResultTests {
         return node.node.state
     }
 
-    @Test("hearing a leader resets the backoff from failed elections")
+    @Test("hearing from a leader resets a peer's backoff from failed elections")
     func forgotten() {
         var node = Scenario.standing()
         for _ in 0..<6 {
@@ -64,7 +66,9 @@ struct VoteResultTests {
         #expect(node.patience <= .milliseconds(40))
     }
 
-    @Test("a candidate waits for a once-suspected leader's vote after another peer has led")
+    @Test(
+        "a candidate waits for the vote of a leader that it once suspected if another peer has led since"
+    )
     func suspectedOnce() {
         var node = Scenario.following(1, peers: [0, 1, 2, 3], timing: Timing())
         node.step(.connectionRefused(by: 1))
@@ -79,7 +83,7 @@ struct VoteResultTests {
         #expect(node.node.state == .candidate, "peers 1 and 2 may yet vote for it")
     }
 
-    @Test("an election that can no longer be won ends at once; it is tried again after a pause")
+    @Test("a candidate that can no longer win gives up at once, and tries again after a backoff")
     func lost() {
         var node = Scenario.standing()
         #expect(node.receive(.voted(false, 5), from: 1) == .nothing)
@@ -118,7 +122,9 @@ struct VoteResultTests {
         }
     }
 
-    @Test("a grant overrides an earlier refusal, but a refusal never overrides a grant")
+    @Test(
+        "a granted vote overrides the same peer's earlier refusal, but a refusal never overrides a grant"
+    )
     func changes() {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
         node.receive(.voted(false, 5), from: 1)

@@ -4,22 +4,26 @@ import Testing
 /// Pitfall 9: a peer whose disk was replaced must not vote twice in a term that it has forgotten.
 @Suite("A peer with an empty disk must recover its voting rights before it votes (pitfall 9)")
 struct VotingRightsTests {
-    @Test("an empty peer probes all others at once and retries those that have not replied")
+    @Test(
+        "a peer with an empty disk probes all other peers at once, and retries those that have not replied"
+    )
     func asks() {
         var peer = Scenario(restoring: .empty)
         #expect(peer.patience == .zero)
         let first = peer.step(.clockAdvanced)
         #expect(first == Outcome(messages: peer.requests(.probe(0), to: [1, 2])))
         peer.receive(.told(0), from: 1)
-        for pause in [25, 50, 100] {
+        for backoff in [25, 50, 100] {
             let before = peer.now
             let outcome = peer.waitForDeadline()
-            #expect(peer.now - before == .milliseconds(pause))
+            #expect(peer.now - before == .milliseconds(backoff))
             #expect(outcome == Outcome(messages: peer.requests(.probe(0), to: [2])))
         }
     }
 
-    @Test("an empty peer asks back once, and only if its own question may have been lost")
+    @Test(
+        "a peer with an empty disk returns a probe with its own only once, and only if its first may have been lost"
+    )
     func asksBack() {
         var peer = Scenario(restoring: .empty)
         peer.step(.clockAdvanced)
@@ -33,7 +37,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a recovering peer refuses votes and pre-votes and does not campaign",
+        "a peer that is recovering its voting rights refuses votes and pre-votes and does not campaign",
         arguments: [NodeID(0), 3])
     func refuses(_ id: NodeID) {
         var peer = Scenario.recovering(id, peers: [id, 1, 2])
@@ -50,12 +54,12 @@ struct VotingRightsTests {
             observations += outcome.observations
         }
         #expect(observations == [.votingRightsAwaited([1, 2])])
-        let order = peer.receive(.timeoutNow(6, from: 1), from: 1)
-        #expect(order == Outcome(messages: peer.reply(.timeoutNowReply(6), to: 1)))
+        let declined = peer.receive(.timeoutNow(6, from: 1), from: 1)
+        #expect(declined == Outcome(messages: peer.reply(.timeoutNowReply(6), to: 1)))
     }
 
     @Test(
-        "a peer bootstraps once a majority, including itself, is empty",
+        "a peer bootstraps a new cluster once a majority, including itself, has empty disks",
         arguments: [(3, 1), (5, 2), (7, 3)])
     func bootstrapping(_ count: Int, _ needed: Int) {
         for id in [0, count - 1] {
@@ -110,7 +114,9 @@ struct VotingRightsTests {
         #expect(peer.node.state == .follower)
     }
 
-    @Test("a recovering peer follows but sends no acknowledgement, which could extend a lease")
+    @Test(
+        "a peer without voting rights follows a leader but sends no acknowledgement, which could extend a lease"
+    )
     func acknowledgesNothing() {
         var peer = Scenario.recovering()
         let heartbeat = peer.receive(.append(4, by: 1), from: 1)
@@ -120,7 +126,9 @@ struct VotingRightsTests {
         #expect(peer.receive(.append(4, by: 1), from: 1).messages.count == 1)
     }
 
-    @Test("a peer that has just started follows the leader that answers, without a heartbeat")
+    @Test(
+        "a peer that has just started follows a leader that answers its probe, without waiting for a heartbeat"
+    )
     func followsAtOnce() {
         var peer = Scenario.recovering()
         let outcome = peer.receive(.told(4, isLeader: true), from: 1)
@@ -130,7 +138,9 @@ struct VotingRightsTests {
         #expect(peer.node.leader == 1, "the other one led an earlier term")
     }
 
-    @Test("the cluster is not new if any peer has saved state")
+    @Test(
+        "a peer does not bootstrap if any other peer has saved state, even if a majority has empty disks"
+    )
     func veto() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         let others = peer.node.others
@@ -143,7 +153,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a bootstrapping peer stays empty until it enters a term, then saves its voting rights"
+        "a bootstrapping peer reports an empty disk until it enters a term, and then saves its voting rights"
     )
     func bootstrappingIsEmpty() {
         var peer = Scenario.recovering()
@@ -167,7 +177,9 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("in an existing cluster, a peer waits for all others, then votes above their terms")
+    @Test(
+        "a wiped peer in an existing cluster waits for all other peers, and then votes only above their terms"
+    )
     func wiped() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         peer.receive(.told(0, isEmpty: true), from: 1)
@@ -182,7 +194,9 @@ struct VotingRightsTests {
                     state: DurableState(term: 7, vote: nil, votingRights: votingRights), log: nil))
     }
 
-    @Test("above the floor it votes for logs at least as up to date as the best of the others")
+    @Test(
+        "a wiped peer votes only in later terms, and only for logs as up to date as the best that it was told of"
+    )
     func votesAboveFloor() {
         let state = DurableState(
             term: 7, vote: nil, votingRights: VotingRights(floor: 7, log: .at(2, term: 6)))
@@ -199,7 +213,9 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("a peer does not campaign while its own log is too old for it to vote for")
+    @Test(
+        "a wiped peer does not campaign until its log is as up to date as it requires of other candidates"
+    )
     func standsWithLogOnly() {
         let votingRights = VotingRights(floor: 7, log: .at(1, term: 6))
         let state = DurableState(term: 7, vote: nil, votingRights: votingRights)
@@ -209,7 +225,7 @@ struct VotingRightsTests {
         #expect(caughtUp.waitForDeadline().observations == [.preVoteStarted(8, .timeout)])
     }
 
-    @Test("an answer that is older than the peer's start does not count")
+    @Test("a peer with an empty disk ignores replies to probes that were sent before it started")
     func oldAnswers() {
         var peer = Scenario.recovering()
         for other in peer.node.others {
@@ -219,7 +235,7 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("a peer that has seen a term does not bootstrap, even if others are empty")
+    @Test("a peer that has seen a term does not bootstrap, even if another peer has an empty disk")
     func noBootstrap() {
         var peer = Scenario.recovering()
         peer.receive(.append(3, by: 1), from: 1)
@@ -228,7 +244,9 @@ struct VotingRightsTests {
         #expect(outcome.observations == [.votingRightsRecovered(above: 3)])
     }
 
-    @Test("two peers too far apart for timely replies do not flood each other")
+    @Test(
+        "two new peers that are too far apart for timely replies do not flood each other with probes"
+    )
     func farApart() {
         var cluster = Cluster(3, restoring: .empty, delay: .milliseconds(400))
         cluster.unplug(2)

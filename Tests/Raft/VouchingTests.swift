@@ -4,27 +4,31 @@ import Testing
 /// Pitfall 9: a peer whose disk was replaced must not vote twice in a term that it has forgotten.
 @Suite("A peer reports that it cannot vote, and the operator can vouch for it (pitfall 9)")
 struct VouchingTests {
-    @Test("a peer reports which peers it awaits after a delay, and again when they change")
+    @Test(
+        "a peer without voting rights reports the peers it awaits after a delay, and again when they change"
+    )
     func awaited() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         let started = peer.now
-        var told: [Observation] = []
+        var reports: [Observation] = []
         for other: NodeID in [1, 3] { peer.receive(.told(3), from: other) }
         #expect(peer.node.awaitedPeers == [2, 4])
-        while told.isEmpty { told += peer.waitForDeadline().observations }
-        #expect(told == [.votingRightsAwaited([2, 4])])
-        #expect("\(told[0])" == "cannot vote: waits for peers 2, 4")
+        while reports.isEmpty { reports += peer.waitForDeadline().observations }
+        #expect(reports == [.votingRightsAwaited([2, 4])])
+        #expect("\(reports[0])" == "cannot vote: waits for peers 2, 4")
         #expect(Duration.milliseconds(300) ... .milliseconds(1_200) ~= peer.now - started)
-        while peer.now < started + .seconds(3) { told += peer.waitForDeadline().observations }
-        #expect(told.count == 1)
+        while peer.now < started + .seconds(3) { reports += peer.waitForDeadline().observations }
+        #expect(reports.count == 1)
         peer.receive(.told(3), from: 4)
-        while peer.now < started + .seconds(4) { told += peer.waitForDeadline().observations }
-        #expect(told.last == .votingRightsAwaited([2]))
+        while peer.now < started + .seconds(4) { reports += peer.waitForDeadline().observations }
+        #expect(reports.last == .votingRightsAwaited([2]))
         peer.receive(.told(3), from: 2)
         #expect(peer.node.awaitedPeers.isEmpty)
     }
 
-    @Test("a peer whose first run is vouched for gets its voting rights at once")
+    @Test(
+        "a peer gets its voting rights at once when the operator vouches that it has never run before"
+    )
     func vouched() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         peer.receive(.append(3, by: 1), from: 1)
@@ -40,7 +44,9 @@ struct VouchingTests {
         #expect(vote.messages == peer.reply(.voted(true, 4), to: 2))
     }
 
-    @Test("vouching unblocks an election if only four of five peers ever ran and the leader dies")
+    @Test(
+        "after the leader dies, vouching for a new peer that waits for an absent peer lets the election succeed"
+    )
     func stuckMajority() throws {
         var cluster = Cluster(5, restoring: .empty)
         for id: NodeID in [3, 4] { cluster.unplug(id) }
@@ -55,7 +61,9 @@ struct VouchingTests {
         _ = try cluster.elect(otherThan: leader)
     }
 
-    @Test("a vouched-for peer in a new cluster stays empty, so the others can bootstrap")
+    @Test(
+        "a peer that the operator vouches for in a new cluster still lets a later peer bootstrap with it"
+    )
     func newCluster() throws {
         var cluster = Cluster(3, restoring: .empty)
         for id in cluster.membership.members { cluster.unplug(id) }
@@ -67,7 +75,9 @@ struct VouchingTests {
         _ = try cluster.elect()
     }
 
-    @Test("vouching stays in effect even if other peers later report saved state")
+    @Test(
+        "a peer that the operator has vouched for keeps its voting rights if other peers later report saved state"
+    )
     func lateVeto() {
         var peer = Scenario.recovering()
         #expect(peer.step(.firstRunVouched).saved == nil)
@@ -75,7 +85,8 @@ struct VouchingTests {
         #expect(peer.node.durable == .remembering(4))
     }
 
-    @Test("a cluster of one needs no vouching")
+    @Test(
+        "the only peer of a new cluster bootstraps and leads without the operator vouching for it")
     func alone() {
         var peer = Scenario(peers: [0], restoring: .empty)
         #expect(peer.step(.clockAdvanced).observations == [.bootstrapped])

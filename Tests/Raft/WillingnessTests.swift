@@ -1,9 +1,10 @@
 import Raft
 import Testing
 
-@Suite("A peer that does not want to lead says so, and nobody hands over to it")
+@Suite("A peer that is unwilling to lead says so, and no leader hands over to it")
 struct WillingnessTests {
-    /// A leader of term 5 whose heartbeat the others have just answered, some of them unwilling.
+    /// Returns a leader of term 5 whose heartbeat all followers have just answered, some of them as
+    /// unwilling to lead.
     private func leader(
         peers: [NodeID] = [0, 1, 2], unwilling: [NodeID] = [], log: Log = Log()
     ) -> Scenario {
@@ -18,7 +19,8 @@ struct WillingnessTests {
         node.receive(.append(5, by: 1), from: 1).messages(to: 1).last
     }
 
-    @Test("a peer reports that it is unwilling in its heartbeat replies while it is drained")
+    @Test(
+        "a drained follower tells the leader in its heartbeat replies that it is unwilling to lead")
     func drained() {
         var node = Scenario.following(1)
         #expect(answer(&node) == .appended(true, 5))
@@ -29,7 +31,7 @@ struct WillingnessTests {
         #expect(answer(&node) == .appended(true, 5))
     }
 
-    @Test("a peer reports that it is unwilling during its cooldown")
+    @Test("a follower reports that it is unwilling to lead during its election cooldown")
     func cooldown() {
         var node = Scenario.following(1)
         node.step(.electionCooldown(for: .seconds(10)))
@@ -38,7 +40,9 @@ struct WillingnessTests {
         #expect(answer(&node) == .appended(true, 5))
     }
 
-    @Test("a peer reports that it is unwilling if it might have lost acknowledged entries")
+    @Test(
+        "a follower reports that it is unwilling to lead if it might have lost acknowledged entries"
+    )
     func behind() {
         let state = DurableState(
             term: 5, vote: nil, votingRights: VotingRights(floor: 4, log: .at(1, term: 1)))
@@ -46,7 +50,9 @@ struct WillingnessTests {
         #expect(answer(&node) == .appended(true, 5, isWilling: false))
     }
 
-    @Test("a drained peer never stands for election, and asks for no pre-vote")
+    @Test(
+        "a drained follower neither requests pre-votes nor starts an election when its leader falls silent"
+    )
     func neverStands() {
         var node = Scenario.following(1, timing: Timing())
         node.step(.willingness(false))
@@ -74,20 +80,23 @@ struct WillingnessTests {
         #expect(outcome == Outcome(messages: node.reply(.timeoutNowReply(5), to: 1)))
     }
 
-    @Test("draining or a cooldown cancels a pre-vote or an election", arguments: [true, false])
+    @Test(
+        "a peer abandons its pre-vote or election when it is drained or enters an election cooldown",
+        arguments: [true, false])
     func takenBack(_ isDrained: Bool) {
         let event = isDrained ? Event.willingness(false) : .electionCooldown(for: .seconds(5))
         var asking = Scenario.asking()
         #expect(asking.step(event) == .nothing)
         asking.receive(.preVoted(true, 4), from: 1)
         #expect(asking.node.state == .follower)
-        var standing = Scenario.standing()
-        #expect(standing.step(event).observations == [.electionLost(5)])
-        standing.receive(.voted(true, 5), from: 1)
-        #expect(standing.node.state == .follower)
+        var candidate = Scenario.standing()
+        #expect(candidate.step(event).observations == [.electionLost(5)])
+        candidate.receive(.voted(true, 5), from: 1)
+        #expect(candidate.node.state == .follower)
     }
 
-    @Test("the successor is the best willing follower, even if another has a longer log")
+    @Test(
+        "a leader hands over to a willing follower even if an unwilling follower has a longer log")
     func bestOfTheWilling() {
         var node = Scenario.leading(log: Log(terms: [1]))
         node.receive(.appended(true, 5, isWilling: false), from: 1)
@@ -97,7 +106,9 @@ struct WillingnessTests {
         #expect(outcome.observations == [.transferStarted(to: 2, 5)])
     }
 
-    @Test("the newest reply counts, even if replies arrive out of order")
+    @Test(
+        "a leader judges a follower's willingness by its newest reply, even if replies arrive out of order"
+    )
     func newest() {
         var node = leader()
         let older = node.now

@@ -2,7 +2,10 @@ import Raft
 import RaftAddress
 import RaftMembers
 
-/// The policy and the node of peer 1, whose record has the peers 1 to 3; there is no network.
+/// A test bench with the `MembersPolicy` and the `RaftNode` of peer 1, whose membership record
+/// lists peers 1 to 3.
+///
+/// There is no network, so the test plays the other peers.
 struct Bench {
     var node: RaftNode
     var policy: MembersPolicy
@@ -11,7 +14,8 @@ struct Bench {
     private(set) var now = Instant.zero + .seconds(100)
     private var generator = SplitMix64(seed: 1)
 
-    /// A peer whose host has the number of its id, unless it has moved.
+    /// Returns a cluster file in which peer 2, for example, is at `host2`, or at `host12` if it is
+    /// listed in `moved`.
     static func file(_ ids: [UInt64], moved: [UInt64] = []) -> ClusterFile {
         let peers = ids.map { id in
             let host = moved.contains(id) ? id + 10 : id
@@ -22,7 +26,9 @@ struct Bench {
 
     static func address(_ host: UInt64) -> SocketAddress { .init(.ipv4(UInt32(host)), port: 1) }
 
-    /// A member in term 5, or an empty peer; the disk of each member has the number of its id.
+    /// Creates a member in term 5, or a peer with an empty disk.
+    ///
+    /// Each member's disk id equals its peer id.
     init(_ file: ClusterFile = file([1, 2, 3]), isEmpty: Bool = false) {
         let members = Self.file([1, 2, 3]).peers.map {
             MembershipRecord.Member($0.id, disk: $0.id.number, address: $0.address, priority: 1)
@@ -39,13 +45,13 @@ struct Bench {
     }
 
     var circumstances: PolicyContext {
-        var circumstances = PolicyContext(file, file.digest(with: node.timing), at: now)
-        circumstances.peersAtOldAddress = misplaced
-        return circumstances
+        var context = PolicyContext(file, file.digest(with: node.timing), at: now)
+        context.peersAtOldAddress = misplaced
+        return context
     }
 
-    mutating func order(_ order: Reconfiguration) {
-        _ = node.reconfigure(order, at: now, using: &generator)
+    mutating func order(_ change: Reconfiguration) {
+        _ = node.reconfigure(change, at: now, using: &generator)
     }
 
     mutating func vouch() { _ = node.handle(.firstRunVouched, at: now, using: &generator) }
@@ -66,7 +72,9 @@ struct Bench {
             gone: gone.map { NodeID($0) }, request: 9, node, circumstances, using: &generator)
     }
 
-    /// Hears a peer with this one's record, by default with its first disk and this one's file.
+    /// Delivers a message from a peer that has the same membership record as peer 1.
+    ///
+    /// By default, the sender has its original disk and the same cluster file as peer 1.
     mutating func hear(
         _ message: Message, from id: UInt64, disk: UInt64? = nil, file: ClusterFile? = nil
     ) {
@@ -88,7 +96,9 @@ struct Bench {
         if let change { _ = node.handle(.persisted(change), at: now, using: &generator) }
     }
 
-    /// Goes without a leader for a second, in which these disks answer; returns what is decided.
+    /// Runs without a leader for up to a second, and returns the policy's first decisions.
+    ///
+    /// Each peer in `disks` keeps replying with the given disk id.
     mutating func search(among disks: [UInt64: UInt64]) -> [PolicyDecision] {
         let reply = Probe.Reply(
             term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero, isLeaderless: true)
@@ -101,7 +111,8 @@ struct Bench {
         return decisions
     }
 
-    /// Wins term 6, and leads for three seconds, in which peers with these files answer.
+    /// Wins term 6 and leads for three seconds, during which each peer in `files` replies with the
+    /// given cluster file.
     mutating func lead(_ files: [UInt64: ClusterFile]) {
         pass(.seconds(1))
         _ = node.handle(.clockAdvanced, at: now, using: &generator)

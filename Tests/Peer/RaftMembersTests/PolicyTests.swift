@@ -3,19 +3,22 @@ import RaftAddress
 import RaftMembers
 import Testing
 
-@Suite("The policy of the members")
+@Suite("The policy for membership changes, bootstrapping and recovery")
 struct PolicyTests {
+    /// A case in which the leader's cluster file asks for a membership change, and only some peers
+    /// have the same file.
     struct Vote {
-        /// The ids in the leader's file, the followers that have that file too, and the silent ones.
+        /// The ids in the leader's cluster file, and the followers that have the same file.
         let wanted: [UInt64], agreeing: [UInt64]
+        /// The peers that do not reply.
         var silent: [UInt64] = []
 
-        /// `nil` if the change begins.
+        /// The reason why the change is blocked, or `nil` if the change begins.
         var wait: String?
     }
 
     @Test(
-        "the files vote: a change needs a majority of the old members, and one of the new ones",
+        "a membership change begins only if majorities of both the old and new members have the new cluster file",
         arguments: [
             Vote(wanted: [1, 2], agreeing: [2]),
             Vote(wanted: [1, 2, 3, 4], agreeing: [2, 4]),
@@ -31,21 +34,21 @@ struct PolicyTests {
                 wanted: [4, 5], agreeing: [2, 3, 4, 5],
                 wait: "the file keeps none of the members; change them in two steps"),
         ])
-    func filesVote(_ vote: Vote) {
-        var bench = Bench(Bench.file(vote.wanted))
+    func filesVote(_ change: Vote) {
+        var bench = Bench(Bench.file(change.wanted))
         var files: [UInt64: ClusterFile] = [:]
-        for id in Set(vote.wanted + [2, 3]).subtracting(vote.silent + [1]) {
-            files[id] = vote.agreeing.contains(id) ? bench.file : Bench.file([1, 2, 3])
+        for id in Set(change.wanted + [2, 3]).subtracting(change.silent + [1]) {
+            files[id] = change.agreeing.contains(id) ? bench.file : Bench.file([1, 2, 3])
         }
         bench.lead(files)
         let written = bench.decide().compactMap {
             if case .write(let record) = $0 { record.nextIDs.map(\.number) } else { nil }
         }
-        #expect(bench.policy.waitingFor == vote.wait)
-        #expect(written == (vote.wait == nil ? [vote.wanted] : []))
+        #expect(bench.policy.waitingFor == change.wait)
+        #expect(written == (change.wait == nil ? [change.wanted] : []))
     }
 
-    @Test("a leader whose members are as wished decides nothing, and needs no timer")
+    @Test("a leader whose members match its cluster file decides nothing and sets no timer")
     func atRest() {
         var bench = Bench()
         bench.lead([2: bench.file, 3: bench.file])
@@ -54,12 +57,14 @@ struct PolicyTests {
         #expect(PeerPhase(of: bench.node) == .member)
     }
 
-    @Test("an empty peer founds nothing for 3 s after it has heard of any history")
+    @Test(
+        "a peer with an empty disk does not bootstrap for 3 s after it hears from an existing cluster"
+    )
     func founding() {
         var bench = Bench(isEmpty: true)
-        let elder = MembershipHeader(disk: 9, clusterID: 8)
+        let existingMember = MembershipHeader(disk: 9, clusterID: 8)
         _ = bench.policy.observeForeignPeer(
-            NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+            NodeID(9), at: Bench.address(9), existingMember, bench.node, bench.now)
         let end = bench.now + .seconds(3)
         while bench.now < end {
             #expect(bench.decide() == [])
@@ -73,22 +78,22 @@ struct PolicyTests {
     }
 
     @Test(
-        "an empty peer may found a cluster only if its file allows it, and it hears no history",
+        "a peer with an empty disk may bootstrap only if its cluster file allows it and it hears no existing cluster",
         arguments: [false, true], [false, true])
-    func mayFound(isAllowed: Bool, hearsHistory: Bool) {
+    func bootstrapConditions(isAllowed: Bool, hearsCluster: Bool) {
         var bench = Bench(isEmpty: true)
         bench.file.mayBootstrap = isAllowed
-        if hearsHistory {
-            let elder = MembershipHeader(disk: 9, clusterID: 8)
+        if hearsCluster {
+            let existingMember = MembershipHeader(disk: 9, clusterID: 8)
             _ = bench.policy.observeForeignPeer(
-                NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+                NodeID(9), at: Bench.address(9), existingMember, bench.node, bench.now)
         }
         #expect(bench.search(among: [:]) == (isAllowed ? [] : [.report(.awaitsCluster)]))
-        #expect(bench.node.mayBootstrap == (isAllowed && !hearsHistory))
+        #expect(bench.node.mayBootstrap == (isAllowed && !hearsCluster))
     }
 
     @Test(
-        "a leader applies a reloaded file, unless it keeps no member",
+        "a leader applies a reloaded cluster file unless the file keeps none of the current members",
         arguments: [([1, 2], true), ([3, 4, 5], true), ([4, 5], false)] as [([UInt64], Bool)])
     func reloadedFile(_ ids: [UInt64], _ isApplied: Bool) {
         var bench = Bench()
@@ -99,33 +104,34 @@ struct PolicyTests {
     }
 
     @Test(
-        "a stranger matters by its disk and its history, and never stops a member",
+        "a peer at an unknown address is classified by its disk id and cluster id, and never stops a member voting",
         arguments: [
             (MembershipHeader(disk: 2, clusterID: 7), ForeignPeer.Kind.member),
             (MembershipHeader(disk: 9, clusterID: 7), nil),
             (MembershipHeader(disk: 9, clusterID: 8), .foreign),
         ] as [(MembershipHeader, ForeignPeer.Kind?)])
-    func strangers(_ standing: MembershipHeader, _ kind: ForeignPeer.Kind?) {
+    func strangers(_ header: MembershipHeader, _ kind: ForeignPeer.Kind?) {
         var bench = Bench()
         _ = bench.policy.observeForeignPeer(
-            NodeID(2), at: Bench.address(9), standing, bench.node, bench.now)
+            NodeID(2), at: Bench.address(9), header, bench.node, bench.now)
         #expect(bench.policy.foreignPeers(bench.node, at: bench.now).first?.kind == kind)
         #expect(bench.decide() == [])
         #expect(bench.node.abstention == nil)
     }
 
+    /// A case in which peer 1 has no leader and other members may have lost their disks.
     struct Loss {
         let words: String
         var file = Bench.file([1, 2, 3])
 
-        /// The disk that answers for each id.
+        /// The disk id that each replying peer reports.
         let disks: [UInt64: UInt64]
         var misplaced: [NodeID] = []
         var recovers = false
     }
 
     @Test(
-        "peers recover by themselves only if every missing disk is accounted for",
+        "a cluster recovers from a lost majority automatically only if every missing disk is accounted for",
         arguments: [
             Loss(words: "two new disks", disks: [2: 12, 3: 13], recovers: true),
             Loss(words: "a majority is left", disks: [2: 2, 3: 13]),
@@ -141,7 +147,9 @@ struct PolicyTests {
         #expect(bench.search(among: loss.disks).count == (loss.recovers ? 1 : 0))
     }
 
-    @Test("with bootstrap false, a peer says once that it waits for the operator")
+    @Test(
+        "with bootstrap disabled, a peer that has lost its majority reports once that it awaits manual recovery"
+    )
     func restraint() {
         var bench = Bench()
         bench.file.mayBootstrap = false
@@ -150,7 +158,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "vouching for the file recovers only if the majority is lost",
+        "vouching for the cluster file starts a recovery only if the majority is lost",
         arguments: [([:], .startsRecovery), ([2: 2], .changesNothing)]
             as [([UInt64: UInt64], VouchOutcome)])
     func vouchForFile(_ disks: [UInt64: UInt64], _ expected: VouchOutcome) {
@@ -161,7 +169,9 @@ struct PolicyTests {
                 == expected)
     }
 
-    @Test("with bootstrap false, vouching for the file does not recover")
+    @Test(
+        "with bootstrap disabled, vouching for the cluster file is refused instead of starting a recovery"
+    )
     func vouchWithoutBootstrap() {
         var bench = Bench()
         #expect(bench.search(among: [:]) == [])
@@ -172,7 +182,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "an empty peer takes only the word that it never ran, and only if it may found a cluster",
+        "the operator can vouch for a peer with an empty disk only as a first run, and only if it may bootstrap",
         arguments: [
             (false, true, .allowsVoting),
             (true, true, .refused("its disk was empty or rolled back")),
@@ -186,7 +196,9 @@ struct PolicyTests {
         #expect(outcome == expected)
     }
 
-    @Test("the time in which a process was paused does not count as listening")
+    @Test(
+        "time in which the process was suspended does not count toward the wait before a manual recovery"
+    )
     func pause() {
         var bench = Bench(Bench.file([1]))
         #expect(bench.search(among: [:]) == [])
@@ -202,12 +214,14 @@ struct PolicyTests {
         #expect(record.version.term == Term(1_000_005))
     }
 
-    @Test("bootstrap false also ends a founding for which the operator has vouched")
+    @Test(
+        "disabling bootstrap stops a bootstrapping peer from voting even if the operator has vouched for it"
+    )
     func vouchedFounding() {
         var bench = Bench(isEmpty: true)
-        let elder = MembershipHeader(disk: 9, clusterID: 8)
+        let existingMember = MembershipHeader(disk: 9, clusterID: 8)
         _ = bench.policy.observeForeignPeer(
-            NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+            NodeID(9), at: Bench.address(9), existingMember, bench.node, bench.now)
         #expect(bench.decide() == [])
         bench.vouch()
         #expect(bench.decide() == [])
@@ -217,7 +231,7 @@ struct PolicyTests {
         #expect(!bench.node.mayVote)
     }
 
-    @Test("no recovery begins while a missing member speaks from another address")
+    @Test("a recovery is refused while a member that was declared gone is heard at another address")
     func livingMember() {
         var bench = Bench(Bench.file([1]))
         #expect(bench.search(among: [:]) == [])
@@ -227,7 +241,7 @@ struct PolicyTests {
         #expect(bench.recover(gone: [2, 3]) == .refused("peer 2 runs at 0.0.0.9:1"))
     }
 
-    @Test("during a recovery, no peer tells a damaged one that its log is whole")
+    @Test("during a recovery, a peer's probe reply never claims that its log is whole")
     func noWholeLog() {
         var bench = Bench()
         var reply = Probe.Reply(term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero)

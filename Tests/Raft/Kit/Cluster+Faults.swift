@@ -15,7 +15,8 @@ extension Cluster {
     /// The leader's term.
     var term: Term? { leader.flatMap { self[$0].node?.durable.term } }
 
-    /// Waits until the peers agree on a leader other than `former`, and returns the time it took.
+    /// Runs the cluster until the peers agree on a leader other than `former`, and returns that
+    /// leader and the time that the election took.
     mutating func elect(
         otherThan former: NodeID? = nil, within limit: Duration = .seconds(5)
     ) throws -> (leader: NodeID, after: Duration) {
@@ -26,7 +27,7 @@ extension Cluster {
         return (leader, now - began)
     }
 
-    /// Kills the process, so that its host refuses datagrams.
+    /// Kills the peer's process, so that its host answers datagrams with "connection refused".
     mutating func kill(_ id: NodeID) {
         self[id].node = nil
         self[id].writes = []
@@ -38,21 +39,22 @@ extension Cluster {
         self[id].isHostUp = false
     }
 
-    /// Cuts both directions between peers.
+    /// Cuts the links between the peer `one` and each of `others`, in both directions.
     mutating func cut(_ one: NodeID, _ others: [NodeID]) {
         for other in others {
             cut.formUnion([Link(from: one, to: other), Link(from: other, to: one)])
         }
     }
 
-    /// Cuts all links except these, which stay up in both directions.
-    mutating func cutAll(but ways: [(NodeID, NodeID)]) {
+    /// Cuts all links except those between the given pairs of peers, which stay up in both
+    /// directions.
+    mutating func cutAll(but pairs: [(NodeID, NodeID)]) {
         for one in membership.members {
             for other in membership.members where one != other {
                 cut.insert(Link(from: one, to: other))
             }
         }
-        for (one, other) in ways {
+        for (one, other) in pairs {
             cut.subtract([Link(from: one, to: other), Link(from: other, to: one)])
         }
     }
@@ -61,10 +63,11 @@ extension Cluster {
         membership.members.filter { !ids.contains($0) }
     }
 
-    /// How many elections were won so far.
+    /// The number of elections that have been won so far.
     var elections: Int { winners.count }
 
-    /// The events since `start`, one per line: milliseconds, peer, observation.
+    /// Returns the observations since `start`, one per line, each with the elapsed milliseconds and
+    /// the peer's id.
     func story(since start: Instant) -> String {
         trace.filter { $0.at >= start }.map { entry in
             "\((entry.at - start).milliseconds) \(entry.id) \(entry.what)"

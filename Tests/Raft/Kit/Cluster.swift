@@ -1,7 +1,8 @@
 import Raft
 import Testing
 
-/// A process that runs a peer, and the disk that outlives it.
+/// A simulated computer in a `Cluster`, with a process that runs a peer and a disk that outlives
+/// the process.
 struct Machine {
     let id: NodeID
     var node: RaftNode?
@@ -12,7 +13,8 @@ struct Machine {
     /// The pending disk writes, in order.
     var writes: [Write] = []
 
-    /// One step's change, and the promises that wait for it.
+    /// A pending disk write, with the replies and committed entries that are held back until it
+    /// ends.
     struct Write {
         let change: DurableChange?
         let promises: Output.Promises
@@ -26,40 +28,45 @@ struct Link: Hashable {
     let to: NodeID
 }
 
-/// Peers that exchange messages in memory, with a shared clock and a fixed delay.
+/// A simulated cluster of real `RaftNode`s, for tests that involve several peers.
 ///
-/// All randomness comes from the seed. Within an instant, messages are handled before timers, as a
-/// server drains its socket first. This cluster depends only on the algorithm and builds in
-/// seconds.
+/// The peers exchange messages in memory, with a shared clock and a fixed delay. All randomness
+/// comes from the seed. Within an instant, messages are handled before timers, just as a server
+/// drains its socket first. The cluster depends only on the `Raft` module, so it builds in seconds.
 struct Cluster {
     let membership: Membership
     let timing: Timing
     var machines: [Machine]
     var cut: Set<Link> = []
 
-    /// Which messages the network drops.
+    /// Returns whether the network drops a message.
     var drops: @Sendable (Message) -> Bool = { _ in false }
     private(set) var now = Instant(microseconds: 1_000_000)
     private(set) var trace: [(at: Instant, id: NodeID, what: Observation)] = []
     private(set) var winners: [Term: NodeID] = [:]
     private(set) var applied: [LogIndex: LogEntry] = [:]
 
-    /// How many requests were sent so far.
+    /// The number of requests that have been sent so far.
     private(set) var requests = 0
 
     private var flights: [Flight] = []
     private var generator: SplitMix64
     private var turns = 0
 
-    /// The maximum number of turns per instant; more means that a peer's deadline is stuck.
+    /// The maximum number of iterations without the clock advancing.
+    ///
+    /// Any more mean that a peer's deadline is stuck.
     private static let turnsAtOnce = 10_000
 
     /// The one-way delay of a datagram.
     let delay: Duration
 
-    /// How long a disk write takes while the peer keeps running; `nil` for instant writes.
+    /// How long a disk write takes, during which the peer keeps running.
+    ///
+    /// If it is `nil`, writes take no time.
     var flush: ClosedRange<Duration>?
 
+    /// A datagram or a connection-refused error that is on its way to a peer.
     private struct Flight {
         let arrival: Instant
         let to: NodeID
@@ -84,7 +91,7 @@ struct Cluster {
         set { machines[Int(id.number)] = newValue }
     }
 
-    /// Starts the process of a peer with what its disk holds.
+    /// Starts a peer's process from the state on its disk.
     mutating func start(_ id: NodeID) {
         self[id].isHostUp = true
         self[id].node = RaftNode(
@@ -123,8 +130,8 @@ struct Cluster {
 
     private mutating func turn() {
         if let index = flights.indices.first(where: { flights[$0].arrival <= now }) {
-            let flight = flights.remove(at: index)
-            handle(flight.event, at: flight.to)
+            let delivery = flights.remove(at: index)
+            handle(delivery.event, at: delivery.to)
         } else if let id = machines.first(where: { $0.writes.first.map { $0.end <= now } ?? false }
         )?
         .id {
@@ -169,7 +176,7 @@ struct Cluster {
         if let change = write.change { handle(.persisted(change), at: id) }
     }
 
-    /// State Machine Safety (Figure 3).
+    /// Records that a peer has applied an entry, and checks State Machine Safety (Figure 3).
     private mutating func apply(_ entry: LogEntry) {
         #expect(
             applied[entry.index] ?? entry == entry, "entry \(entry.index) is applied twice over")
@@ -190,7 +197,8 @@ struct Cluster {
                     : .received(envelope.message, from: id, sequence: envelope.sequence)))
     }
 
-    /// "At most one leader can be elected in a given term" (Figure 3), in the whole history.
+    /// Adds an observation to the trace, and checks that "at most one leader can be elected in a
+    /// given term" (Figure 3).
     private mutating func note(_ observation: Observation, at id: NodeID) {
         trace.append((now, id, observation))
         guard case .leadershipWon(let term, _, _, _) = observation else { return }

@@ -1,14 +1,16 @@
 import Raft
 
-/// Peers whose datagrams leave through a link with a bandwidth and a queue; peer 0 leads.
+/// A simulated cluster for tests of flow control, in which peer 0 is the leader.
+///
+/// Each peer sends its datagrams through a network link that has a limited bandwidth and a queue.
 struct LinkedCluster {
-    /// The network, with all spans in microseconds.
+    /// The properties of the network and the disks, with all durations in microseconds.
     struct Network: Sendable {
         var roundTrip: Int64 = 200
-        /// Each datagram takes up to this much longer, so that it can be overtaken.
+        /// The maximum random extra delay of a datagram, which lets later datagrams overtake it.
         var jitter: Int64 = 0
         var kilobitsPerSecond: Int64 = 1_000_000
-        /// A datagram is dropped if it would wait longer.
+        /// The longest time that a datagram may wait in the queue before it is dropped.
         var longestQueue: Int64 = 2_000_000
         var lostPerMille: UInt64 = 0
         var duplicatedPerMille: UInt64 = 0
@@ -19,16 +21,17 @@ struct LinkedCluster {
     private(set) var nodes: [RaftNode] = []
     private(set) var now = Instant(microseconds: 1_000_000)
 
-    /// The least that was left of the lease, beyond the notice, since the election.
+    /// The shortest remaining lease that the leader has had since the setup ended, minus
+    /// `Timing.leaseNotice`.
     private(set) var leastLease = Duration.seconds(1)
 
-    /// How many requests with entries or a piece were sent.
+    /// The number of requests that have been sent with entries or with a piece of a snapshot.
     private(set) var dataRequests = 0
 
-    /// The peers that hear nothing.
+    /// The peers that receive no datagrams.
     var deaf: Set<Int> = []
 
-    /// The future events, the next one last.
+    /// The scheduled events, sorted so that the next event is last.
     private var events: [(at: Instant, peer: Int, event: Event)] = []
     private var linkFree: [Instant]
     private var flushes: [(start: Instant, end: Instant)]
@@ -59,7 +62,9 @@ struct LinkedCluster {
         dataRequests = 0
     }
 
-    /// Proposes commands that fill a datagram each; a value of 64 KiB takes 153.
+    /// Proposes commands that each fill a datagram.
+    ///
+    /// For comparison, a value of 64 KiB takes 153 such commands.
     mutating func propose(_ count: Int) {
         let command = [UInt8](repeating: 7, count: Self.limits.commandBytes)
         handle(.proposedTogether(Array(repeating: command, count: count)), at: 0)
@@ -72,7 +77,8 @@ struct LinkedCluster {
         return run(for: .seconds(60)) { $0.nodes[0].commitIndex == $0.nodes[0].log.last.index }
     }
 
-    /// Leaves peer 1 behind a snapshot of this size, and returns the snapshot.
+    /// Makes peer 1 miss an entry that the leader then compacts into a snapshot of the given size,
+    /// and returns the snapshot.
     mutating func leaveBehindSnapshot(bytes: Int) -> Snapshot {
         deaf = [1]
         commit(1)
@@ -87,7 +93,7 @@ struct LinkedCluster {
         return snapshot
     }
 
-    /// Runs until the condition holds, at most for this span, and returns the time that has passed.
+    /// Runs until the condition holds or `duration` is over, and returns the time that has passed.
     @discardableResult
     mutating func run(for duration: Duration, until isDone: (Self) -> Bool = { _ in false })
         -> Duration
@@ -140,10 +146,10 @@ struct LinkedCluster {
             return
         }
         for _ in 0..<(generator.next() % 1_000 < network.duplicatedPerMille ? 2 : 1) {
-            let way = network.roundTrip / 2 + Int64(generator.next() % UInt64(network.jitter + 1))
+            let delay = network.roundTrip / 2 + Int64(generator.next() % UInt64(network.jitter + 1))
             plan(
                 .received(envelope.message, from: nodes[peer].id, sequence: envelope.sequence),
-                for: receiver, at: linkFree[peer] + .microseconds(way))
+                for: receiver, at: linkFree[peer] + .microseconds(delay))
         }
     }
 

@@ -1,7 +1,8 @@
 import Raft
 
+// Short ways to write the messages that tests send and expect.
 extension Message {
-    /// A candidate asks for a vote.
+    /// Returns a candidate's request for a vote.
     static func vote(
         _ term: Term, for candidate: NodeID, log: LogPosition = .zero,
         isLeadershipTransfer: Bool = false
@@ -12,24 +13,26 @@ extension Message {
                 isLeadershipTransfer: isLeadershipTransfer))
     }
 
-    /// A follower asks if it would get a vote.
+    /// Returns a follower's request for a pre-vote.
     static func preVote(
         _ term: Term, for candidate: NodeID, log: LogPosition = .zero
     ) -> Message {
         .requestVote(RequestVote(term: term, candidate: candidate, lastLog: log, isPreVote: true))
     }
 
+    /// Returns a reply to a request for a vote.
     static func voted(_ isGranted: Bool, _ term: Term, lease: Duration? = nil) -> Message {
         .requestVoteReply(RequestVote.Reply(term: term, isGranted: isGranted, lease: lease))
     }
 
+    /// Returns a reply to a request for a pre-vote.
     static func preVoted(_ isGranted: Bool, _ term: Term, isLeader: Bool = false) -> Message {
         .requestVoteReply(
             RequestVote.Reply(
                 term: term, isGranted: isGranted, isPreVote: true, isLeader: isLeader))
     }
 
-    /// A leader's AppendEntries.
+    /// Returns a leader's AppendEntries request.
     static func append(
         _ term: Term, by leader: NodeID, after previous: LogPosition = .zero,
         _ entries: [LogEntry] = [], commit: LogIndex = .zero, cause: ElectionCause? = nil,
@@ -41,6 +44,7 @@ extension Message {
                 cause: cause, roundTrip: roundTrip))
     }
 
+    /// Returns a reply to an AppendEntries request.
     static func appended(
         _ isSuccess: Bool, _ term: Term, conflict: LogIndex? = nil, isWilling: Bool = true
     ) -> Message {
@@ -69,7 +73,8 @@ extension Message {
         .timeoutNow(TimeoutNow(term: term, leader: leader, lease: isLeaseFree ? .zero : nil))
     }
 
-    /// The order of a leader that waits this many milliseconds for an earlier lease.
+    /// Returns the TimeoutNow of a leader that still has to wait `lease` milliseconds for an
+    /// earlier lease to expire.
     static func timeoutNow(_ term: Term, from leader: NodeID, lease: Int64) -> Message {
         .timeoutNow(TimeoutNow(term: term, leader: leader, lease: .milliseconds(lease)))
     }
@@ -99,6 +104,7 @@ extension Message {
 }
 
 extension Message {
+    /// This message without the round-trip time that an AppendEntries request carries.
     var withoutRoundTrip: Message {
         guard case .appendEntries(let request) = self else { return self }
         return .append(

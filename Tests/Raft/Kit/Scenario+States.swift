@@ -2,14 +2,16 @@ import Raft
 import Testing
 
 extension Scenario {
-    /// A peer with an empty disk that has just asked the others who they are.
+    /// Returns a peer with an empty disk that has just probed the other peers to recover its voting
+    /// rights.
     static func recovering(_ id: NodeID = 0, peers: [NodeID] = [0, 1, 2]) -> Scenario {
         var peer = Scenario(id, peers: peers, restoring: .empty)
         peer.step(.clockAdvanced)
         return peer
     }
 
-    /// A follower in this term that has heard nobody for the minimum election timeout.
+    /// Returns a follower in the given term that has heard from no leader for the minimum election
+    /// timeout.
     static func waiting(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, vote: NodeID? = nil, log: Log = Log(), timing: Timing = .withoutProbes,
@@ -23,7 +25,8 @@ extension Scenario {
         return scenario
     }
 
-    /// A follower in this term that has just heard this leader, a near one.
+    /// Returns a follower in the given term that has just received a heartbeat from `leader`, with
+    /// a round-trip time of zero.
     static func following(
         _ leader: NodeID, _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2],
         priorities: [NodeID: Int] = [:], term: Term = 5, vote: NodeID? = nil, log: Log = Log(),
@@ -36,7 +39,7 @@ extension Scenario {
         return scenario
     }
 
-    /// A follower in `term - 1` that has just requested pre-votes.
+    /// Returns a follower in `term - 1` that has just requested pre-votes.
     static func asking(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
@@ -48,7 +51,7 @@ extension Scenario {
         return scenario
     }
 
-    /// A candidate in this term that has only its own vote.
+    /// Returns a candidate in the given term that has only its own vote.
     static func standing(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
@@ -63,7 +66,7 @@ extension Scenario {
         return scenario
     }
 
-    /// A peer that has just won this term.
+    /// Returns a leader that has just won the given term.
     static func leading(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
@@ -76,7 +79,7 @@ extension Scenario {
         return scenario
     }
 
-    /// As many others as the peer needs for a majority.
+    /// Just enough other peers to form a majority together with the peer under test.
     var supporters: ArraySlice<NodeID> { node.others.prefix(node.membership.quorum - 1) }
 }
 

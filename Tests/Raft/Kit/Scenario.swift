@@ -17,7 +17,7 @@ struct Outcome: Equatable {
     }
 }
 
-/// One peer under test; the test plays all the others.
+/// A test bench for a single `RaftNode`, in which the test plays all the other peers.
 ///
 /// Only the test advances the clock. After each step, the scenario checks that the disk matches the
 /// peer's state in memory.
@@ -29,13 +29,17 @@ struct Scenario {
     var generator: SplitMix64
     private var waits = 0
 
-    /// The remaining lease time in the last vote, which is stripped from the messages.
+    /// The remaining lease time that the peer reported with its last vote.
+    ///
+    /// It is stripped from the messages in an `Outcome`.
     private(set) var toldLease: Duration?
 
-    /// The match index in the last reply, which is stripped from the messages.
+    /// The match index that the peer reported in its last AppendEntries reply.
+    ///
+    /// It is stripped from the messages in an `Outcome`.
     private(set) var toldMatch: LogIndex?
 
-    /// When the peer starts.
+    /// The time at which the peer starts.
     static let start = Instant(microseconds: 10_000_000)
 
     /// Starts a peer, by default with saved state and the right to vote.
@@ -53,7 +57,8 @@ struct Scenario {
             restoring: state, log: log, at: now, using: &generator)
     }
 
-    /// Starts a peer that has this record on its disk, or none yet.
+    /// Starts a peer with the given membership record on its disk, and lets the minimum election
+    /// timeout pass.
     init(
         _ id: NodeID = 0, disk diskID: UInt64? = nil, under record: MembershipRecord?,
         restoring state: DurableState = .remembering(5), log: Log = Log()
@@ -66,26 +71,30 @@ struct Scenario {
         now = now + node.timing.electionTimeout.lowerBound
     }
 
-    /// Simulates a configuration whose membership differs from the one the peer remembers.
-    mutating func doubtMembers(_ doubt: MembershipMismatch = .resolvedByAllReplies) {
-        node.suspendVoting(for: doubt, at: now)
+    /// Simulates a cluster file that lists other members than the peer remembers, which stops the
+    /// peer from voting.
+    mutating func doubtMembers(_ mismatch: MembershipMismatch = .resolvedByAllReplies) {
+        node.suspendVoting(for: mismatch, at: now)
         step(.clockAdvanced)
     }
 
-    /// Gives the peer an order about its members, and saves what follows from it.
+    /// Applies a reconfiguration to the peer, and saves any resulting change.
     @discardableResult
     mutating func reconfigure(_ change: Reconfiguration) -> Outcome {
         saving(outcome(of: node.reconfigure(change, at: now, using: &generator)))
     }
 
-    /// Delivers a message of a disk; by default, that of the peer's record, under that record.
+    /// Delivers a message together with the sender's membership header.
+    ///
+    /// By default, the header has the disk id and the version that the receiver's own membership
+    /// record expects.
     @discardableResult
     mutating func hear(
-        _ message: Message, from peer: NodeID, _ standing: MembershipHeader? = nil,
+        _ message: Message, from peer: NodeID, _ header: MembershipHeader? = nil,
         asked: Instant? = nil
     ) -> Outcome {
         let output = node.receive(
-            message, from: peer, standing ?? node.record?.standing(of: peer),
+            message, from: peer, header ?? node.record?.standing(of: peer),
             sequence: node.sequence(at: asked ?? now), at: now, using: &generator)
         return saving(outcome(of: output))
     }
@@ -94,7 +103,7 @@ struct Scenario {
         node.restoreEarlierPromise(savedTimeout: duration, at: now)
     }
 
-    /// Sets what the peer's owner knows about its standby.
+    /// Sets how soon the service would be available on this peer.
     mutating func become(_ readiness: Fitness.Readiness) { node.fitness.readiness = readiness }
 
     mutating func fail(_ failure: Fitness.Failure) { node.fitness.failure = failure }
@@ -123,14 +132,14 @@ struct Scenario {
         return outcome
     }
 
-    /// The raw output that a step would produce.
+    /// Returns the raw output that a step would produce, without changing the peer.
     func output(_ event: Event) -> Output {
         var node = node
         var generator = generator
         return node.handle(event, at: now, using: &generator)
     }
 
-    /// Takes one step, while the disk is still busy with what the peer wants to save.
+    /// Takes one step without saving its change, as if the disk were still busy.
     @discardableResult
     mutating func stepWithoutDisk(_ event: Event) -> Outcome {
         outcome(of: node.handle(event, at: now, using: &generator))
@@ -186,7 +195,7 @@ struct Scenario {
     @discardableResult
     mutating func waitForDeadline() -> Outcome {
         waits += 1
-        precondition(waits < 10_000, "it waits for what never comes: \(node)")
+        precondition(waits < 10_000, "the test waits for something that never happens: \(node)")
         now = max(now, node.deadline)
         return step(.clockAdvanced)
     }
@@ -194,12 +203,12 @@ struct Scenario {
     /// The time until the peer's deadline.
     var patience: Duration { node.deadline - now }
 
-    /// The expected reply to `peer`, with the request's sequence number.
+    /// Returns the expected reply to `peer`, with the request's sequence number.
     func reply(_ message: Message, to peer: NodeID) -> [Envelope] {
         [Envelope(to: peer, sequence: node.sequence(at: now), message: message)]
     }
 
-    /// The expected request to each of these peers, with the current sequence number.
+    /// Returns the expected request to each of the given peers, with the current sequence number.
     func requests(_ message: Message, to peers: [NodeID]) -> [Envelope] {
         peers.map { Envelope(to: $0, sequence: node.sequence(at: now), message: message) }
     }

@@ -1,12 +1,12 @@
 public import Raft
 
-/// So that tests can write a term as its number.
+/// Lets tests write a term as an integer literal.
 extension Term: ExpressibleByIntegerLiteral {
     /// Creates the term with this number.
     public init(integerLiteral number: UInt64) { self.init(number) }
 }
 
-/// So that tests can write an index as its number.
+/// Lets tests write a log index as an integer literal.
 extension LogIndex: ExpressibleByIntegerLiteral {
     /// Creates the index with this number.
     public init(integerLiteral number: UInt64) { self.init(number) }
@@ -51,7 +51,8 @@ extension Timing {
 }
 
 extension ReplicationLimits {
-    /// Room for one command of 462 bytes, or a few short ones.
+    /// Limits under which a request has room for one command of 462 bytes, or for a few short
+    /// commands.
     static let small = ReplicationLimits(requestBytes: 526, entryBytes: 64)
 }
 
