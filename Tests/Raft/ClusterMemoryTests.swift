@@ -5,7 +5,7 @@ import Testing
 @Suite("What a peer remembers about the other peers")
 struct ClusterMemoryTests {
     @Test(
-        "the configured members mismatch the remembered members if they differ by more than one peer",
+        "a peer detects a mismatch if its configured and remembered members differ by more than one peer",
         arguments: [
             ([], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3, 4], nil),
             ([1, 2, 3, 4], [1, 2, 3], nil), ([1, 2], [1], nil),

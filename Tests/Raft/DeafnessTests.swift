@@ -93,7 +93,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "a leader that receives nothing does not hand over unless its last active followers form a majority"
+        "a leader that receives nothing does not hand over if the followers that replied last are a minority"
     )
     func tooFew() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 4])

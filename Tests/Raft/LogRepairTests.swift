@@ -94,7 +94,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a reply from the leader of the peer's term suffices to discard a damaged log, even if it no longer leads"
+        "a peer discards its damaged log once the leader of its term replies, even if that leader has stepped down"
     )
     func leaderIsEnough() {
         let leader = Probe.Reply.upTo(9, led: 4)
@@ -107,7 +107,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a single member's reply suffices to discard a damaged log only if it has an entry from a later term"
+        "one member's reply lets a peer discard its damaged log if that member has an entry from a later term"
     )
     func laterEntry() {
         Damage(record: .of(term: 3), state: .remembering(3)).expect([1: whole])
@@ -167,7 +167,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer with a damaged log trusts a peer on an older release only if that peer has a current leader's log"
+        "a peer with a damaged log relies on a peer of an older release only if that peer has the leader's whole log"
     )
     func earlierVersion() {
         let old = Probe.Reply.upTo(9, isWhole: nil)
@@ -179,7 +179,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer keeps its damaged log if its fixed member list changed without a leader, or no peer remembers it"
+        "a peer keeps its damaged log if the members changed and there is no leader, or if no peer remembers it"
     )
     func otherCluster() {
         Damage(members: [0, 1, 2, 3])

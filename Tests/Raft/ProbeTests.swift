@@ -82,7 +82,7 @@ struct ProbeTests {
     }
 
     @Test(
-        "a connection-refused error is ignored unless it comes from a follower's leader and probing is enabled"
+        "a connection-refused error has no effect unless a probing follower gets it from its own leader"
     )
     func otherRefusals() {
         var follower = watcher()
@@ -152,7 +152,9 @@ struct ProbeTests {
         #expect(follower.now - heard == .milliseconds(110))
     }
 
-    @Test("only a current-term warning that the leader is late makes a follower probe its leader")
+    @Test(
+        "a follower does not probe its leader in response to a plain probe or a warning from an earlier term"
+    )
     func notWarned() {
         var follower = watcher()
         for probe in [Message.probe(4, isLeaderLate: true), .probe(5)] {

@@ -62,7 +62,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a peer whose service is not started answers a failing peer's pre-vote request by campaigning itself"
+        "a healthy peer campaigns itself instead of granting a pre-vote to a peer whose service has failed"
     )
     func coldGoesFirst() {
         var failing = orphan(0, .cold)
@@ -159,7 +159,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a new leader stops waiting for the old lease only if the previous term's dead leader releases it",
+        "a late lease release ends a new leader's wait only if it comes from the previous term's crashed leader",
         arguments: [(Term(4), true, 0), (Term(3), true, 303), (Term(4), false, 303)])
     func laterWill(term: Term, isLeaderDead: Bool, wait: Int) {
         var leader = Scenario.leading()

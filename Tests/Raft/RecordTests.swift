@@ -119,7 +119,7 @@ struct RecordTests {
     }
 
     @Test(
-        "rule 7: a leader with an unwritable disk steps down and commits nothing when it adopts another's record"
+        "rule 7: a leader that adopts another peer's membership record steps down without committing anything"
     )
     func leaderStepsDown() {
         var peer = leader()
@@ -137,7 +137,7 @@ struct RecordTests {
     }
 
     @Test(
-        "a peer with a new disk abstains first because its record is unsaved, and then because it is not a member"
+        "a peer with a new disk does not vote while its membership record is unsaved or does not list that disk"
     )
     func newDisk() {
         var peer = Scenario(disk: 999, under: nil, restoring: .empty)

@@ -27,7 +27,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "a peer detects a rollback if another peer remembers it in a term beyond both its disk and its own replies",
+        "a peer detects a disk rollback if another peer remembers it in a later term than it can account for",
         arguments: [(5, 0, false), (6, 0, true), (6, 6, false), (7, 6, true)]
             as [(Term, Term, Bool)])
     func proves(remembered: Term, answered: Term, isProof: Bool) {
@@ -40,7 +40,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "a peer detects a rollback if another peer remembers a later-term reply from before this process started"
+        "a peer detects a disk rollback if it is remembered in a later term from before its process started"
     )
     func olderAnswer() {
         var memory = started

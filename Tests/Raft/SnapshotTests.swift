@@ -153,7 +153,7 @@ struct SnapshotTests {
     }
 
     @Test(
-        "a stalled snapshot transfer switches to the newest snapshot, unless the log continues a partly sent one",
+        "a stalled snapshot transfer restarts with the newest snapshot, unless the partly sent one is still usable",
         arguments: [
             (hasPart: false, isContinued: false, 5), (true, false, 5), (false, true, 5),
             (true, true, 3),

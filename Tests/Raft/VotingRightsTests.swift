@@ -22,7 +22,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a peer with an empty disk returns a probe with its own only once, and only if its first may have been lost"
+        "a peer with an empty disk probes a peer back only once, and only if its earlier probe may have been lost"
     )
     func asksBack() {
         var peer = Scenario(restoring: .empty)
@@ -195,7 +195,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a wiped peer votes only in later terms, and only for logs as up to date as the best that it was told of"
+        "a wiped peer votes only in later terms, and only for a log as up to date as any that its peers reported"
     )
     func votesAboveFloor() {
         let state = DurableState(
