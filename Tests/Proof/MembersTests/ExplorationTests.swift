@@ -1,20 +1,25 @@
 import Glibc
 import Testing
 
-@Suite("Every fault in every state of a small change")
+@Suite("Injecting every fault in every state of a small membership change")
 struct ExplorationTests {
-    /// The bound of `RAFT_MEMBERS_FAULTS=N`; without it, there is one fault.
+    /// The number of faults per run that `RAFT_MEMBERS_FAULTS` asks for.
+    ///
+    /// It is `nil` if the variable is not set, in which case the test injects one fault.
     private static var faults: Int? {
         unsafe getenv("RAFT_MEMBERS_FAULTS").flatMap { Int(unsafe String(cString: $0)) }
     }
 
-    /// All changes take minutes in a debug build, so they need that variable.
+    /// The membership changes to explore.
+    ///
+    /// Exploring all of them takes minutes in a debug build, so that happens only if
+    /// `RAFT_MEMBERS_FAULTS` is set.
     private static var changes: [Explorer.Change] {
         faults == nil ? [.oneToTwo, .leaderLeavesTwo, .diskOfThree] : Explorer.Change.allCases
     }
 
     @Test(
-        "no command is lost, two services never run, any majority elects, and the change ends",
+        "a small membership change stays safe and live, whichever fault occurs in whichever state",
         .long, arguments: changes)
     func explore(change: Explorer.Change) {
         var explorer = Explorer(change)

@@ -4,39 +4,52 @@ import RaftWire
 
 @testable import RaftSimulation
 
-/// Strikes a small change of the members with every fault in every state that it passes, and the
-/// states that follow with every fault again.
+/// Explores a small membership change by injecting every fault in every state that the change
+/// passes through.
 ///
-/// The peers are real servers, with leases and file votes. A state leaves out the clocks and the
-/// datagrams in flight, and only the first run that reaches it goes on from there.
+/// If a run may have several faults, the explorer does the same for the states that follow a fault.
+/// It checks that no confirmed command is lost, that two services never run at once, that any
+/// majority can elect a leader, and that the change finishes.
+///
+/// The peers are real servers, with leases, and they change the members only if their cluster files
+/// agree. A state does not include the clocks or the datagrams in flight, and only the first run
+/// that reaches a state explores further from there.
 struct Explorer {
+    /// The membership change to explore: adding a peer, removing a peer, or replacing the leader's
+    /// disk.
     enum Change: CaseIterable {
         case oneToTwo, followerLeavesTwo, leaderLeavesTwo, diskOfTwo, diskOfThree
     }
 
     enum Fault: Hashable {
-        /// The machine loses power. It returns at once, or after every lease has ended.
+        /// The machine loses power, and restarts either at once or after every lease has ended.
         case crash(host: Int, keepsWrite: Bool, isLong: Bool)
-        /// The machine hears nothing, its datagrams are late, or its disk stalls; each lasts 1 s.
+        /// For one second, the machine receives nothing, its datagrams are delayed, or its disk
+        /// stalls.
         case deaf(host: Int), late(host: Int), stall(host: Int)
-        /// All machines get their first file again.
+        /// All machines get their original cluster file back.
         case goBack
-        /// The power fails everywhere, and only these hosts return: a majority of their newest record.
+        /// All machines lose power, and only the given hosts restart.
+        ///
+        /// These hosts are a majority according to the newest membership record among them.
         case majority([Int])
     }
 
-    /// A fault after this many events.
+    /// A fault, and the number of events after which it is injected.
     typealias Strike = (events: Int, fault: Fault)
 
     let change: Change
-    private(set) var (runs, majorities) = (0, 0)
+    private(set) var runs = 0
+    /// The number of runs that ended with only a majority of the machines restarting.
+    private(set) var majorities = 0
     private var seen: Set<Int> = []
 
     var states: Int { seen.count }
 
     init(_ change: Change) { self.change = change }
 
-    /// Tries all histories with up to this many faults; returns the first failure, if any.
+    /// Tries all runs with at most the given number of faults, and returns a description of the
+    /// first failure.
     mutating func explore(faults: Int) -> String? {
         var paths: [[Strike]] = [[]]
         for count in 0...faults {
@@ -57,14 +70,14 @@ struct Explorer {
     }
 }
 
-/// One history: a settled cluster, a change, and some faults.
+/// A single run, which starts a cluster, changes its members and injects some faults.
 private final class Run {
     let world = Stage(seed: 1)
     private(set) var events = 0
     private let first: File
     private var wanted: File
 
-    /// When the last fault is over.
+    /// The time at which the last fault ends.
     private var calmFrom = Instant.zero
 
     private static let long = Duration.seconds(1)
@@ -76,7 +89,8 @@ private final class Run {
         _ = world.settles(on: first)
         world.propose()
         world.run(for: .milliseconds(20))
-        // So an entry races with each record.
+        // Propose a command whenever the leader writes a membership record, so that an entry races
+        // with each record.
         world.onRecord = { [unowned world] in if $0.isLeader { world.propose() } }
         let leader = world.leader?.id ?? 1
         switch change {
@@ -91,6 +105,7 @@ private final class Run {
 
     deinit { world.end() }
 
+    /// Gives every machine a cluster file, and starts the peers that the file adds.
     private func roll(_ file: File) {
         wanted = file
         for machine in world.machines { world.reload(machine, with: file) }
@@ -99,11 +114,14 @@ private final class Run {
         }
     }
 
-    /// Runs with these faults until the change is done, and shows each state after the last fault.
+    /// Injects the given faults, runs until the change has finished, and returns a description of
+    /// any failure.
+    ///
+    /// It calls `visit` for each state after the last fault.
     func follow(_ path: [Explorer.Strike], visit: (_ state: () -> Int) -> Void) -> String? {
-        for strike in path {
-            while events < strike.events { step() }
-            inflict(strike.fault)
+        for scheduled in path {
+            while events < scheduled.events { step() }
+            inflict(scheduled.fault)
         }
         if case .majority = path.last?.fault {
             guard world.run(until: { world.leader != nil }) else {
@@ -113,15 +131,16 @@ private final class Run {
         }
         let limit = world.now + .seconds(20)
         while world.now < calmFrom || !world.hasSettled(on: wanted) {
-            guard world.now < limit else { return "it does not settle" }
+            guard world.now < limit else { return "the cluster does not settle" }
             visit { state }
             step()
         }
-        // The checker compares the journal of this command with all that were confirmed.
+        // Write one more command, because the checker then compares its journal with all commands
+        // that were confirmed before.
         let confirmed = world.confirmedCount
         world.isWriting = true
         guard world.run(until: { world.confirmedCount > confirmed }) else {
-            return "it confirms no command"
+            return "the cluster confirms no command"
         }
         return world.violations.first
     }
@@ -133,7 +152,7 @@ private final class Run {
 
     // MARK: Faults
 
-    /// The faults that can strike now.
+    /// The faults that can be injected in the current state.
     var faults: [Explorer.Fault] {
         var faults: [Explorer.Fault] = wanted == first ? [] : [.goBack]
         for machine in world.running {
@@ -181,7 +200,7 @@ private final class Run {
         world.propose()
     }
 
-    /// Starts a machine later, unless it has crashed again by then.
+    /// Starts a machine after a delay, unless the machine has crashed again by then.
     private func restart(_ machine: Host, after duration: Duration) {
         let incarnation = machine.peer.incarnation
         world.after(duration) { [unowned world] in
@@ -191,7 +210,9 @@ private final class Run {
 
     // MARK: States
 
-    /// A hash of everything that tells states apart; logs count only as whole or not.
+    /// A hash of everything that distinguishes one state from another.
+    ///
+    /// Of a log, the hash includes only whether it is up to date.
     private var state: Int {
         var hasher = Hasher()
         let newest = world.machines.map { $0.node?.log.last ?? $0.directory.log.last }.max()

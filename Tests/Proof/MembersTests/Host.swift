@@ -5,28 +5,29 @@ import RaftWire
 
 @testable import RaftSimulation
 
-/// The peers of a `cluster.json`: the host of each id.
+/// The peers of a `cluster.json`, as a map from each peer's id to its host number.
 typealias File = [Int: Int]
 
-/// The file in which each of these ids is on the host of the same number.
+/// Returns a cluster file in which each of the given ids is on the host with the same number.
 func file(_ ids: some Sequence<Int>) -> File { SimulatedClusterFile(ids: ids).hosts }
 
 extension NodeID {
     init(_ id: Int) { self.init(UInt64(id)) }
 }
 
-/// A story's handle on one machine of the simulated cluster.
+/// Gives a test access to one machine of the simulated cluster.
 final class Host {
     let index: Int
     private unowned let stage: Stage
 
-    /// Until when it hears nothing, and its datagrams are held up.
+    /// The time until which the machine receives no datagrams.
     var deafUntil = Instant.zero
+    /// The time until which the datagrams that the machine sends are held back.
     var lateUntil = Instant.zero
 
-    init(_ index: Int, on stage: Stage) {
+    init(_ index: Int, on fixture: Stage) {
         self.index = index
-        self.stage = stage
+        self.stage = fixture
     }
 
     var peer: SimulatedPeer { stage.cluster.peers[index] }
@@ -37,19 +38,21 @@ final class Host {
         set { stage.cluster.network.addresses.move(index, to: newValue) }
     }
 
-    /// Its `cluster.json`; a change counts from the next reload or start on.
+    /// The machine's `cluster.json`.
+    ///
+    /// A change takes effect at the next reload or start.
     var file: SimulatedClusterFile {
         get { stage.cluster.peers[index].file }
         set { stage.cluster.peers[index].file = newValue }
     }
 
-    /// Its disk, which a story may replace while the machine is off.
+    /// The machine's disk, which a test may replace while the machine is off.
     var directory: SimulatedDisk {
         get { stage.cluster.peers[index].disk }
         set { stage.cluster.mount(newValue, at: index) }
     }
 
-    /// An earlier version has no disk id, and no record.
+    /// Whether the machine runs an earlier version, which has no disk id and no membership record.
     var isEarlierVersion: Bool {
         get { directory.id == nil }
         set {
@@ -58,13 +61,13 @@ final class Host {
         }
     }
 
-    /// Whether the disk has no room for a record.
+    /// Whether the disk has no room for a membership record.
     var isFull: Bool {
         get { stage.cluster.peers[index].refusesRecords }
         set { stage.cluster.peers[index].refusesRecords = newValue }
     }
 
-    /// Until when its disk ends no write.
+    /// The time until which the machine's disk completes no write.
     var stalledUntil: Instant {
         get { Instant(microseconds: UInt64(stage.cluster.peers[index].stalledUntil.microseconds)) }
         set { stage.cluster.peers[index].stalledUntil = .zero + Int64(newValue.microseconds) }
@@ -75,10 +78,10 @@ final class Host {
     var node: RaftNode? { isUp ? stage.cluster.peers[index].node : nil }
     var isLeader: Bool { node?.isLeader == true }
 
-    /// Whether its command runs.
+    /// Whether the service's command is running on the machine.
     var isWorking: Bool { stage.cluster.peers[index].command != nil }
 
-    /// The record on its disk.
+    /// The membership record on the machine's disk.
     var record: MembershipRecord? { stage.cluster.peers[index].disk.record }
 
     var lines: [LogLine] { stage.cluster.peers[index].log }

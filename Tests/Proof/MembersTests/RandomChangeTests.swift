@@ -4,17 +4,20 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("Members that change at random")
+@Suite("Random membership changes")
 struct RandomChangeTests {
     @Test(
-        "changes among faults keep every promise, and end at the wanted members", arguments: 0..<2)
+        "random membership changes under faults violate no invariant and end with the intended members",
+        arguments: 0..<2)
     func changes(seed: Int) {
         let cluster = Simulation(peers: 3 + seed, seed: UInt64(seed), changes: 3).run()
         #expect(cluster.violations == [], "\(cluster.trace.text(withDetails: false))")
         #expect(cluster.statistics.changeCount == 3)
     }
 
-    @Test("one seed replays 3 → 5 → 3 with drift, a guard, keys and linearizable clients")
+    @Test(
+        "growing from three peers to five and back under faults gives the same trace for the same seed"
+    )
     func replay() {
         let runs = (0..<2).map { _ in
             var settings = Settings.withMembershipChanges(peers: 3, seed: 1)

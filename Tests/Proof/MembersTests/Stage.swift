@@ -6,29 +6,32 @@ import RaftWire
 
 @testable import RaftSimulation
 
-/// The simulated cluster as a story drives it: machines are known by their hosts, and only the
-/// story's own faults strike.
+/// A simulated cluster that a test controls step by step.
+///
+/// A test identifies each machine by its host number. The only faults are those that the test
+/// injects.
 final class Stage {
     var cluster: SimulatedCluster
     private(set) var machines: [Host] = []
 
-    /// The hosts that reach only each other.
+    /// The hosts that are partitioned from the rest, and can reach only each other.
     var island: Set<Int> = []
 
-    /// Whether a client proposes commands.
+    /// Whether a client keeps proposing commands.
     var isWriting = false
 
-    /// Called when a machine has written or taken a record, before it is saved or sent.
+    /// Called when a machine has created or adopted a membership record, before the record is saved
+    /// or sent.
     var onRecord: (Host) -> Void = { _ in }
 
-    /// Drops the datagrams from one host to another for which it is true.
+    /// Returns whether to drop a datagram that one host sends to another.
     var drops: (_ from: Int, _ to: Int, [UInt8]) -> Bool = { _, _, _ in false }
 
     private let keys: SimulatedClusterFile.KeyPolicy
     private let usesNames: Bool
     private var agenda: [(time: TrueTime, run: () -> Void)] = []
 
-    /// A stage with the machine of peer 1, which is off.
+    /// Creates a cluster with only the machine of peer 1, which is powered off.
     init(
         seed: UInt64, hasKeys: Bool = false, usesNames: Bool = false,
         adjust: (inout Settings) -> Void = { _ in }
@@ -55,12 +58,16 @@ final class Stage {
         keepProposing()
     }
 
-    /// Frees the closures, which refer to this stage.
-    func end() { (agenda, onRecord, drops) = ([], { _ in }, { _, _, _ in false }) }
+    /// Releases the closures, which would otherwise keep this object alive.
+    func end() {
+        agenda = []
+        onRecord = { _ in }
+        drops = { _, _, _ in false }
+    }
 
     // MARK: Time
 
-    /// The time, which is that of every machine's clock.
+    /// The current time, which is the same on every machine's clock.
     var now: Instant { Instant(microseconds: UInt64(cluster.now.microseconds)) }
 
     func after(_ duration: Duration, _ run: @escaping () -> Void) {
@@ -73,7 +80,7 @@ final class Stage {
         while cluster.now < end { step(until: end) }
     }
 
-    /// Runs until a condition holds; false if it does not in time.
+    /// Runs until a condition holds, and returns `false` if the time limit is reached first.
     func run(upTo limit: Duration = .seconds(10), until isDone: () -> Bool) -> Bool {
         let end = now + limit
         while !isDone(), now < end { run(for: .milliseconds(10)) }
@@ -82,28 +89,28 @@ final class Stage {
 
     /// Runs the next event.
     func step(until end: TrueTime = .never) {
-        while let opening = cluster.faultOpportunities.popLast() {
-            if case .unsavedRecord(let index) = opening { onRecord(machines[index]) }
+        while let opportunity = cluster.faultOpportunities.popLast() {
+            if case .unsavedRecord(let index) = opportunity { onRecord(machines[index]) }
         }
-        let flights = cluster.pendingPackets
+        let packets = cluster.pendingPackets
         cluster.pendingPackets = []
-        flights.forEach(dispatch)
+        packets.forEach(dispatch)
         if agenda[0].time <= cluster.now { return agenda.removeFirst().run() }
         cluster.advance(orReach: min(end, agenda[0].time))
     }
 
-    private func dispatch(_ flight: InFlightPacket) {
-        let sender = machines[flight.sender]
-        let receiver = machines[flight.receiver]
+    private func dispatch(_ packet: InFlightPacket) {
+        let sender = machines[packet.sender]
+        let receiver = machines[packet.receiver]
         guard island.contains(sender.host) == island.contains(receiver.host),
-            now >= receiver.deafUntil, !drops(sender.host, receiver.host, flight.bytes)
-        else { return cluster.markUnreachable(between: flight.sender, and: flight.receiver) }
-        cluster.dispatch(flight, delay: max(.zero, sender.lateUntil - now).microseconds)
+            now >= receiver.deafUntil, !drops(sender.host, receiver.host, packet.bytes)
+        else { return cluster.markUnreachable(between: packet.sender, and: packet.receiver) }
+        cluster.dispatch(packet, delay: max(.zero, sender.lateUntil - now).microseconds)
     }
 
     // MARK: Machines
 
-    /// The machine at a host.
+    /// The machine with the given host number.
     subscript(host: Int) -> Host {
         guard let machine = machines.first(where: { $0.host == host }) else {
             preconditionFailure("there is no machine at host \(host)")
@@ -118,7 +125,8 @@ final class Stage {
         machines.filter(\.isLeader).max { $0.directory.state.term < $1.directory.state.term }
     }
 
-    /// Gives the machine of an id in a file that file, and makes the machine if there is none.
+    /// Installs a cluster file on the machine that the file lists for `id`, and creates that
+    /// machine if necessary.
     @discardableResult
     func install(_ file: File, on id: Int) -> Host {
         let index = cluster.findOrAddMachine(id, in: whole(file))
@@ -127,7 +135,7 @@ final class Stage {
         return machines[index]
     }
 
-    /// Adds a machine, and points the name of its id at it.
+    /// Adds a machine, and makes the host name of the peer `id` resolve to the new machine.
     func moveName(of id: Int, to host: Int, with file: File) -> Host {
         let index = cluster.addMachine(id, at: host, with: whole(file))
         cluster.network.addresses.names[SimulatedAddresses.name(file[id] ?? id)] = index
@@ -143,7 +151,9 @@ final class Stage {
         return file
     }
 
-    /// Writes these peers into a machine's file, and reloads it with all that a story has set there.
+    /// Writes the given peers into a machine's cluster file, and reloads the file.
+    ///
+    /// Any other settings that the test has made in that file take effect as well.
     func reload(_ machine: Host, with hosts: File) {
         var file = machine.file
         file.hosts = hosts
@@ -159,7 +169,7 @@ final class Stage {
         cluster.start(machine.index)
     }
 
-    /// Cuts the power.
+    /// Cuts the machine's power.
     func crash(_ machine: Host) { cluster.powerOff(machine.index) }
 
     func crash(_ machine: Host, keepsWrite: Bool) {
@@ -174,12 +184,14 @@ final class Stage {
         cluster.replaceDisk(of: machine.index)
     }
 
-    /// Stops a process until `resume`; its socket fills.
+    /// Suspends a machine's process until `resume` is called.
+    ///
+    /// Datagrams queue up in its socket in the meantime.
     func pause(_ machine: Host) { cluster.suspend(machine.index, for: 3_600_000_000) }
 
     func resume(_ machine: Host) { cluster.resume(machine.index) }
 
-    /// Asks a peer as `raftctl` on its machine would.
+    /// Sends a request to a peer, as `raftctl` on the same machine would.
     func ask(_ machine: Host, _ query: Query) { cluster.sendQuery(query, to: machine.index) }
 
     func deliver(_ bytes: [UInt8], from host: Int, to machine: Host) {
@@ -198,27 +210,30 @@ final class Stage {
     }
 }
 
-// MARK: What has happened
+// MARK: Results
 
 extension Stage {
     var violations: [String] { cluster.violations.map(\.description) }
 
-    /// How often the command has started, and how many proposals were confirmed.
+    /// The number of times that the service's command has started.
     var starts: Int { cluster.statistics[.commands] }
+    /// The number of proposals that were confirmed to the client.
     var confirmedCount: Int { cluster.checker.clusters.reduce(0) { $0 + $1.clients.confirmed } }
 
-    /// The machines whose commands run.
+    /// The machines on which the service's command is running.
     var working: [Host] { machines.filter(\.isWorking) }
 
-    /// Whether the peers of a file have saved the same settled record of exactly themselves, may vote,
-    /// and have a leader that works.
+    /// Returns whether the cluster has finished changing to the peers of a cluster file.
+    ///
+    /// These peers must all have saved the same settled membership record, which lists exactly
+    /// them. They must be allowed to vote, and have a leader that runs the service.
     func hasSettled(on file: File) -> Bool { cluster.hasSettled(on: whole(file)) }
 
     func settles(on file: File, upTo limit: Duration = .seconds(10)) -> Bool {
         run(upTo: limit) { hasSettled(on: file) }
     }
 
-    /// The last events, for a failure.
+    /// The last events of the trace, for the message of a failed test.
     var story: String {
         cluster.trace.text(withDetails: false).split(separator: "\n").suffix(70).joined(
             separator: "\n")

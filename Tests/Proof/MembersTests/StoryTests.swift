@@ -5,8 +5,11 @@ import Testing
 
 @testable import RaftSimulation
 
-/// The stories are in the folder `Stories`.
-@Suite("Situations in which the members change")
+/// Scripted scenarios in which the members of a simulated cluster change.
+///
+/// The tests are in the folder `Stories`, and this file has their helpers. When a test ends,
+/// `deinit` checks that the simulator has found no violation.
+@Suite("Membership change scenarios")
 final class StoryTests {
     var world = Stage(seed: 1)
     let one = file([1])
@@ -18,6 +21,7 @@ final class StoryTests {
         world.end()
     }
 
+    /// Starts a new cluster with the peers of a cluster file, and waits until it has settled.
     func begin(
         _ file: File, isWriting: Bool = true, hasKeys: Bool = false, usesNames: Bool = false,
         adjust: (inout Settings) -> Void = { _ in }
@@ -32,6 +36,8 @@ final class StoryTests {
         world.run(for: .milliseconds(500))
     }
 
+    /// Runs until the members are those of a cluster file, and fails the test if that takes too
+    /// long.
     func settle(
         on file: File, upTo limit: Duration = .seconds(10),
         at line: SourceLocation = #_sourceLocation
@@ -39,13 +45,13 @@ final class StoryTests {
         try #require(world.settles(on: file, upTo: limit), "\(world.story)", sourceLocation: line)
     }
 
-    /// Reloads every machine with a file, and starts the peers of that file.
+    /// Reloads every machine with a cluster file, and starts the peers of that file.
     func change(to file: File) {
         for machine in world.machines { world.reload(machine, with: file) }
         world.start(file.keys.sorted(), with: file)
     }
 
-    /// Hands over to the peer at a host, unless it leads.
+    /// Makes the peer on the given host the leader, and waits until it runs the service.
     func lead(by host: Int) throws {
         if let leader = world.leader, leader !== world[host] {
             world.ask(leader, .transfer(to: NodeID(world[host].id)))
@@ -57,6 +63,7 @@ final class StoryTests {
 
     func state(_ host: Int) -> StateReport? { world[host].server?.state(at: world.now) }
 
+    /// Expects the cluster to confirm another write.
     func expectWrites(at line: SourceLocation = #_sourceLocation) {
         let before = world.confirmedCount
         world.isWriting = true

@@ -4,7 +4,8 @@ import Testing
 
 @Suite("The explorer finds planted bugs and reports the shortest trace for each", .long)
 struct ExplorerBugTests {
-    /// The steps that lead to a violation, then the violation; empty if none is found.
+    /// Returns the steps that lead to a violation, followed by the violation, or nothing if the
+    /// explorer finds none.
     private func story(
         of bug: Explorer.Transition, _ bounds: Explorer.Bounds = Explorer.Bounds(peers: 2, terms: 1)
     ) -> [String] {
@@ -14,7 +15,7 @@ struct ExplorerBugTests {
         return story.lines + story.violations
     }
 
-    @Test("finds a peer that forgets its vote in a crash")
+    @Test("the explorer catches a peer that forgets its vote in a crash")
     func forgottenVote() {
         let bug = Explorer.Transition(start: { id, membership, timing, saved, log, snapshot, now in
             let forgotten = saved.withoutVote
@@ -30,7 +31,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("finds a peer that takes over from a dead leader in the same term")
+    @Test("the explorer catches a peer that takes over from a dead leader in the same term")
     func orderOfTheDead() {
         let bug = Explorer.Transition(handle: { node, event, now in
             if case .received(.timeoutNow(let order), _, _) = event, order.term == node.durable.term
@@ -53,7 +54,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("finds a peer that saves nothing")
+    @Test("the explorer catches a peer that saves nothing to disk")
     func unsaved() {
         let bug = Explorer.Transition(handle: { node, event, now in
             let output = Explorer.Transition.shipped.handle(&node, event, now)
@@ -70,7 +71,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("finds a peer that forgets its entries in a crash")
+    @Test("the explorer catches a peer that forgets its log entries in a crash")
     func forgottenEntries() {
         let bug = Explorer.Transition(start: { id, membership, timing, saved, _, _, now in
             Explorer.Transition.shipped.start(id, membership, timing, saved, Log(), nil, now)
@@ -86,7 +87,7 @@ struct ExplorerBugTests {
         #expect(story.last == "peer 1 leads term 2 without entry 1 of term 1, which is committed")
     }
 
-    @Test("finds a voter that votes for every candidate")
+    @Test("the explorer catches a peer that votes for every candidate")
     func secondVote() {
         let bug = Explorer.Transition(handle: { node, event, now in
             if case .received(.requestVote(let request), _, _) = event, !request.isPreVote,
@@ -106,7 +107,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("finds a candidate that counts a refusal as a vote")
+    @Test("the explorer catches a candidate that counts a refusal as a vote")
     func refusalTakenForVote() {
         let bug = Explorer.Transition(handle: { node, event, now in
             var event = event
@@ -143,7 +144,7 @@ struct ExplorerBugTests {
                 """)
     }
 
-    @Test("finds a voter that withdraws its vote after the leader falls silent")
+    @Test("the explorer catches a follower that withdraws its vote after the leader falls silent")
     func voteTakenBackAfterSilence() {
         let bug = Explorer.Transition(handle: { node, event, now in
             if case .received(.requestVote(let request), _, _) = event, !request.isPreVote,
@@ -163,7 +164,9 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("finds a candidate that withdraws its own vote when its election timer expires")
+    @Test(
+        "the explorer catches a candidate that withdraws its own vote when its election timer expires"
+    )
     func voteGivenBackByTimer() {
         let bug = Explorer.Transition(handle: { node, event, now in
             let before = node.role

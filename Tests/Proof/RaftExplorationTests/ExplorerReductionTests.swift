@@ -2,9 +2,11 @@ import Raft
 @testable import RaftExploration
 import Testing
 
-@Suite("The explorer's reductions hide nothing")
+@Suite("The explorer's state-space reductions hide no states")
 struct ExplorerReductionTests {
-    @Test("the same combinations of peer states are reached with and without reductions", .long)
+    @Test(
+        "the explorer reaches the same combinations of peer states with and without its reductions",
+        .long)
     func sameCombinations() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1)
         let exploration = Exploration(bounds)
@@ -12,21 +14,21 @@ struct ExplorerReductionTests {
         #expect(exploration.combinations == plain.combinations(in: exploration.minimization))
     }
 
-    /// CI compares larger bounds with the release build.
+    /// CI makes the same comparison for larger bounds, with the release build.
     @Test(
-        "sharing one date among instants that are due together gives the same number of states",
+        "the explorer finds the same number of states whether timers expire together or independently",
         .long)
     func commonDates() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
-        var allDates = bounds
-        allDates.isThorough = true
+        var thoroughBounds = bounds
+        thoroughBounds.isThorough = true
         let common = Exploration(bounds)
-        let thorough = Exploration(allDates)
+        let thorough = Exploration(thoroughBounds)
         #expect(common.search.progress.states == thorough.search.progress.states)
         #expect(common.minimization.stateClassCount == thorough.minimization.stateClassCount)
     }
 
-    @Test("a term's leader is remembered until no other peer can still win that term")
+    @Test("the explorer remembers a term's leader until no other peer can still win that term")
     func formerLeader() throws {
         let relation = Exploration(Explorer.Bounds(peers: 2, terms: 2)).search.relation
         let automaton = relation.automaton
@@ -43,14 +45,14 @@ struct ExplorerReductionTests {
         relation.recordLeadersAndCommits(in: &cluster)
         cluster.peerStates[0] = try state(of: 0, 2, leads: false)
         relation.recordLeadersAndCommits(in: &cluster)
-        #expect(cluster.leader(of: 1) == 0, "the other one is in that term")
+        #expect(cluster.leader(of: 1) == 0, "the other peer is still in term 1")
         cluster.peerStates[1] = try state(of: 1, 2, leads: false)
         relation.recordLeadersAndCommits(in: &cluster)
         #expect(cluster.leader(of: 1) == nil)
     }
 }
 
-/// What the explorer finds within some bounds, step by step.
+/// Runs the stages of the explorer one by one, and keeps their results for a test to inspect.
 private struct Exploration {
     let stateIndex: PeerStateGraph
     let minimization: StateMinimization
@@ -78,7 +80,7 @@ private struct Exploration {
 /// Explores every order of events for two peers, without any reduction.
 private struct PlainSearch {
     private struct World: Hashable {
-        /// The state of the first peer and that of the second.
+        /// The states of the two peers.
         var states: SIMD2<Int>
         var messages: UInt128 = 0
         var crashes = 0

@@ -2,7 +2,7 @@ import Raft
 @testable import RaftExploration
 import Testing
 
-@Suite("The explorer goes through every order of events")
+@Suite("The explorer tries every order of events")
 struct ExplorerTests {
     @Test("an exhaustive search of three peers and one term finds no violation", .long)
     func smallBounds() {
@@ -11,7 +11,7 @@ struct ExplorerTests {
         #expect(report.progress.unexpandedStates == 0)
     }
 
-    @Test("the table keeps states apart even if there are more than 65,536 classes")
+    @Test("the state table keeps states distinct even if a peer has more than 65,536 state classes")
     func manyClasses() {
         let one = ClusterState(peerStates: [65_536, 0, 70_000], messageClasses: 1)
         let other = ClusterState(peerStates: [0, 1, 70_000], messageClasses: 1)
@@ -21,33 +21,39 @@ struct ExplorerTests {
         #expect(table[0] == one)
     }
 
-    @Test("the description of the bounds mentions snapshots")
+    @Test("the description of the search bounds says when snapshots are enabled")
     func describesSnapshots() {
         var bounds = Explorer.Bounds(peers: 2, terms: 1)
         bounds.takesSnapshots = true
         #expect(bounds.description == "2 peers, terms up to 1, crashes up to 0, snapshots")
     }
 
-    @Test("two peers with empty disks elect one leader at most, whenever one of them crashes")
+    @Test(
+        "two peers with empty disks elect at most one leader per term, no matter when one of them crashes"
+    )
     func freshPeers() {
         let report = Explorer.explore(
             Explorer.Bounds(peers: 2, terms: 1, crashes: 1, startsWithEmptyDisks: true))
         #expect(report.conclusion == .exhausted)
     }
 
-    @Test("a dead leader's order never creates a second leader, whenever it arrives", .long)
+    @Test(
+        "a TimeoutNow sent on behalf of a dead leader never creates a second leader, no matter when it arrives",
+        .long)
     func will() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 2, crashes: 1))
         #expect(report.conclusion == .exhausted)
     }
 
-    @Test("a peer never votes twice in a term, whenever it loses its disk", .long)
+    @Test("a peer never votes twice in a term, no matter when it loses its disk", .long)
     func lostDisk() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1, wipes: 1))
         #expect(report.conclusion == .exhausted)
     }
 
-    @Test("a reply from before a peer lost its disk never has the number of a later request")
+    @Test(
+        "the explorer never matches a reply from before a disk wipe with a request sent after the wipe"
+    )
     func replyOfAnotherIncarnation() throws {
         let generator = SuccessorGenerator(
             Explorer.Bounds(peers: 2, terms: 1, wipes: 1, isProbing: true), .shipped)
@@ -69,36 +75,36 @@ struct ExplorerTests {
         #expect(!numbers.contains(now))
     }
 
-    @Test("a cluster of one elects itself")
+    @Test("the explorer finds exactly two states for a cluster with a single peer")
     func single() {
         let report = Explorer.explore(Explorer.Bounds(peers: 1, terms: 2))
         #expect(report.conclusion == .exhausted)
         #expect(report.progress.states == 2)
     }
 
-    @Test("the explorer stops on request")
+    @Test("the explorer stops when its progress callback returns false")
     func stopped() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1)) { $0.states == 0 }
         #expect(report.conclusion == .stopped)
     }
 
-    @Test("the same bounds give the same numbers")
+    @Test("exploring the same bounds twice gives the same report")
     func repeatable() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
         #expect(Explorer.explore(bounds) == Explorer.explore(bounds))
     }
 
-    @Test("random draws do not affect the result, because durations are abstracted away")
+    @Test("the explorer's report does not depend on the random numbers that the peers draw")
     func blindToChance() {
-        let lucky = Explorer.Transition(handle: { node, event, now in
+        let transition = Explorer.Transition(handle: { node, event, now in
             var generator = Luck()
             return node.handle(event, at: now, using: &generator)
         })
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
-        #expect(Explorer.explore(bounds, of: lucky) == Explorer.explore(bounds))
+        #expect(Explorer.explore(bounds, of: transition) == Explorer.explore(bounds))
     }
 
-    /// Returns a different number from the explorer's own generator.
+    /// A generator that returns a different constant than the explorer's own generator.
     private struct Luck: RandomNumberGenerator {
         func next() -> UInt64 { 0xDEAD_BEEF_CAFE_F00D }
     }

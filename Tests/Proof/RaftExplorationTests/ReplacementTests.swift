@@ -3,7 +3,7 @@ import Testing
 @testable import Raft
 @testable import RaftExploration
 
-@Suite("The explorer goes through a joint consensus", .long)
+@Suite("Exploring a joint consensus", .long)
 struct ReplacementTests {
     private func violations(of transition: Explorer.Transition) -> [String]? {
         let bounds = Explorer.Bounds(peers: 2, terms: 2, replacement: .peer)
@@ -15,7 +15,7 @@ struct ReplacementTests {
     @Test("no term has two leaders while one peer replaces another")
     func shipped() { #expect(violations(of: .shipped) == []) }
 
-    @Test("finds a peer that takes the end of a joint consensus for granted")
+    @Test("the explorer catches a peer that leaves a joint consensus too early")
     func earlyEnd() {
         let bug = Explorer.Transition(reconfigure: { node, order, now in
             var order = order

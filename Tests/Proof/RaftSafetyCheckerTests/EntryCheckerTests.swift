@@ -4,14 +4,16 @@ import Testing
 
 @Suite("The entry checker")
 struct EntryCheckerTests {
-    /// The first entries of a log, with these terms; `command` distinguishes logs.
+    /// Returns the first entries of a log, with the given terms.
+    ///
+    /// Pass a different `command` to get a log with different contents.
     private func entries(_ terms: UInt64..., command: UInt8 = 0) -> [LogEntry] {
         terms.enumerated().map { index, term in
             LogEntry(term: Term(term), index: LogIndex(UInt64(index) + 1), command: [command])
         }
     }
 
-    /// A peer with this log, commit index and term.
+    /// Returns a peer with the given log, commit index and term.
     private func node(_ log: [LogEntry], committed: UInt64 = 0, term: UInt64 = 9) -> RaftNode {
         var generator = SplitMix64(seed: 1)
         let state = DurableState(term: Term(term), vote: nil, votingRights: .unlimited)
@@ -23,7 +25,7 @@ struct EntryCheckerTests {
         return node
     }
 
-    /// A checker that has seen the log of a peer, and how much of it is committed.
+    /// Returns a checker that has seen a peer write the given log and apply its committed entries.
     private func checker(
         _ log: [LogEntry], committed: UInt64 = 0, term: UInt64 = 9
     ) -> EntryChecker {
@@ -34,7 +36,9 @@ struct EntryCheckerTests {
         return checker
     }
 
-    @Test("entries with the same index and term have the same command (Log Matching, Figure 3)")
+    @Test(
+        "the checker reports entries with the same index and term but different commands (Log Matching, Figure 3)"
+    )
     func sameCommand() {
         var checker = checker(entries(1, 2))
         let other = LogChange(start: LogIndex(1), entries: entries(1, 2, command: 1))
@@ -45,7 +49,7 @@ struct EntryCheckerTests {
             ])
     }
 
-    @Test("matching entries have predecessors of the same term, within or before the change")
+    @Test("the checker reports matching entries whose preceding entries have different terms")
     func samePredecessor() {
         var checker = checker(entries(1, 3))
         let broken = ["two different logs contain entry 2 of term 3 (log matching, Figure 3)"]
@@ -56,12 +60,12 @@ struct EntryCheckerTests {
         #expect(checker.checkWrite(second, to: Log(entries(1))) == [])
     }
 
-    @Test("committed entries are neither deleted nor replaced (§5.3)")
+    @Test("the checker reports a write that deletes or replaces a committed entry (§5.3)")
     func deletions() {
         let log = entries(1, 1, 1)
         var checker = checker(log, committed: 2)
         let tail = LogChange(start: LogIndex(3), entries: [])
-        #expect(checker.checkWrite(tail, to: Log(log)) == [], "it is not committed")
+        #expect(checker.checkWrite(tail, to: Log(log)) == [], "entry 3 is not committed")
         let end = LogChange(start: LogIndex(2), entries: [])
         let broken = ["it deletes entry 2 of term 1, which is committed (§5.3)"]
         #expect(checker.checkWrite(end, to: Log(log)) == broken)
@@ -72,7 +76,7 @@ struct EntryCheckerTests {
         #expect(checker.checkWrite(same, to: Log(log)) == [])
     }
 
-    @Test("a change that leaves a gap in the log is reported")
+    @Test("the checker reports a write that leaves a gap in the log")
     func gap() {
         let log = entries(1, 1)
         var checker = checker(log, committed: 2)
@@ -82,7 +86,9 @@ struct EntryCheckerTests {
                 == ["it writes entry 4, but its disk ends at entry 2 of term 1 (§5.3)"])
     }
 
-    @Test("no two peers commit different entries at one index (State Machine Safety, Figure 3)")
+    @Test(
+        "the checker reports two different entries committed at one index (State Machine Safety, Figure 3)"
+    )
     func committedTwice() {
         var checker = checker(entries(1, 2), committed: 2)
         #expect(checker.committedEntries == entries(1, 2))
@@ -92,7 +98,8 @@ struct EntryCheckerTests {
                 == ["entry 2 is committed with two different contents (Figure 3)"])
     }
 
-    @Test("a peer applies all committed entries in order (Figure 2)")
+    @Test(
+        "the checker reports a peer that does not apply all committed entries in order (Figure 2)")
     func order() {
         let log = entries(1, 2, 2)
         var checker = checker(log, committed: 1)
@@ -106,7 +113,7 @@ struct EntryCheckerTests {
         #expect(checker.checkApplied([log[2]], by: 1, peer) == [])
     }
 
-    @Test("a restarted peer applies its log again from the first entry")
+    @Test("the checker lets a restarted peer apply its log again from the first entry")
     func restart() {
         let log = entries(1, 2)
         var checker = checker(log, committed: 2)
@@ -117,12 +124,15 @@ struct EntryCheckerTests {
         #expect(checker.checkApplied(other, by: 0, node(other, committed: 1)).count == 1)
     }
 
-    @Test("a leader of a later term has all that was committed (Leader Completeness, Figure 3)")
+    @Test(
+        "the checker reports a later leader that lacks a committed entry (Leader Completeness, Figure 3)"
+    )
     func leaderCompleteness() {
         let checker = checker(entries(1, 2), committed: 2, term: 4)
         #expect(checker.checkLeaderCompleteness(of: node(entries(1, 2), term: 5)) == [])
         #expect(
-            checker.checkLeaderCompleteness(of: node(entries(1), term: 4)) == [], "of the same term"
+            checker.checkLeaderCompleteness(of: node(entries(1), term: 4)) == [],
+            "the leader is not of a later term"
         )
         let second = "entry 2 of term 2, which was committed in term 4"
         let suffix = "(leader completeness, Figure 3)"
@@ -136,7 +146,7 @@ struct EntryCheckerTests {
                 == ["it leads term 6 without \(first) \(suffix)"])
     }
 
-    @Test("entries up to matchIndex are on the follower's disk (Figure 2)")
+    @Test("the checker reports a matchIndex whose entry is not on the follower's disk (Figure 2)")
     func matchIndex() {
         var checker = EntryChecker()
         let leader = node(entries(9, 9))
@@ -146,13 +156,13 @@ struct EntryCheckerTests {
             checker.checkMatchIndex(LogIndex(2), of: NodeID(1), by: leader, state, Log(log))
         }
         #expect(check(entries(9, 9), state) == [])
-        #expect(check(entries(9), state) == [broken], "it is shorter")
-        #expect(check(entries(8, 8), state) == [broken], "it is another one")
+        #expect(check(entries(9), state) == [broken], "the follower's log is shorter")
+        #expect(check(entries(8, 8), state) == [broken], "the follower has a different entry")
         let later = DurableState(term: Term(10), vote: nil, votingRights: .unlimited)
-        #expect(check([], later) == [], "it has heard of a later leader")
+        #expect(check([], later) == [], "the follower is in a later term")
         checker.recordLostDisk(of: NodeID(1), upTo: Term(9))
         #expect(check([], state) == [], "the leader cannot know that the disk is gone")
         checker.recordLostDisk(of: NodeID(1), upTo: Term(8))
-        #expect(check([], state) == [broken], "the disk was gone before its term")
+        #expect(check([], state) == [broken], "the disk was lost before the leader's term")
     }
 }

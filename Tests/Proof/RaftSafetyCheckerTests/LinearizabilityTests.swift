@@ -4,7 +4,9 @@ import Testing
 
 @Suite("Linearizability")
 struct LinearizabilityTests {
-    @Test("an answer may come at any time after its change took effect")
+    @Test(
+        "a history is linearizable even if a write's response arrives long after the write took effect"
+    )
     func concurrent() {
         let history: [KeyOperation] = [
             .write("a", from: 0, to: 9), .read("a", from: 1, to: 2), .read("a", from: 3, to: 4),
@@ -14,7 +16,7 @@ struct LinearizabilityTests {
     }
 
     @Test(
-        "a stale read is a contradiction, and the report omits unrelated operations")
+        "a stale read is reported as not linearizable, and the report omits unrelated operations")
     func staleRead() {
         let history: [KeyOperation] = [
             .write("a", from: 0, to: 1), .read("a", from: 2, to: 3), .write("b", from: 4, to: 9),
@@ -28,7 +30,7 @@ struct LinearizabilityTests {
     }
 
     @Test(
-        "a history that a single copy of a key could not produce is detected",
+        "a history that a single copy of a key could not produce is reported as not linearizable",
         arguments: [
             // An acknowledged change is lost.
             [.write("a", from: 0, to: 1), .read(nil, from: 2, to: 3)],
@@ -41,7 +43,7 @@ struct LinearizabilityTests {
                 .write("a", from: 0, to: 1), .write("b", if: .value("a"), from: 2, to: 5),
                 .write("c", if: .value("a"), from: 3, to: 6),
             ],
-            // A change without an answer takes effect twice.
+            // A write without a response takes effect twice.
             [
                 .write("a", from: 0, to: nil), .read("a", from: 1, to: 2),
                 .write("b", from: 3, to: 4), .read("a", from: 5, to: 6),
@@ -58,7 +60,7 @@ struct LinearizabilityTests {
         #expect(Linearizability.contradiction(in: history) != nil)
     }
 
-    @Test("the search agrees with brute force on 5,000 small histories")
+    @Test("the linearizability checker agrees with a brute-force search on 5,000 small histories")
     func everyOrder() {
         var generator = SplitMix64(seed: 27)
         var contradictions = 0
@@ -74,7 +76,8 @@ struct LinearizabilityTests {
         #expect((1_000...4_000).contains(contradictions))
     }
 
-    /// Up to six operations on a few values, so that many histories are borderline.
+    /// Returns up to six random operations on only a few values, so that many histories are
+    /// borderline.
     private func randomHistory(_ generator: inout SplitMix64) -> [KeyOperation] {
         func below(_ limit: UInt64) -> Int64 { Int64(generator.next() % limit) }
         let values = [nil, "a", "b", "c"]
@@ -93,7 +96,8 @@ struct LinearizabilityTests {
         }
     }
 
-    /// Tries each operation that could come first, then recurses on the rest.
+    /// Returns whether a history is linearizable, by trying each operation that could come first
+    /// and recursing on the rest.
     private func hasOrder(_ history: ArraySlice<KeyOperation>, _ value: String?) -> Bool {
         guard let firstEnd = history.compactMap(\.end).min() else { return true }
         return history.indices.contains { index in
@@ -107,13 +111,13 @@ struct LinearizabilityTests {
         }
     }
 
-    @Test("a long history with hundreds of unknown outcomes is decided quickly")
+    @Test("a long history with hundreds of writes of unknown outcome is checked within 20 s")
     func unknownOutcomes() {
         var history: [KeyOperation] = []
         for round in 0..<3_000 as Range<Int64> {
             let time = round * 10
             let last = "\(round - 1)"
-            // One write in three gets no answer, and some of those are read.
+            // One write in three gets no response, and some of those writes are read.
             let isSeen = round % 9 != 0
             history.append(
                 .write("\(round)", from: time, to: round % 3 == 0 ? nil : time + 25))

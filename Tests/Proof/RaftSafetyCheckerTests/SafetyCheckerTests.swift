@@ -2,13 +2,15 @@ import Raft
 import RaftSafetyChecker
 import Testing
 
-@Suite("The safety checker")
+@Suite("The election checker")
 struct SafetyCheckerTests {
     private let one = NodeID(1)
     private let two = NodeID(2)
     private let three = NodeID(3)
 
-    @Test("a peer votes for only one candidate in a term, but may repeat that vote (§5.2)")
+    @Test(
+        "the checker reports votes for two candidates in one term, but allows a repeated vote (§5.2)"
+    )
     func oneVote() {
         var checker = ElectionChecker()
         #expect(checker.recordVote(for: two, by: one, in: Term(4)) == [])
@@ -32,7 +34,9 @@ struct SafetyCheckerTests {
                 == ["peer 1 votes twice in term 3: for peer 2 and for peer 3"])
     }
 
-    @Test("a vote for an unsaved candidacy does not count, unless the candidacy is saved later")
+    @Test(
+        "a wiped peer may vote again in a term if its first candidate never saved its own candidacy"
+    )
     func unsavedCandidacy() {
         for isSavedLater in [false, true] {
             var checker = ElectionChecker()
@@ -45,7 +49,9 @@ struct SafetyCheckerTests {
         }
     }
 
-    @Test("a vote for an unsaved candidacy does not count, even if the voter was wiped first")
+    @Test(
+        "a vote for a candidacy that was never saved is ignored, even if the checker learns of the wipe first"
+    )
     func unsavedAfterWipe() {
         var checker = ElectionChecker()
         _ = checker.recordVote(for: two, by: one, in: Term(3))
@@ -65,7 +71,7 @@ struct SafetyCheckerTests {
         #expect(checker.leaderCount == 2)
     }
 
-    @Test("two leaders in one term are detected, in whichever order they are seen")
+    @Test("the checker reports two leaders in one term each time that it sees them alternate")
     func leadersSideBySide() {
         var checker = ElectionChecker()
         #expect(checker.recordLeader(one, in: Term(1)) == [])
@@ -73,7 +79,8 @@ struct SafetyCheckerTests {
         #expect(checker.recordLeader(one, in: Term(1)) == ["two leaders in term 1: peers 2 and 1"])
     }
 
-    @Test("a term never goes down, unless the disk is gone (§5.1)")
+    @Test(
+        "the checker reports a peer whose term decreases, unless the peer has lost its disk (§5.1)")
     func terms() {
         var checker = ElectionChecker()
         #expect(checker.recordTerm(Term(5), of: one) == [])
@@ -84,6 +91,6 @@ struct SafetyCheckerTests {
         _ = checker.recordVote(for: two, by: one, in: Term(3))
         #expect(
             checker.recordTerm(Term(2), of: one) == ["peer 1's term decreases from 3 to 2"],
-            "who votes in a term is in it")
+            "a peer that votes in a term has entered that term")
     }
 }

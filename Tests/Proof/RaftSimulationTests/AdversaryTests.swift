@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("The adversary")
+@Suite("The simulated network attacker")
 struct AdversaryTests {
     private let addresses = SimulatedAddresses(peers: 3)
 
@@ -27,47 +27,51 @@ struct AdversaryTests {
     }
 
     @Test(
-        "the adversary replays, misdirects and mutates, and only exact replays count as genuine")
+        "the attacker replays, misdirects and alters datagrams, and only exact replays count as genuine"
+    )
     func attacks() {
         var adversary = Adversary()
         var generator = SeededGenerator(seed: 5)
         let nothing = adversary.makeAttack(addresses, using: &generator)
-        #expect(nothing == nil, "he has heard nothing")
-        for flight in heard { adversary.captured.add(flight) }
+        #expect(nothing == nil, "the attacker has captured nothing yet")
+        for packet in heard { adversary.captured.add(packet) }
         let known = Dictionary(
             heard.map { ($0.bytes, ($0.sender, $0.receiver)) }, uniquingKeysWith: { one, _ in one })
         var repeated = 0
         var misdirected = 0
         var changed = 0
         for _ in 0..<900 {
-            guard let flight = adversary.makeAttack(addresses, using: &generator) else { continue }
-            let isSame = known[flight.bytes].map { $0 == (flight.sender, flight.receiver) }
-            #expect((flight.envelope != nil) == (isSame == true))
+            guard let packet = adversary.makeAttack(addresses, using: &generator) else { continue }
+            let isSame = known[packet.bytes].map { $0 == (packet.sender, packet.receiver) }
+            #expect((packet.envelope != nil) == (isSame == true))
             switch isSame {
             case true: repeated += 1
             case false: misdirected += 1
             case nil: changed += 1
             }
         }
-        // One attack in nine replays. Three misdirect, sometimes to the original receiver.
+        // One attack in nine is a replay. Three in nine pick a new route, which is sometimes the
+        // original one.
         #expect(repeated > 90)
         #expect(misdirected > 90)
         #expect(changed > 400)
     }
 
-    @Test("a datagram that went to a former address is genuine if it is forwarded to its addressee")
+    @Test(
+        "a datagram sent to a peer's old address counts as genuine if the attacker forwards it to that peer"
+    )
     func forwarded() {
         var adversary = Adversary()
         var generator = SeededGenerator(seed: 5)
-        var astray = heard[0]
-        astray.receiver = 2
-        adversary.captured.add(astray)
+        var misaddressed = heard[0]
+        misaddressed.receiver = 2
+        adversary.captured.add(misaddressed)
         adversary.captured.add(heard[5])
         let forwarded = (0..<900).compactMap { _ in
             adversary.makeAttack(addresses, using: &generator)
         }
-        .filter { $0.bytes == astray.bytes && $0.sender == 0 && $0.receiver == 1 }
+        .filter { $0.bytes == misaddressed.bytes && $0.sender == 0 && $0.receiver == 1 }
         #expect(!forwarded.isEmpty)
-        #expect(forwarded.allSatisfy { $0.envelope == astray.envelope })
+        #expect(forwarded.allSatisfy { $0.envelope == misaddressed.envelope })
     }
 }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("A cluster whose disks fill up, or whose timing changes", .long)
 struct AgingTests {
-    @Test("nothing counts as saved while a snapshot that found no room is written again")
+    @Test("a peer treats nothing as saved while it retries a snapshot that did not fit on the disk")
     func repeatedSnapshots() {
         var settings = Settings(peers: 3, seed: 1)
         settings.proposalsPerSecond = 1
@@ -18,7 +18,9 @@ struct AgingTests {
         #expect(run.cluster.statistics.faults[.fullDisk] >= 3)
     }
 
-    @Test("the checker notices a term or an entry that only the peer believes to be saved")
+    @Test(
+        "the checker reports a term or an entry that a peer considers saved but that is not on its disk"
+    )
     func beliefs() throws {
         var (cluster, leader) = try settled()
         cluster.propose(1, at: leader.node.id.index)
@@ -36,7 +38,10 @@ struct AgingTests {
             ])
     }
 
-    /// Restarts both followers of a leader with a lease of 3 s, with the default timing.
+    /// Starts a cluster with a lease of 3 s, and restarts both followers with the shorter default
+    /// timing.
+    ///
+    /// The followers' disks say that their promises to the leader last for `duration`.
     private func shortened(leaving duration: Duration?) throws -> SimulatedCluster {
         var settings = Settings(peers: 3, seed: 1)
         settings.timing = Timing(electionTimeout: .seconds(3) ... .milliseconds(4_500))
@@ -55,7 +60,7 @@ struct AgingTests {
     }
 
     @Test(
-        "followers with a shorter timeout elect a leader only after the old lease",
+        "followers that restart with a shorter election timeout elect a leader only after the old lease ends",
         arguments: [Duration.seconds(3), nil])
     func shorterTimeout(duration: Duration?) throws {
         let cluster = try shortened(leaving: duration)
@@ -63,7 +68,9 @@ struct AgingTests {
         #expect(cluster.peers.contains { $0.isLeading && $0.node.timing == Timing() })
     }
 
-    @Test("followers that forget their longer timeout elect a leader during the old lease")
+    @Test(
+        "the simulator reports overlapping leases if restarted followers forget their longer election timeout"
+    )
     func forgottenTimeout() throws {
         let cluster = try shortened(leaving: .milliseconds(300))
         #expect(cluster.violations.first?.text.hasPrefix("its lease begins") == true)

@@ -3,9 +3,9 @@
 @testable import RaftSimulation
 import Testing
 
-@Suite("What the simulator checks")
+@Suite("The simulator's heartbeat and priority checks")
 struct CheckerTests {
-    @Test("the eleventh heartbeat within a second is one too many")
+    @Test("the checker reports a leader that sends a peer more than ten heartbeats within a second")
     func heartbeats() {
         var checker = HeartbeatChecker()
         for time in 0..<10 {
@@ -21,7 +21,9 @@ struct CheckerTests {
             ])
     }
 
-    @Test("a witness or drained peer must not hold a lease, or campaign with an empty log")
+    @Test(
+        "the checker reports a witness or drained peer that holds a lease or campaigns with an empty log"
+    )
     func priorities() throws {
         let (cluster, peer) = try settled()
         let leader = peer.node
@@ -31,20 +33,24 @@ struct CheckerTests {
         #expect(checker.checkRole(of: leader, 0, at: now) == [lease])
         #expect(checker.checkRole(of: leader, 1, at: now) == [])
         checker.isDrained[1] = true
-        #expect(checker.checkRole(of: leader, 1, at: now) == [], "it was elected before that")
+        #expect(
+            checker.checkRole(of: leader, 1, at: now) == [],
+            "the leader was elected before the drain")
         var candidate = leader
         candidate.role = .candidate(
             Candidate(
                 campaign: Campaign(
                     at: .zero, cause: .firstStart, suspectedLeader: nil, of: leader.id),
                 electionDeadline: .zero, transfer: nil, leaseFreeFrom: .zero, roundTrip: .zero))
-        let stands = "it stands for election although it is drained or a witness"
-        #expect(checker.checkRole(of: candidate, 1, at: now) == [stands])
+        let campaigns = "it stands for election although it is drained or a witness"
+        #expect(checker.checkRole(of: candidate, 1, at: now) == [campaigns])
         checker.isDrained[1] = false
         #expect(checker.checkRole(of: candidate, 1, at: now) == [])
     }
 
-    @Test("a leader may be preempted only by a higher priority, and only after leading for 30 s")
+    @Test(
+        "the checker lets a leader yield only to a peer of higher priority, and only after leading for 30 s"
+    )
     func givingWay() throws {
         let leader = try settled().leader.node
         var checker = PriorityChecker([1, 2, 1])
@@ -64,7 +70,9 @@ struct CheckerTests {
 
 @Suite("The simulator's pre-vote checks")
 struct PreVoteCheckerTests {
-    @Test("an election begins with the pre-votes of a majority for its term (dissertation §9.6)")
+    @Test(
+        "the checker reports an election that starts without a majority of pre-votes (dissertation §9.6)"
+    )
     func preVotes() {
         let one = NodeID(1)
         let two = NodeID(2)
@@ -73,7 +81,8 @@ struct PreVoteCheckerTests {
         checker.recordGrant(of: two, to: one, in: Term(3))
         checker.recordGrant(of: two, to: one, in: Term(2))
         #expect(
-            checker.checkElection(of: one, in: Term(3), members) == [], "an older request is late")
+            checker.checkElection(of: one, in: Term(3), members) == [],
+            "a late grant for an older term changes nothing")
         #expect(
             checker.checkElection(of: one, in: Term(4), members)
                 == ["its election in term 4 begins with 1 pre-votes, its own included"])
@@ -84,7 +93,7 @@ struct PreVoteCheckerTests {
 struct LeaseCheckerTests {
     private func time(_ microseconds: Int64) -> TrueTime { TrueTime(microseconds: microseconds) }
 
-    @Test("leases must not overlap, and a released lease ends at once")
+    @Test("the checker reports overlapping leases, unless the first lease was released in time")
     func leases() {
         var checker = LeaseChecker(peers: 2)
         #expect(checker.checkLease(of: 0, from: time(10), until: time(100)) == [])
@@ -95,7 +104,9 @@ struct LeaseCheckerTests {
         #expect(checker.checkLease(of: 1, from: time(50), until: time(200)) == [])
     }
 
-    @Test("a reported lease counts in full, even if a shorter one is reported later")
+    @Test(
+        "the checker keeps the longest lease that a peer reported, even if the peer later reports a shorter one"
+    )
     func longerLease() {
         var checker = LeaseChecker(peers: 2)
         _ = checker.checkLease(of: 0, from: time(10), until: time(100))
@@ -103,12 +114,12 @@ struct LeaseCheckerTests {
         #expect(checker.ends[0] == time(100))
         #expect(
             checker.checkLease(of: 1, from: time(80), until: time(90)) != [],
-            "also one that is shorter")
+            "a shorter lease overlaps as well")
         checker.endLease(of: 0, at: time(150))
-        #expect(checker.ends[0] == time(100), "what has ended lasts no longer for being given up")
+        #expect(checker.ends[0] == time(100), "releasing an expired lease does not extend it")
     }
 
-    @Test("a lease that begins before another has ended is detected")
+    @Test("the checker reports two simulated leaders that hold a lease at the same time")
     func overlap() throws {
         let one = try settled(seed: 1)
         let other = try settled(seed: 2)
@@ -121,7 +132,7 @@ struct LeaseCheckerTests {
         #expect(text.first?.contains(", but peer 1's ends at ") == true)
     }
 
-    @Test("a lease counts from when it begins, not from when it is first observed")
+    @Test("the checker counts a lease from when it began, not from when the checker first saw it")
     func beginning() throws {
         var (cluster, old) = try settled()
         cluster.crash(old.node.id.index, .host)
@@ -147,7 +158,9 @@ struct LeaseCheckerTests {
         #expect(text.first?.hasPrefix("its lease begins at ") == true)
     }
 
-    @Test("a will ends a dead leader's lease, except for the time promised to a client")
+    @Test(
+        "a dead leader's last-will message ends its lease, except for the time already promised to a client"
+    )
     func will() throws {
         let (cluster, leader) = try settled()
         let now = cluster.now
@@ -156,7 +169,7 @@ struct LeaseCheckerTests {
         #expect(checker.checkCurrentLease(of: 0, [leader], at: now) == [])
         checker.recordAdvertisedLease(.microseconds(200), of: 0, at: now)
         checker.recordLastWill(of: 0, in: Term(term.number - 1), at: now)
-        #expect(checker.hasLease(0, at: now + 202), "it is of another term")
+        #expect(checker.hasLease(0, at: now + 202), "the last will is for another term")
         checker.recordLastWill(of: 0, in: term, at: now)
         #expect(checker.hasLease(0, at: now + 200))
         #expect(!checker.hasLease(0, at: now + 202))
@@ -182,12 +195,13 @@ struct BeliefCheckerTests {
         [.received(message, from: NodeID(2), sequence: sequence)]
     }
 
-    @Test("a peer may accept only messages that another peer really sent to it")
+    @Test("the checker reports a peer that accepts a message that no other peer sent to it")
     func said() {
         var checker = AcceptedMessageChecker(hasKeys: false)
         #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
+            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [],
+            "without keys, a replay is allowed")
         let forged = "it accepts a message that peer 2 did not send to it"
         #expect(
             checker.checkReceived(events(sequence: 8), of: 0, in: 0, from: flight(serial: 2)) == [
@@ -207,7 +221,9 @@ struct BeliefCheckerTests {
                 == ["it accepts a message from peer 2, whose configuration differs"])
     }
 
-    @Test("with keys, a peer must not accept replays, or messages to or from a past incarnation")
+    @Test(
+        "with keys, the checker reports a peer that accepts a replay or a datagram from before a restart"
+    )
     func signed() {
         var checker = AcceptedMessageChecker(hasKeys: true)
         #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])

@@ -6,7 +6,7 @@ import RaftServer
 import RaftWire
 import Testing
 
-/// A peer of three that knows of no leader, in this term.
+/// Returns a peer of a cluster of three that is in the given term and knows no leader.
 private func node(term: UInt64) -> RaftNode {
     var generator = SplitMix64(seed: 1)
     return RaftNode(
@@ -16,9 +16,11 @@ private func node(term: UInt64) -> RaftNode {
         at: .zero, using: &generator)
 }
 
-@Suite("The simulator's command checks")
+@Suite("The simulator's checks of the service's command")
 struct CommandCheckerTests {
-    @Test("a command is promised no more than the lease, and the token never goes down")
+    @Test(
+        "the checker reports a service that gets a longer lease than the leader has, or a term already used"
+    )
     func promises() throws {
         let (cluster, leader) = try settled()
         let now = leader.clock.instant(at: cluster.now)
@@ -39,7 +41,8 @@ struct CommandCheckerTests {
                 == ["its command gets term 2 after peer 1's got 2"])
     }
 
-    @Test("two commands never run at once, and no command outlives its lease")
+    @Test(
+        "the checker reports two services that run at once, and a service that outlives its lease")
     func commands() {
         var checker = CommandChecker()
         func promise(_ order: GuardOrder, of peer: Int) {
@@ -62,10 +65,12 @@ struct CommandCheckerTests {
             checker.checkStart(of: 0, in: Term(3), at: instant(70))
                 == ["its command starts when its lease has ended"])
         promise(.extend(until: instant(200)), of: 1)
-        #expect(checker.checkEnd(of: 1, at: instant(210)) == [], "it has ended before")
+        #expect(checker.checkEnd(of: 1, at: instant(210)) == [], "the command has already ended")
     }
 
-    @Test("a clean-up must run between two commands on the same peer")
+    @Test(
+        "the checker reports a service that starts again on the same peer before the cleanup has run"
+    )
     func cleanup() {
         var checker = CommandChecker(hasCleanup: true)
         func start() -> [String] {
@@ -82,7 +87,9 @@ struct CommandCheckerTests {
         #expect(start() == [])
     }
 
-    @Test("a command that ended by itself is not started again at once")
+    @Test(
+        "the checker reports a service that is restarted less than 100 ms after it exited by itself"
+    )
     func restart() throws {
         let leader = try settled().leader.node
         let end = GuardReport.ended(Term(1), CommandEnd(.status(1), because: .itself))
@@ -97,16 +104,16 @@ struct CommandCheckerTests {
         #expect(checker.checkOrder(order, of: leader, 0, at: instant(110)) == [])
         _ = checker.checkOrder(.stop(by: .zero), of: leader, 0, at: instant(120))
         let isOwnNow = checker.recordReport(end, of: 0, at: instant(121))
-        #expect(!isOwnNow, "it was asked to end")
+        #expect(!isOwnNow, "the command was asked to stop")
     }
 }
 
-@Suite("How the simulator verifies health checks")
+@Suite("The simulator's checks of the service's health check")
 struct HealthCheckerTests {
     private let plan = HealthCheckPlan(
         interval: .seconds(1), timeout: .seconds(1), failures: 2, grace: .zero)
 
-    /// A checker with a running command and a running health check.
+    /// Returns a checker that has seen the service and one health check start.
     private func running() -> HealthChecker {
         var checker = HealthChecker(plan)
         let started = [GuardInput.spawned(.command, process: 1), .spawned(.check, process: 2)]
@@ -118,13 +125,17 @@ struct HealthCheckerTests {
     private let ended = GuardAction.report(
         .ended(Term(1), CommandEnd(.status(0), because: .check)))
 
-    @Test("a command must be stopped after exactly the configured number of failures in a row")
+    @Test(
+        "the checker requires the service to stop after exactly the configured number of failed health checks"
+    )
     func failures() {
         var checker = running()
         let early = "its command is stopped before enough checks in a row have failed"
         #expect(checker.checkStep(failure, [ended], at: instant(1)) == [early])
         #expect(checker.checkStep(.taskEnded(.check, .status(0)), [], at: instant(2)) == [])
-        #expect(checker.checkStep(failure, [], at: instant(3)) == [], "one since it was well")
+        #expect(
+            checker.checkStep(failure, [], at: instant(3)) == [],
+            "this is the first failure since a success")
         let last = checker
         #expect(
             checker.checkStep(failure, [], at: instant(4))
@@ -133,14 +144,16 @@ struct HealthCheckerTests {
         #expect(checker.checkStep(failure, [.terminateAll, ended], at: instant(4)) == [])
     }
 
-    @Test("a check that times out must be killed, unless its guard is suspended")
+    @Test(
+        "the checker reports a health check that outlasts its timeout, unless the guard process was suspended"
+    )
     func hanging() {
         var checker = running()
-        let sound = checker
+        let initial = checker
         #expect(
             checker.checkStep(failure, [], at: instant(1_101))
                 == ["a check of its command takes 1101 ms without timing out"])
-        checker = sound
+        checker = initial
         checker.waiveTimeout()
         #expect(checker.checkStep(failure, [], at: instant(1_101)) == [])
     }
@@ -152,24 +165,28 @@ struct HookCheckerTests {
         LeaderChangeEvent(term: Term(term), leader: nil, address: nil, reason: "lostQuorum")
     }
 
-    /// Records a step with an optional leader change in `term` and an optional hook run for `told`.
+    /// Passes one step of the daemon to the checker, and returns the violations.
+    ///
+    /// In that step, the leader may change in `term`, and the hook may be run for `reportedTerm`.
     private func note(
         _ checker: inout HookChecker, _ input: ServiceInput = .peer(.tick),
         changeIn term: UInt64? = nil,
-        telling told: UInt64? = nil, exitStatus: Int32? = nil
+        telling reportedTerm: UInt64? = nil, exitStatus: Int32? = nil
     ) -> [String] {
         if let term { checker.recordLeaderChange(to: nil, in: Term(term)) }
         var actions = ServiceActions()
-        actions.hook = told.map { [.run(notice($0))] } ?? []
+        actions.hook = reportedTerm.map { [.run(notice($0))] } ?? []
         actions.exitStatus = exitStatus
         return checker.checkStep([input], actions)
     }
 
-    @Test("the first and last changes during a hook must be reported, even after a slow write")
+    @Test(
+        "if several leader changes occur while the hook runs, the checker expects the first and the last"
+    )
     func order() {
         var checker = HookChecker(isEnabled: true)
         #expect(note(&checker, changeIn: 1, telling: 1) == [])
-        // The disk still holds the first hook back.
+        // The first run of the hook is still waiting for a write to the disk.
         for term: UInt64 in 2...4 { #expect(note(&checker, changeIn: term) == []) }
         #expect(checker.checkStart(at: .zero) == [])
         #expect(checker.checkEnd(at: instant(1)) == [])
@@ -181,7 +198,7 @@ struct HookCheckerTests {
         #expect(note(&checker, .hookEnded, telling: 4) == [])
     }
 
-    @Test("only one hook may run at a time, and only for a limited time")
+    @Test("the checker reports two hooks that run at once, and a hook that runs for too long")
     func oneAtATime() {
         var checker = HookChecker(isEnabled: true)
         #expect(checker.checkStart(at: .zero) == [])
@@ -190,7 +207,9 @@ struct HookCheckerTests {
         #expect(checker.checkEnd(at: instant(10_201)) == ["its hook runs for 10201 ms"])
     }
 
-    @Test("a change must be reported at once, and before the peer exits")
+    @Test(
+        "the checker requires a peer to run its hook promptly after a leader change, and before exiting"
+    )
     func untold() {
         var checker = HookChecker(isEnabled: true)
         #expect(

@@ -6,7 +6,9 @@ import Testing
 
 @Suite("A service that fails slowly on two of three machines")
 struct DefectTests {
-    @Test("ends up on the third only if the peers report their failures", arguments: [0, 3])
+    @Test(
+        "the service ends up on the only machine where it works only if the peers report their failures",
+        arguments: [0, 3])
     func third(oldPeers: Int) {
         var settings = Settings(peers: 3, seed: 1)
         settings.hasGuards = true

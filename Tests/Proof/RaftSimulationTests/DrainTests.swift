@@ -8,7 +8,7 @@ import Testing
 
 @Suite("A drain while no follower can save the log")
 struct DrainTests {
-    @Test("the service stays until a follower has caught up, and then moves")
+    @Test("the service stays on a drained leader until a follower has caught up, and then moves")
     func laggingFollowers() throws {
         var settings = Settings(peers: 3, seed: 1)
         settings.hasGuards = true

@@ -2,15 +2,17 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-/// Three peers of which peer 1 leads term 1, with timeouts that leave no room for chance.
+/// Returns three peers of which peer 1 leads term 1, with fixed election timeouts so that the run
+/// is predictable.
 func threePeers() -> ScriptedCluster { ScriptedCluster(timeouts: [300, 400, 500]) }
 
 /// Like `threePeers()`, with five peers.
 func fivePeers() -> ScriptedCluster { ScriptedCluster(timeouts: [300, 350, 400, 450, 500]) }
 
-/// Compares the cluster's story with the expected story.
+/// Expects that the cluster's story, which is the trace since it was last read, is `expected`, and
+/// that there is no violation.
 ///
-/// See ``StoryUpdate`` for how to regenerate the expected stories.
+/// See `StoryUpdate` for how to regenerate the expected stories.
 func expect(
     _ cluster: inout ScriptedCluster, withDetails: Bool = false, tells expected: String,
     sourceLocation: SourceLocation = #_sourceLocation, in path: String = #filePath
@@ -27,7 +29,7 @@ func expect(
     #expect(cluster.cluster.violations == [], sourceLocation: sourceLocation)
 }
 
-/// A healthy cluster and its leader.
+/// Returns a healthy cluster of three peers, and its leader.
 func settled(seed: UInt64 = 1) throws -> (cluster: SimulatedCluster, leader: SimulatedPeer) {
     var cluster = SimulatedCluster(Settings(peers: 3, seed: seed))
     cluster.reachSteadyState()

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("A cluster with the timing of init")
+@Suite("A cluster with the timing that raftctl init installs")
 struct HiccupTests {
     private func started(seed: UInt64) -> Operator {
         var settings = Settings.installed(peers: 3, seed: seed)
@@ -14,14 +14,18 @@ struct HiccupTests {
         return run
     }
 
-    @Test("keeps its service through a hiccup", arguments: Hiccup.allCases)
+    @Test(
+        "a brief disturbance neither restarts the service nor causes an election",
+        arguments: Hiccup.allCases)
     func survives(hiccup: Hiccup) {
         var run = started(seed: 0)
         run.verifyServiceSurvives(hiccup)
         #expect(run.cluster.violations == [])
     }
 
-    @Test("waits for the lease only after silence", arguments: [Trial.kill, .transfer, .silence])
+    @Test(
+        "the service moves within a second of a crash or transfer, and waits for the lease only after a power loss",
+        arguments: [Trial.kill, .transfer, .silence])
     func moves(trial: Trial) {
         var run = started(seed: 0)
         run.verifyServiceMoves(after: trial)
@@ -30,7 +34,7 @@ struct HiccupTests {
     }
 
     @Test(
-        "lets a woken leader give up its command, its unit or its address in time",
+        "a leader that wakes from a freeze gives up its command, systemd unit or floating address in time",
         arguments: UInt64(0)..<3, [nil, FrozenLeaderScenario.PlannedStop.shutdown])
     func wakes(seed: UInt64, plannedStop: FrozenLeaderScenario.PlannedStop?) {
         var run = started(seed: seed)
@@ -41,7 +45,7 @@ struct HiccupTests {
     }
 
     @Test(
-        "breaks the promise if a command, a unit or an address starts again on the same machine",
+        "the simulator reports a violation if the service restarts on the same machine during a brief disturbance",
         arguments: UInt64(0)..<3)
     func noticesRestart(seed: UInt64) throws {
         var run = started(seed: seed)
@@ -54,7 +58,9 @@ struct HiccupTests {
             ])
     }
 
-    @Test("keeps every kind of service through all hiccups", .long, arguments: UInt64(0)..<12)
+    @Test(
+        "every kind of service keeps running through every kind of brief disturbance", .long,
+        arguments: UInt64(0)..<12)
     func survivesAll(seed: UInt64) {
         #expect(Simulation(hiccupsAmong: 3, seed: seed).run().violations == [])
     }

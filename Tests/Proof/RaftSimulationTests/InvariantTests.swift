@@ -42,14 +42,14 @@ struct InvariantTests {
         #expect(broken(node(term: 5, vote: 1)) == [])
     }
 
-    @Test("a vote in a term that the peer might have forgotten is detected")
+    @Test("the invariants catch a vote in a term in which a wiped peer may already have voted")
     func forgottenVote() {
         #expect(
             broken(node(term: 5, vote: 1, floor: 5))
                 == ["a vote is cast only where the peer has the right to vote"])
     }
 
-    @Test("a vote for a non-member is detected")
+    @Test("the invariants catch a vote for a peer that is not a member")
     func strangersVote() {
         #expect(
             broken(from: node(term: 5, vote: nil), to: node(term: 5, vote: 9))
@@ -58,7 +58,7 @@ struct InvariantTests {
         #expect(broken(node(term: 5, vote: 9)) == [])
     }
 
-    @Test("an entry from a future term is detected")
+    @Test("the invariants catch a log entry whose term is later than the peer's term")
     func futureEntry() {
         let entry = LogEntry(term: Term(6), index: LogIndex(1), command: [])
         #expect(
@@ -66,27 +66,29 @@ struct InvariantTests {
                 == ["no entry is of a later term than its log's peer"])
     }
 
-    @Test("a decreasing term is detected")
+    @Test("the invariants catch a term that decreases")
     func lowerTerm() {
         let sentences = broken(from: node(term: 5, vote: nil), to: node(term: 4, vote: nil))
         #expect(sentences.contains("a term never goes down (§5.1)"))
     }
 
-    @Test("a changed or withdrawn vote is detected", arguments: [2, nil])
+    @Test(
+        "the invariants catch a vote that is changed or withdrawn within a term",
+        arguments: [2, nil])
     func secondVote(vote: UInt64?) {
         #expect(
             broken(from: node(term: 5, vote: 1), to: node(term: 5, vote: vote))
                 == ["a vote is never changed within a term (§5.2)"])
     }
 
-    @Test("a jump to a term that no message carried is detected")
+    @Test("the invariants catch a peer that jumps to a term that no message carried")
     func leap() {
         #expect(
             broken(from: node(term: 5, vote: nil), to: node(term: 7, vote: nil))
                 == ["a peer enters the next term, or the term of a message (§5.1)"])
     }
 
-    @Test("a reply that does not carry its sender's term is detected")
+    @Test("the invariants catch a reply that does not carry its sender's term")
     func staleReply() {
         let reply = RequestVote.Reply(term: Term(4), isGranted: false)
         #expect(
@@ -94,7 +96,7 @@ struct InvariantTests {
                 == ["a reply carries the sender's term (§5.1)"])
     }
 
-    @Test("a vote that is granted but not recorded is detected")
+    @Test("the invariants catch a peer that grants a vote without recording it")
     func uncastVote() {
         let reply = RequestVote.Reply(term: Term(5), isGranted: true)
         #expect(
@@ -102,7 +104,7 @@ struct InvariantTests {
                 == ["a vote is granted only to its candidate (§5.2)"])
     }
 
-    @Test("a heartbeat from a non-leader is detected")
+    @Test("the invariants catch a heartbeat from a peer that is not the leader")
     func usurper() {
         let request = AppendEntries(
             term: Term(5), leader: NodeID(0), previous: .zero, commit: .zero)

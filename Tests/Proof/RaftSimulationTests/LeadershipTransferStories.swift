@@ -2,9 +2,9 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-@Suite("Stories of leadership transfers")
+@Suite("Leadership transfer scenarios")
 struct LeadershipTransferStories {
-    @Test("30: a lost order to take over is resent")
+    @Test("the leader resends a TimeoutNow that was lost (pitfall 30)")
     func lostOrder() {
         var cluster = threePeers()
         cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLost)
@@ -24,7 +24,7 @@ struct LeadershipTransferStories {
                 """)
     }
 
-    @Test("30: an order that arrives in a later term is ignored")
+    @Test("a peer ignores a TimeoutNow that arrives in a later term (pitfall 30)")
     func lateOrder() {
         var cluster = threePeers()
         cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLate(by: .seconds(4)))
@@ -36,7 +36,9 @@ struct LeadershipTransferStories {
         #expect(cluster.node(2).isLeader)
     }
 
-    @Test("30: a heartbeat between the order and its arrival does not cancel it")
+    @Test(
+        "a heartbeat that overtakes a TimeoutNow does not cancel the leadership transfer (pitfall 30)"
+    )
     func heartbeatInBetween() {
         var cluster = threePeers()
         cluster.run(for: .milliseconds(52))
@@ -59,7 +61,7 @@ struct LeadershipTransferStories {
                 """)
     }
 
-    @Test("a leader whose successor never answers turns to the next one")
+    @Test("a leader whose chosen successor never answers hands over to another follower")
     func nextSuccessor() {
         var cluster = threePeers()
         cluster.cut(1, 2)
@@ -82,7 +84,9 @@ struct LeadershipTransferStories {
                 """)
     }
 
-    @Test("a wiped leader keeps to ten heartbeats a second when re-elected (3 peers, seed 63688)")
+    @Test(
+        "a wiped leader that is re-elected sends at most ten heartbeats a second (3 peers, seed 63688)"
+    )
     func forgottenHeartbeats() {
         var cluster = threePeers()
         cluster.run(for: .seconds(1))

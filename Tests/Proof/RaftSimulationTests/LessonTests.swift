@@ -2,16 +2,20 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-@Suite("Lessons")
+@Suite("The lessons that raftsim writes as web pages")
 struct LessonTests {
-    @Test("every statement in a lesson matches what happens in its run", arguments: Lesson.all)
+    @Test(
+        "every statement in a lesson matches what happens in the lesson's simulated run",
+        arguments: Lesson.all)
     func isTrue(_ lesson: Lesson) {
         #expect(lesson.unsupportedClaims == [])
         #expect(lesson.passages.count >= 5)
         #expect(lesson.recordings.count <= 2)
     }
 
-    @Test("every peer and every term that a sentence names is checked", arguments: Lesson.all)
+    @Test(
+        "every peer and term that a lesson's text mentions is backed by a checked fact",
+        arguments: Lesson.all)
     func isChecked(_ lesson: Lesson) {
         for passage in lesson.passages {
             let facts = passage.facts.joined(separator: "; ")
@@ -22,7 +26,9 @@ struct LessonTests {
         }
     }
 
-    @Test("every span of time that a step names is checked", arguments: Lesson.all)
+    @Test(
+        "every duration that a lesson's text mentions is backed by a checked fact",
+        arguments: Lesson.all)
     func hasCheckedFigures(_ lesson: Lesson) {
         for passage in lesson.passages {
             let words = "\(passage.text) \(passage.details ?? "")"
@@ -33,7 +39,7 @@ struct LessonTests {
     }
 
     @Test(
-        "the first two lessons show only the calls of the paper, each with its cause",
+        "the first two lessons show only the RPCs of the Raft paper, and link each message to its events",
         arguments: Lesson.all.prefix(2))
     func isPlain(_ lesson: Lesson) throws {
         let recording = try #require(lesson.recordings.first)
@@ -50,7 +56,7 @@ struct LessonTests {
     }
 
     @Test(
-        "the first two lessons introduce their words one step at a time",
+        "the first two lessons introduce their technical terms in order, at most one per step",
         arguments: zip(
             Lesson.all,
             [
@@ -60,11 +66,12 @@ struct LessonTests {
     func introduces(_ lesson: Lesson, _ words: [String]) {
         let steps = words.compactMap { word in lesson.passages.firstIndex { $0.text.contains(word) }
         }
-        #expect(steps == Set(steps).sorted() && steps.count == words.count, "\(steps)")
+        #expect(steps == Set(steps).sorted(), "\(steps)")
+        #expect(steps.count == words.count, "\(steps)")
     }
 
     @Test(
-        "the first lesson draws nothing before the step that explains it",
+        "the first lesson hides roles, timers and terms until the step that explains them",
         arguments: [(Lesson.Topic.roles, "follower"), (.timers, "timer"), (.terms, "term")])
     func drawsWhatIsTaught(_ topic: Lesson.Topic, _ word: String) throws {
         let passages = Lesson.all[0].passages
@@ -73,22 +80,25 @@ struct LessonTests {
             passages.map { $0.hiddenTopics.contains(topic) } == passages.indices.map { $0 < first })
     }
 
-    @Test("a lesson goes forward in time within each of its runs", arguments: Lesson.all)
+    @Test(
+        "the steps of a lesson are in chronological order within each simulated run",
+        arguments: Lesson.all)
     func goesForward(_ lesson: Lesson) {
         for (one, next) in zip(lesson.passages, lesson.passages.dropFirst()) {
             #expect((one.recording, one.time) < (next.recording, next.time), "\(next.text)")
         }
     }
 
-    @Test("a step is one sentence of 17 words at most", arguments: Lesson.all)
+    @Test("each step of a lesson is a single sentence of at most 17 words", arguments: Lesson.all)
     func isShort(_ lesson: Lesson) {
         for text in lesson.passages.map(\.text) {
             #expect(text.split(separator: " ").count <= 17, "\(text)")
-            #expect(text.hasSuffix(".") && !text.contains(". "), "\(text)")
+            #expect(text.hasSuffix("."), "\(text)")
+            #expect(!text.contains(". "), "\(text)")
         }
     }
 
-    @Test("each lesson leads to the next one")
+    @Test("each lesson has a unique name and links to the next lesson")
     func order() {
         let lessons = Lesson.all
         #expect(Set(lessons.map(\.name)).count == lessons.count)

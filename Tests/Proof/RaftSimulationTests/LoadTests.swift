@@ -3,12 +3,13 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("No load costs a lease that an idle cluster keeps")
+@Suite("A leader keeps its lease under load")
 struct LoadTests {
     /// A processor that is about twenty times slower than a server's.
     private static let slowProcessor = StepCost(perStep: 500, perItem: 40, perKibibyte: 400)
 
-    /// A cluster without faults, whose links, disks and processors are as slow as this seed draws.
+    /// Returns the settings for a cluster without faults, in which the seed determines how slow the
+    /// links, disks and processors are.
     private func settings(seed: UInt64) -> Settings {
         var generator = SeededGenerator(seed: seed)
         var settings = Settings(peers: generator.pick([2, 3, 3, 5, 7]), seed: seed)
@@ -25,7 +26,8 @@ struct LoadTests {
         return settings
     }
 
-    /// Runs for a second, and returns whether the leader always had time to stop a service.
+    /// Runs for a second, and returns whether the leader's lease always left enough time to stop a
+    /// service.
     private func keepsLease(_ cluster: inout SimulatedCluster, of leader: Int) -> Bool {
         !cluster.run(within: 1_000_000) { cluster in
             cluster.peers[leader].lease(at: cluster.now) ?? .zero < .milliseconds(60)
@@ -33,7 +35,8 @@ struct LoadTests {
     }
 
     @Test(
-        "clients propose more than the leader's link carries", .long,
+        "the leader keeps its lease when clients propose more than its network link can carry",
+        .long,
         arguments: 0..<8 as Range<UInt64>)
     func overload(seed: UInt64) throws {
         let settings = settings(seed: seed)
@@ -53,7 +56,9 @@ struct LoadTests {
         #expect(cluster.violations == [])
     }
 
-    @Test("clients propose more than a slow processor can take", .long, arguments: [3, 5])
+    @Test(
+        "the leader keeps its lease when clients propose more than its slow processor can handle",
+        .long, arguments: [3, 5])
     func slowProcessors(peers: Int) throws {
         var settings = Settings(peers: peers, seed: 1)
         settings.stepCost = Self.slowProcessor
@@ -69,14 +74,15 @@ struct LoadTests {
     }
 
     @Test(
-        "the first leader after a restart keeps its lease, unless it applies a long log at once",
+        "the first leader after a restart keeps its lease only if it applies a long log in small batches",
         .long, arguments: [1 << 13, .max])
-    func longLog(bytesPerTurn: Int) throws {
+    func longLog(bytesPerIteration: Int) throws {
         var settings = Settings(peers: 3, seed: 1)
         settings.leastLogBytes = .max
         settings.longestCommand = 8_192
-        settings.appliedBytesPerIteration = bytesPerTurn
-        // Sizes are an eighth of the real ones, so the processor is slower by as much.
+        settings.appliedBytesPerIteration = bytesPerIteration
+        // The simulated sizes are an eighth of the real ones, so the processor is eight times
+        // slower.
         settings.stepCost = StepCost(perStep: 100, perItem: 10, perKibibyte: 500)
         var cluster = SimulatedCluster(settings)
         cluster.run(for: .seconds(2))
@@ -95,6 +101,6 @@ struct LoadTests {
         try #require(isServing)
         let leader = try #require(cluster.peers.firstIndex { $0.node.isLeader })
         let isKept = keepsLease(&cluster, of: leader)
-        #expect(isKept == (bytesPerTurn < .max))
+        #expect(isKept == (bytesPerIteration < .max))
     }
 }

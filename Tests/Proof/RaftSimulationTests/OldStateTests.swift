@@ -21,7 +21,7 @@ struct OldStateTests {
     }
 
     @Test(
-        "a majority under the configuration from before the cluster grew elects no leader",
+        "peers that restart with the cluster file from before the cluster grew cannot elect a leader",
         arguments: [5, 6, 7])
     func oldFiles(peers: Int) {
         for seed in UInt64(0)..<3 {
@@ -32,7 +32,9 @@ struct OldStateTests {
         }
     }
 
-    @Test("without their saved membership, peers with the old configuration hold an election")
+    @Test(
+        "the simulator reports an election if peers with an old cluster file have forgotten the current members"
+    )
     func withoutMemory() {
         var run = settled(5, seed: 1, isFixed: true)
         for index in run.cluster.peers.indices {
@@ -46,7 +48,7 @@ struct OldStateTests {
     }
 
     @Test(
-        "a disk that is rolled back to a snapshot is detected, and its peer votes again",
+        "a peer detects that its disk was rolled back to an old copy, and later votes again",
         arguments: [3, 5], [true, false])
     func rollback(peers: Int, isProbing: Bool) {
         for seed in UInt64(0)..<3 {
@@ -59,7 +61,7 @@ struct OldStateTests {
     }
 
     @Test(
-        "a rollback is detected with keys, even though the first probe goes unanswered",
+        "with keys, a peer detects that its disk was rolled back although its first probe goes unanswered",
         arguments: [true, false])
     func rollbackWithKeys(isProbing: Bool) {
         for seed in UInt64(0)..<4 {

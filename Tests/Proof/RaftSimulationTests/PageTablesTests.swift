@@ -5,22 +5,25 @@ import Testing
 
 @testable import RaftWire
 
-/// Compares the page's tables with the values that a program can send.
+/// Compares the lookup tables in the web page's JavaScript with the values that the Swift programs
+/// can send.
 ///
-/// The page shows a value that is missing from a table by its raw name.
-@Suite("The page explains only values that a program can send")
+/// If a value is missing from a table, the page shows its raw name.
+@Suite("The web page explains only values that a program can send")
 struct PageTablesTests {
     private let script: Script
 
     init() throws { script = try Script("words.js") }
 
-    @Test("every observation on the page exists")
+    @Test("every kind of observation that the web page explains exists in the Swift code")
     func observations() {
         #expect(
             script.keys(of: "KINDS").isSubset(of: Observation.Kind.allCases.map(\.rawValue)))
     }
 
-    @Test("every step cause and world event on the page exists")
+    @Test(
+        "every cause of an event that the web page explains exists in recordings or in the live view"
+    )
     func causes() {
         let known = script.keys(of: "STEPS").union(script.keys(of: "WORLD_WORDS"))
         let onlyLive: Set = [
@@ -29,7 +32,7 @@ struct PageTablesTests {
         #expect(known.isSubset(of: onlyLive.union(Recording.Cause.Kind.allCases.map(\.rawValue))))
     }
 
-    @Test("every refusal or step-down reason on the page exists")
+    @Test("every refusal or step-down reason that the web page explains exists in the Swift code")
     func reasons() {
         let reasons =
             VoteRefusal.Kind.allCases.map(\.rawValue) + StepDownReason.Kind.allCases.map(\.rawValue)
@@ -37,7 +40,7 @@ struct PageTablesTests {
         #expect(script.keys(of: "REASONS").isSubset(of: reasons))
     }
 
-    @Test("every command state on the page exists")
+    @Test("every state of the service that the web page explains exists in the Swift code")
     func commands() {
         #expect(
             script.keys(of: "COMMAND_NEWS").isSubset(
@@ -45,13 +48,14 @@ struct PageTablesTests {
                     + CommandReport.Standby.allCases.map(\.rawValue)))
     }
 
-    @Test("every election cause on the page exists")
+    @Test("every cause of an election that the web page explains exists in the Swift code")
     func electionCauses() {
         #expect(
             script.keys(of: "CAUSES").isSubset(of: ElectionCause.allCases.map(\.rawValue)))
     }
 
-    @Test("the page knows every peer datagram, and refused connections")
+    @Test(
+        "the web page handles every kind of datagram between peers, as well as refused connections")
     func datagrams() throws {
         let peers = RPC.all.filter { $0.queryBytes == 0 }.map(\.name)
         #expect(try Script("recording.js").cases == Set(peers).union(["Challenge", "Put"]))
@@ -59,7 +63,7 @@ struct PageTablesTests {
     }
 
     @Test(
-        "each table entry has a rule and an explanation",
+        "every entry in the web page's lookup tables has an explanation and refers to a known rule",
         arguments: [
             "KINDS", "STEPS", "WORLD_WORDS", "REASONS", "CAUSES", "DATAGRAMS", "COMMAND_NEWS",
         ])
@@ -68,13 +72,15 @@ struct PageTablesTests {
         for (key, entry) in script.entries(of: table) {
             let rule = entry.split(separator: "rule: \"").dropFirst().first?.prefix { $0 != "\"" }
             #expect(rule.map { rules.contains(String($0)) } == true, "\(table).\(key) has no rule")
-            let isTold = entry.contains("what: \"") || ["datagram", "clock"].contains(key)
-            #expect(isTold, "\(table).\(key) is not explained")
+            let isExplained = entry.contains("what: \"") || ["datagram", "clock"].contains(key)
+            #expect(isExplained, "\(table).\(key) is not explained")
         }
     }
 }
 
-/// The tables in one of the page's source files: `const NAME = {`, then one line per entry.
+/// Reads the lookup tables in one of the web page's JavaScript files.
+///
+/// A table begins with the line `const NAME = {`, and has one line per entry.
 private struct Script {
     private let lines: [Substring]
 

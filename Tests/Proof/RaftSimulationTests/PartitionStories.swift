@@ -2,9 +2,9 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-@Suite("Stories of pre-votes, quorum checks and broken networks")
+@Suite("Scenarios with pre-votes, quorum checks and network partitions")
 struct PartitionStories {
-    @Test("21: a peer that missed some terms does not block an election")
+    @Test("a peer that missed some terms does not block an election (pitfall 21)")
     func missedTerms() {
         var cluster = threePeers()
         cluster.isolate(3)
@@ -32,7 +32,7 @@ struct PartitionStories {
                 """)
     }
 
-    @Test("23: a leader that lost its majority may be elected again")
+    @Test("a leader that lost its majority can be elected again (pitfall 23)")
     func formerLeader() {
         var cluster = threePeers()
         cluster.powerOff(3)
@@ -57,7 +57,7 @@ struct PartitionStories {
                 """)
     }
 
-    @Test("24: of two peers that ask for pre-votes at the same time, one wins")
+    @Test("if two peers ask for pre-votes at the same time, one of them is elected (pitfall 24)")
     func twoPreCandidates() {
         var cluster = threePeers()
         cluster.powerOff(1)
@@ -83,7 +83,7 @@ struct PartitionStories {
                 """)
     }
 
-    @Test("25: a leader that reaches one of four others is replaced")
+    @Test("a leader that can reach only one of its four followers is replaced (pitfall 25)")
     func partialPartition() {
         var cluster = fivePeers()
         cluster.connectOnly([(1, 2), (2, 3), (2, 4), (2, 5), (3, 4), (3, 5), (4, 5)])
@@ -114,7 +114,9 @@ struct PartitionStories {
                 """)
     }
 
-    @Test("26: a peer that hears nobody for a minute unseats nobody", .long)
+    @Test(
+        "a follower that receives nothing for a minute does not depose the leader (pitfall 26)",
+        .long)
     func deafPeer() {
         var cluster = threePeers()
         cluster.cut(from: 1, to: 3)
@@ -129,7 +131,9 @@ struct PartitionStories {
         #expect(cluster.node(1).isLeader)
     }
 
-    @Test("27: a leader in the middle of a chain stays", .long)
+    @Test(
+        "a leader in the middle of a chain of peers that reach only their neighbours stays leader (pitfall 27)",
+        .long)
     func chain() {
         var cluster = fivePeers()
         cluster.connectOnly([(1, 2), (1, 3), (2, 4), (3, 5)])
@@ -145,7 +149,7 @@ struct PartitionStories {
         #expect(cluster.node(1).isLeader)
     }
 
-    @Test("28: a leader that is known to be dead is replaced at once")
+    @Test("a leader that is known to be dead is replaced at once (pitfall 28)")
     func knownDeath() {
         var cluster = fivePeers()
         // The leader has measured the round trips and sent them in its second heartbeat.
@@ -175,7 +179,7 @@ struct PartitionStories {
                 """)
     }
 
-    @Test("a forged refusal unseats nobody")
+    @Test("a forged report that the leader's port refused a datagram does not depose the leader")
     func forgedRefusal() {
         var cluster = fivePeers()
         cluster.reportRefusal(to: 2, by: 1)
@@ -192,7 +196,9 @@ struct PartitionStories {
         #expect(cluster.node(1).isLeader)
     }
 
-    @Test("after forged refusals, a distant follower learns from a near one that the leader lives")
+    @Test(
+        "forged connection refusals do not depose the leader, even if a distant follower cannot hear it"
+    )
     func forgedRefusalsAtTwoDistances() {
         var cluster = threePeers()
         for (follower, microseconds) in [(1, 40_000), (2, 4_000)] as [(Int, Int64)] {

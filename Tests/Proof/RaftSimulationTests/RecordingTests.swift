@@ -2,18 +2,18 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-@Suite("Recordings", .long)
+@Suite("Recordings of simulated runs", .long)
 struct RecordingTests {
     private func recording(of scenario: ScriptedCluster) throws -> Recording {
         try #require(scenario.cluster.recording)
     }
 
-    @Test("a run has no recording by default")
+    @Test("a simulation is not recorded by default")
     func noRecording() {
         #expect(Simulation(peers: 3, seed: 1, seconds: 1).run().recording == nil)
     }
 
-    @Test("a vote links to its request, and the request links to the election")
+    @Test("a recording links a vote to its request, and the request to the start of the election")
     func causes() throws {
         let recording = try recording(of: ScriptedCluster(timeouts: [300, 400, 500]))
         let voting = try #require(
@@ -21,7 +21,7 @@ struct RecordingTests {
                 $0.observations.contains(.voteGranted(NodeID(1), Term(1)))
             })
         guard case .datagram(let request) = recording.events[voting].cause else {
-            Issue.record("a vote is an answer")
+            Issue.record("the vote was not caused by a datagram")
             return
         }
         #expect(recording.datagrams[request].receivingEvent == voting)
@@ -35,7 +35,7 @@ struct RecordingTests {
             answer.content.contains(#""rpc":"RequestVote","reply":{"term":1,"voteGranted":true"#))
     }
 
-    @Test("a loss on a cut link is distinguished from a random loss")
+    @Test("a recording distinguishes a datagram lost on a cut link from one lost at random")
     func losses() throws {
         var scenario = ScriptedCluster(timeouts: [300, 400, 500])
         scenario.interceptNext(.heartbeat, from: 1, to: 2, .isLost)
@@ -48,7 +48,7 @@ struct RecordingTests {
         #expect(lost.dropFirst().allSatisfy { $0.receiver == 2 && $0.isCut })
     }
 
-    @Test("a crash is recorded, and so is the host's refusal of later datagrams")
+    @Test("a recording shows a crash, and the host's refusal of later datagrams")
     func refusal() throws {
         var scenario = ScriptedCluster(timeouts: [300, 400, 500])
         scenario.kill(2)
@@ -72,7 +72,7 @@ struct RecordingTests {
         #expect(Set(names) == ["1", "2", "3"])
     }
 
-    @Test("a link fault names peers by index on the page and by id in the trace")
+    @Test("a link fault identifies peers by index in the recording and by id in the trace")
     func linkFaults() throws {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
         simulation.settings.pace = 8
@@ -82,13 +82,13 @@ struct RecordingTests {
         let json = try #require(cluster.recording).json
         let trace = cluster.trace.text()
         let link = /"peer":(\d),"because":"linkFault","fault":"flapping","with":(\d)/
-        let places = json.matches(of: link).compactMap { Int($0.output.2) }
+        let indices = json.matches(of: link).compactMap { Int($0.output.2) }
         let ids = trace.matches(of: /has a flapping to peer (\d)/).compactMap { Int($0.output.1) }
-        #expect(!places.isEmpty)
-        #expect(places.map { $0 + 1 } == ids)
+        #expect(!indices.isEmpty)
+        #expect(indices.map { $0 + 1 } == ids)
     }
 
-    @Test("the same seed has the same recording, in JSON as well")
+    @Test("two runs with the same seed produce the same recording and the same JSON")
     func sameSeed() throws {
         var simulation = Simulation(peers: 3, seed: 9, seconds: 1)
         simulation.settings.recordsDatagrams = true
@@ -98,7 +98,7 @@ struct RecordingTests {
         #expect(try #require(one).json == #require(other).json)
     }
 
-    @Test("a challenge that arrives is not recorded or counted as lost")
+    @Test("an authentication challenge that arrives is neither recorded nor counted as lost")
     func challenges() throws {
         var settings = Settings(peers: 3, seed: 1)
         settings.hasKeys = true
@@ -111,7 +111,7 @@ struct RecordingTests {
         #expect(cluster.statistics[.lost] == 0)
     }
 
-    @Test("recording changes nothing about a run")
+    @Test("recording a simulation does not change its statistics")
     func changesNothing() {
         var simulation = Simulation(peers: 3, seed: 11, seconds: 2)
         let plain = simulation.run()

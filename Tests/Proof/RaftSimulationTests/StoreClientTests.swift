@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("Programs that use the store", .long)
+@Suite("Simulated clients of the key-value store", .long)
 struct StoreClientTests {
     private let key = SimulatedClient.keys(of: 0)[0]
 
@@ -31,7 +31,7 @@ struct StoreClientTests {
         #expect(cluster.statistics[.fencedOperations] > 0)
     }
 
-    @Test("a stale read is detected and reported with a minimal history")
+    @Test("the store checker reports a stale read together with a minimal history")
     func staleRead() {
         var checker = StoreChecker()
         let put = SimulatedClient.Operation(
@@ -53,7 +53,7 @@ struct StoreClientTests {
             ])
     }
 
-    @Test("two values for one revision are detected")
+    @Test("the store checker reports two different values for the same revision")
     func revision() {
         var checker = StoreChecker()
         _ = checker.checkOutcome(
@@ -64,7 +64,9 @@ struct StoreClientTests {
                 == ["revision 5 has two different values"])
     }
 
-    @Test("a change that takes effect in a later term is detected")
+    @Test(
+        "the store checker reports a transaction that is fenced to one term but takes effect in a later term"
+    )
     func fencing() throws {
         var checker = StoreChecker()
         var store = Store()

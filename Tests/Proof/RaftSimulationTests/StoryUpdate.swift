@@ -1,15 +1,15 @@
 import RaftPOSIX
 import Synchronization
 
-/// Rewrites a test's expected story to match the actual story.
+/// Rewrites the trace that a test expects, which is called its story, to match the actual trace.
 ///
-/// Runs only on request:
+/// This happens only on request:
 ///
 ///     RAFT_UPDATE_STORIES=1 RAFT_ONLY=RaftSimulation swift test
 ///
 /// Review the changes in the diff.
 enum StoryUpdate {
-    /// Stories run in parallel and can share a file.
+    /// Serializes the updates, because tests in the same source file run in parallel.
     private static let lock = Mutex(())
 
     /// Whether to rewrite the expected stories.
@@ -45,7 +45,8 @@ enum StoryUpdate {
         return nil
     }
 
-    /// The value of a literal with these lines, in which a trailing backslash joins two lines.
+    /// Returns the value of a string literal with the given lines, in which a trailing backslash
+    /// joins two lines.
     private static func unfolded(_ lines: ArraySlice<Substring>, _ indent: Int) -> String {
         lines.map { $0.dropFirst(indent) }.joined(separator: "\n")
             .replacing("\\\n", with: "")

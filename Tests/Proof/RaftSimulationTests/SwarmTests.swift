@@ -9,14 +9,16 @@ import Testing
 
 @Suite("A cluster under every kind of fault", .long)
 struct SwarmTests {
-    @Test("keeps every promise, and recovers when it is healed", arguments: [3, 5])
+    @Test(
+        "a cluster under random faults violates no invariant, and recovers when the faults end",
+        arguments: [3, 5])
     func keepsPromises(peers: Int) {
         let cluster = Simulation(peers: peers, seed: 1, seconds: 2).run()
         #expect(cluster.violations == [], "\(cluster.settings.mix)")
     }
 
     @Test(
-        "repeats a failed clean-up until it succeeds, and never beside the command",
+        "a failed cleanup is retried until it succeeds, and never runs at the same time as the service",
         arguments: UInt64(0)..<4)
     func failedCleanups(seed: UInt64) {
         var simulation = Simulation(peers: 3, seed: seed, seconds: 6)
@@ -32,7 +34,7 @@ struct SwarmTests {
         #expect(simulation.run().violations == [])
     }
 
-    @Test("elects a leader although two candidates with slow disks do not hear each other")
+    @Test("a cluster elects a leader even if two candidates with slow disks cannot hear each other")
     func slowRivals() {
         var simulation = Simulation(peers: 5, seed: 95_017_419, seconds: 5)
         simulation.settings.pace = 4
@@ -43,7 +45,9 @@ struct SwarmTests {
         #expect(cluster.violations == [])
     }
 
-    @Test("keeps every promise with standbys that ask, withdraw and freeze")
+    @Test(
+        "a cluster under random faults violates no invariant when the followers run the service in standby"
+    )
     func standbys() {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 2)
         simulation.settings.useStandbys()
@@ -52,7 +56,7 @@ struct SwarmTests {
         #expect(cluster.peers.contains { $0.command?.standby != nil })
     }
 
-    @Test("survives the loss of each peer whenever the verdict says so, and says so when healed")
+    @Test("a cluster survives the loss of any peer whenever the health verdict says that it will")
     func verdict() {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
         simulation.checksVerdict = true
@@ -63,7 +67,7 @@ struct SwarmTests {
         #expect(cluster.statistics[.badVerdicts] > 0)
     }
 
-    @Test("has the same history under the same seed")
+    @Test("two simulations with the same seed produce the same trace")
     func sameSeedSameHistory() {
         let one = Simulation(peers: 5, seed: 7, seconds: 4).run()
         let two = Simulation(peers: 5, seed: 7, seconds: 4).run()
@@ -72,7 +76,7 @@ struct SwarmTests {
         #expect(one.statistics == two.statistics)
     }
 
-    @Test("has the same history in every process")
+    @Test("a simulation produces the same trace in another process")
     func sameSeedSameHistoryElsewhere() async throws {
         let elsewhere = try await #require(
             processExitsWith: .success, observing: [\.standardOutputContent]
@@ -85,14 +89,16 @@ struct SwarmTests {
         #expect(printed.contains(here))
     }
 
-    @Test("has a different history under a different seed")
+    @Test("simulations with different seeds produce different traces")
     func otherSeedOtherHistory() {
         let one = Simulation(peers: 5, seed: 7, seconds: 1).run()
         let two = Simulation(peers: 5, seed: 8, seconds: 1).run()
         #expect(one.trace.text() != two.trace.text())
     }
 
-    @Test("draws a different mix of faults for every seed, and eventually every kind")
+    @Test(
+        "each of 100 seeds gives a different mix of faults, and together they include every kind of fault"
+    )
     func mixes() {
         let mixes = Set((UInt64(0)..<100).map { Settings.swarm(peers: 3, seed: $0).mix })
         #expect(mixes.count == 100)
@@ -101,7 +107,7 @@ struct SwarmTests {
         }
     }
 
-    @Test("clients' proposals are committed, and nothing is lost")
+    @Test("a cluster under a steady load commits the clients' proposals and loses none")
     func commits() {
         var settings = Settings(peers: 5, seed: 1)
         settings.proposalsPerSecond = 50
@@ -112,7 +118,7 @@ struct SwarmTests {
     }
 
     @Test(
-        "a process whose disk fails stops its command in time, even if its guard is suspended",
+        "a leader whose disk fails stops its service in time, even if its guard process is suspended",
         .long)
     func failedDiskBesideStoppedGuard() throws {
         for seed in UInt64(0)..<10 {

@@ -2,9 +2,9 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-@Suite("Stories of timers")
+@Suite("Scenarios with timers")
 struct TimerStories {
-    @Test("12: a peer with a stale log that keeps campaigning does not block an election")
+    @Test("a peer with a stale log that keeps campaigning does not block an election (pitfall 12)")
     func staleCandidate() {
         var cluster = ScriptedCluster(timeouts: [300, 600, 200], isProbing: false)
         cluster.isolate(3)
@@ -28,7 +28,7 @@ struct TimerStories {
         #expect(cluster.node(2).isLeader)
     }
 
-    @Test("13: a peer that has voted waits a whole timeout for its candidate")
+    @Test("a peer that grants a vote resets its election timer (pitfall 13)")
     func voteResetsTimer() {
         var cluster = ScriptedCluster(timeouts: [300, 300, 300], isProbing: false)
         cluster.run(for: .milliseconds(90))
@@ -56,7 +56,7 @@ struct TimerStories {
                 """)
     }
 
-    @Test("16: a follower that restarts again and again disturbs nobody")
+    @Test("a follower that keeps restarting does not depose the leader (pitfall 16)")
     func restarts() {
         var cluster = threePeers()
         for _ in 0..<1_000 {
@@ -69,7 +69,9 @@ struct TimerStories {
         #expect(cluster.node(1).durable.term == Term(1))
     }
 
-    @Test("17: a resumed peer reads its queued datagrams before it checks its timers")
+    @Test(
+        "a peer that resumes after a suspension reads its queued datagrams before its timers fire (pitfall 17)"
+    )
     func fullInbox() {
         var cluster = threePeers()
         cluster.suspend(3, for: .milliseconds(1_500))
@@ -82,7 +84,9 @@ struct TimerStories {
                 """)
     }
 
-    @Test("19: a leader whose disk hangs keeps leading and commits what its followers have saved")
+    @Test(
+        "a leader whose disk hangs keeps leading and commits what its followers have saved (pitfall 19)"
+    )
     func slowDisk() {
         var cluster = threePeers()
         cluster.stallDisk(of: 1, for: .seconds(10))
@@ -92,7 +96,7 @@ struct TimerStories {
         #expect(cluster.node(1).commitIndex == LogIndex(1))
     }
 
-    @Test("20: a silent peer does not delay an election")
+    @Test("a peer that is powered off does not delay an election (pitfall 20)")
     func silentPeer() {
         var cluster = fivePeers()
         cluster.powerOff(5)
@@ -118,7 +122,7 @@ struct TimerStories {
                 """)
     }
 
-    @Test("15: over many elections every peer leads as often as any other")
+    @Test("over many elections, every peer becomes leader equally often (pitfall 15)")
     func fairness() {
         var cluster = threePeers()
         var wins = [0, 0, 0]

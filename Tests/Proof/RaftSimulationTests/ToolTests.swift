@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Tools for analyzing a run")
 struct ToolTests {
-    @Test("statistics round-trip through their one-line format")
+    @Test("the statistics of a run round-trip through their one-line format")
     func tallyLine() {
         let statistics = Simulation(peers: 3, seed: 5, seconds: 2).run().statistics
         let copy = RunStatistics(line: statistics.line)
@@ -13,25 +13,25 @@ struct ToolTests {
         #expect(RunStatistics(line: "1 2 nonsense") == nil)
     }
 
-    @Test("a median is the length that half of the spans do not exceed")
+    @Test("a quantile is the smallest value that the given fraction of the samples does not exceed")
     func quantiles() {
-        var spans = Counts<Int>()
-        #expect(spans.quantile(0.5) == nil)
-        spans[10] = 3
-        spans[20] = 1
-        spans[500] = 1
-        #expect(spans.quantile(0.5) == 10)
-        #expect(spans.quantile(0.8) == 20)
-        #expect(spans.quantile(1) == 500)
+        var counts = Counts<Int>()
+        #expect(counts.quantile(0.5) == nil)
+        counts[10] = 3
+        counts[20] = 1
+        counts[500] = 1
+        #expect(counts.quantile(0.5) == 10)
+        #expect(counts.quantile(0.8) == 20)
+        #expect(counts.quantile(1) == 500)
     }
 
-    @Test("a run that breaks nothing is not shrunk")
+    @Test("shrinking leaves a run without violations unchanged")
     func shrinksNothing() {
         let simulation = Simulation(peers: 3, seed: 1, seconds: 1)
         #expect(simulation.shrunk() == simulation)
     }
 
-    @Test("a failing run is shrunk to a minimal case")
+    @Test("shrinking reduces a failing run to a short run without unnecessary faults")
     func shrinks() {
         var hasty = Simulation(peers: 3, seed: 1, seconds: 8)
         hasty.settings.timing = Timing(heartbeatInterval: .milliseconds(50))
@@ -45,7 +45,7 @@ struct ToolTests {
         #expect(shrunk.faultyMilliseconds < 1_000)
     }
 
-    @Test("a duration that is printed in seconds gives the same milliseconds again")
+    @Test("a simulation length of 1.001 seconds converts to exactly 1,001 milliseconds")
     func printedSeconds() {
         #expect(Simulation(peers: 3, seed: 1, seconds: 1.001).faultyMilliseconds == 1_001)
     }
@@ -62,7 +62,9 @@ struct ToolTests {
         #expect(!shrunk.run().violations.isEmpty)
     }
 
-    @Test("a required kind of fault occurs in every run and enables its prerequisites")
+    @Test(
+        "requiring a kind of fault makes it occur in every run, and enables the features that it needs"
+    )
     func requiredFaults() {
         for seed in UInt64(0)..<2 {
             var simulation = Simulation(peers: 3, seed: seed, seconds: 4)
@@ -75,7 +77,9 @@ struct ToolTests {
         }
     }
 
-    @Test("a run that requires the adversary has no old peers, because they do not sign")
+    @Test(
+        "a run with a network attacker has no peers of an old version, because those do not sign datagrams"
+    )
     func adversaryWithoutOldPeers() {
         var settings = Settings(peers: 3, seed: 1)
         settings.oldPeers = 2
@@ -84,14 +88,14 @@ struct ToolTests {
         #expect(settings.oldPeers == 0)
     }
 
-    @Test("a clock deviates from true time by its drift")
+    @Test("a simulated clock deviates from true time by its drift rate")
     func clock() {
         let clock = SimulatedClock(reading: 5, partsPerMillion: 4_000)
         #expect(clock.instant(at: TrueTime(microseconds: 0)).microseconds == 5)
         #expect(clock.instant(at: TrueTime(microseconds: 1_000_000)).microseconds == 1_004_005)
     }
 
-    @Test("a story update replaces the expected story in the source")
+    @Test("updating a test's expected trace replaces the matching string literal in the source")
     func storyUpdate() {
         let source = #"""
                 expect(&cluster, tells: """

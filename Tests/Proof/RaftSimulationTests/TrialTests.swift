@@ -1,7 +1,7 @@
 @testable import RaftSimulation
 import Testing
 
-@Suite("Trials measure the time without a leader", .long)
+@Suite("Measuring the time without a leader in simulated trials", .long)
 struct TrialTests {
     private func study(_ trial: Trial, peers: Int) -> TrialMeasurements {
         TrialMeasurements(trial, peers: peers, roundTrip: 1_000, runs: 20)
@@ -38,14 +38,16 @@ struct TrialTests {
         #expect(study.quantile(1) < 5_000)
     }
 
-    @Test("a deaf leader hands over when its lease expires", arguments: [3, 4, 5])
+    @Test(
+        "a leader that can send but not receive is replaced in one election, within 400 ms",
+        arguments: [3, 4, 5])
     func deafLeader(peers: Int) {
         let study = study(.deafLeader, peers: peers)
         #expect(study.elections == Array(repeating: 1, count: 20))
         #expect(study.quantile(1) < 400_000)
     }
 
-    @Test("a study's quantiles are computed from its leaderless periods")
+    @Test("a trial's quantiles are computed from the times that its runs spent without a leader")
     func quantiles() {
         let study = study(.silence, peers: 3)
         #expect(study.failures == 0)
@@ -53,7 +55,9 @@ struct TrialTests {
         #expect(study.quantile(0.5) == study.leaderlessTimes.sorted()[9])
     }
 
-    @Test("if a successor dies, peers with slow disks replace it in one more election")
+    @Test(
+        "with slow disks, a failover takes two elections if the peer that deposed the leader dies at once"
+    )
     func deadSuccessor() {
         let study = TrialMeasurements(
             .higherTerm, peers: 4, roundTrip: 1_000, flush: 1_000_000, runs: 3)

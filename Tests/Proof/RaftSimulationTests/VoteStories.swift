@@ -2,7 +2,7 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-@Suite("Stories of votes and terms")
+@Suite("Scenarios with votes and terms")
 struct VoteStories {
     private func request(
         _ term: UInt64, by candidate: UInt64, isPreVote: Bool = false
@@ -13,7 +13,7 @@ struct VoteStories {
                 isPreVote: isPreVote, isLeadershipTransfer: !isPreVote))
     }
 
-    @Test("1: a vote is not forgotten when its candidate turns out to lead the same term")
+    @Test("a follower keeps its vote after it learns who leads the term (pitfall 1)")
     func voteOutlivesHeartbeat() {
         var cluster = threePeers()
         cluster.run(for: .milliseconds(300))
@@ -25,7 +25,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("2: a voter that crashes after sending its vote remembers the vote")
+    @Test("a peer that crashes after sending its vote remembers the vote (pitfall 2)")
     func voteOutlivesCrash() {
         var cluster = threePeers()
         cluster.kill(2)
@@ -42,7 +42,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("4: a higher term in a reply ends a leadership")
+    @Test("a leader steps down when a reply carries a higher term (pitfall 4)")
     func termInReply() {
         var cluster = threePeers()
         cluster.deliver(
@@ -64,7 +64,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("5: a vote that arrives three times is one vote")
+    @Test("a vote that arrives three times counts only once (pitfall 5)")
     func duplicatedVote() {
         var cluster = fivePeers()
         cluster.transfer(from: 1, to: 2)
@@ -87,7 +87,7 @@ struct VoteStories {
         #expect(!cluster.node(2).isLeader)
     }
 
-    @Test("6: a vote of an earlier term elects nobody")
+    @Test("a candidate does not count a vote from an earlier term (pitfall 6)")
     func lateVote() {
         var cluster = threePeers()
         cluster.transfer(from: 1, to: 2)
@@ -108,7 +108,7 @@ struct VoteStories {
         #expect(!cluster.node(2).isLeader)
     }
 
-    @Test("7: the same candidate may ask twice, and gets the same answer")
+    @Test("a peer grants its vote again when the same candidate repeats its request (pitfall 7)")
     func repeatedRequest() {
         var cluster = threePeers()
         cluster.powerOff(1)
@@ -132,7 +132,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("8: one of five peers is not a majority, even if it can reach no other")
+    @Test("one of five peers does not elect itself when it can reach no other peer (pitfall 8)")
     func loneliness() {
         var cluster = fivePeers()
         for peer in 2...4 { cluster.kill(peer) }
@@ -150,7 +150,9 @@ struct VoteStories {
                 """)
     }
 
-    @Test("9: a peer with a new disk does not vote until all others have reported their terms")
+    @Test(
+        "a peer with a new disk does not vote until all other peers have reported their terms (pitfall 9)"
+    )
     func newDisk() {
         var cluster = threePeers()
         cluster.isolate(2)
@@ -173,7 +175,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("22: a pre-vote request does not change the receiver's term, vote or leader")
+    @Test("a pre-vote request does not change the receiver's term, vote or leader (pitfall 22)")
     func preVoteChangesNothing() {
         var cluster = threePeers()
         cluster.isolate(3)
@@ -185,7 +187,7 @@ struct VoteStories {
         #expect(cluster.node(3).leader == before.leader)
     }
 
-    @Test("a follower with a new disk gets the whole log again, several entries a heartbeat")
+    @Test("a follower with a new disk gets the whole log again, at several entries per heartbeat")
     func newDiskIsFilled() {
         var cluster = threePeers()
         for _ in 0..<60 { cluster.propose(at: 1) }

@@ -3,7 +3,7 @@ import Raft
 import RaftWire
 import Testing
 
-/// A network with only this kind of fault, at maximum strength.
+/// Returns a network that has only the given kind of fault, at maximum strength.
 private func network(_ kind: FaultKind? = nil, severed: Int = 0) -> SimulatedNetwork {
     var settings = Settings(peers: 5, seed: 1)
     settings.latency = 100...200
@@ -35,7 +35,7 @@ struct NetworkTests {
         #expect(arrivals.allSatisfy { $0.count == 1 && latency.contains($0[0]) })
     }
 
-    @Test("at maximum strength, a third of the datagrams are lost until the network is healed")
+    @Test("the strongest loss fault drops a third of the datagrams until the network is healed")
     func loss() {
         var network = network(.loss)
         let lost = network.arrivals().count(where: \.isEmpty)
@@ -46,7 +46,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "a third of the datagrams are delayed or duplicated, and the rest are unaffected",
+        "the delay, reordering and duplication faults each affect a third of the datagrams",
         arguments: [FaultKind.delay, .reordering, .duplication])
     func late(kind: FaultKind) {
         var network = network(kind)
@@ -55,7 +55,7 @@ struct NetworkTests {
             kind == .duplication ? $0.count == 2 : $0[0] > latency.upperBound
         }
         #expect((900...1_100).contains(struck))
-        #expect(arrivals.allSatisfy { $0[0] >= latency.lowerBound }, "none is early")
+        #expect(arrivals.allSatisfy { $0[0] >= latency.lowerBound }, "no datagram arrives early")
         #expect(arrivals.allSatisfy { $0.count == 1 } == (kind != .duplication))
     }
 
@@ -90,10 +90,10 @@ struct NetworkTests {
         let gone = flapping.arrivals(at: down)
         #expect(up.allSatisfy { $0.count == 1 })
         #expect(gone.allSatisfy { $0.isEmpty })
-        #expect(flapping[1, 0].isOpen(at: down), "the way back is another link")
+        #expect(flapping[1, 0].isOpen(at: down), "the reverse direction is a separate link")
     }
 
-    @Test("a link that is healed keeps the order of its datagrams")
+    @Test("a healed link delivers datagrams in the order in which they were sent")
     func order() {
         var network = network()
         func isOrdered(_ arrivals: [[TrueTime]]) -> Bool {
@@ -107,7 +107,9 @@ struct NetworkTests {
         #expect(healed.allSatisfy { latency.contains($0[0]) })
     }
 
-    @Test("severed links survive healing, but a majority stays fully connected")
+    @Test(
+        "permanently severed links stay cut when the network heals, but a majority remains fully connected"
+    )
     func severed() {
         var network = network(severed: 100)
         network.heal()
@@ -128,7 +130,7 @@ struct NetworkTests {
 
 @Suite("The simulated machines")
 struct MachineTests {
-    @Test("an interrupted write leaves nothing, only the state, or everything")
+    @Test("an interrupted disk write saves nothing, only the term and vote, or everything")
     func tornWrite() {
         let state = DurableState(term: Term(1), vote: nil, votingRights: .unlimited)
         let entry = LogEntry(term: Term(1), index: LogIndex(1), command: [1])
@@ -146,7 +148,9 @@ struct MachineTests {
         #expect(disks[2].log == Log([entry]))
     }
 
-    @Test("a reply may be sent only once its state is on disk, but a vote request at any time")
+    @Test(
+        "a reply may be sent only after the sender's state is on disk, but a vote request may be sent before"
+    )
     func saved() {
         var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
         cluster.reachSteadyState()
@@ -163,7 +167,9 @@ struct MachineTests {
         #expect(after == [false, true, false])
     }
 
-    @Test("a clock stays continuous when its rate changes, and readings map back to true time")
+    @Test(
+        "a simulated clock does not jump when its drift changes, and its readings map back to true time"
+    )
     func drift() {
         var clock = SimulatedClock(reading: 1_000, partsPerMillion: 4_000)
         clock.setDrift(to: -4_000, at: TrueTime(microseconds: 1_000_000))
@@ -174,11 +180,15 @@ struct MachineTests {
             let instant = Instant(microseconds: microseconds)
             let time = clock.time(of: instant)
             #expect(clock.instant(at: time) >= instant)
-            #expect(clock.instant(at: time + -1) < instant, "it is the first such moment")
+            #expect(
+                clock.instant(at: time + -1) < instant,
+                "the clock had not reached the instant before")
         }
     }
 
-    @Test("events run in time order, and ties run in the order they were scheduled")
+    @Test(
+        "events run in time order, and simultaneous events run in the order in which they were scheduled"
+    )
     func queue() {
         var queue = EventQueue<Int>()
         var generator = SeededGenerator(seed: 3)
@@ -194,7 +204,7 @@ struct MachineTests {
 
 @Suite("The simulated processes")
 struct ProcessTests {
-    @Test("a host refuses datagrams for a dead process, but not when it is powered off")
+    @Test("a simulated host refuses datagrams for a dead process, unless the host is powered off")
     func refusals() {
         for isHostUp in [true, false] {
             var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
@@ -206,7 +216,7 @@ struct ProcessTests {
         }
     }
 
-    @Test("a dead process's unflushed data survives at random")
+    @Test("data that a killed process had not flushed survives in some runs and not in others")
     func death() {
         let terms = (UInt64(0)..<20).map { seed in
             var story = ScriptedCluster(timeouts: [300, 400, 500], isNew: true, seed: seed)
@@ -218,7 +228,7 @@ struct ProcessTests {
         #expect(Set(terms).count > 1, "\(terms)")
     }
 
-    @Test("an undrained peer campaigns before the undrain is on disk")
+    @Test("a peer that is undrained starts an election before the undrain has been saved to disk")
     func undrained() {
         var settings = Settings(peers: 1, seed: 1)
         settings.hasStateMachine = false
@@ -237,7 +247,7 @@ struct ProcessTests {
         #expect(cluster.violations == [])
     }
 
-    @Test("a healed cluster that elects no leader violates liveness")
+    @Test("the simulator reports a liveness violation if a healed cluster elects no leader")
     func nobody() {
         var settings = Settings(peers: 3, seed: 1)
         settings.mix[.priority] = 1

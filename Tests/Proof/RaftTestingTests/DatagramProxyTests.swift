@@ -4,9 +4,9 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("The network between real processes")
+@Suite("The proxy that forwards datagrams between real processes")
 struct DatagramProxyTests {
-    /// Two sockets in the place of two peers, and the proxy between them.
+    /// Two sockets that stand in for two peers, and the proxy between them.
     private struct Stage: ~Copyable {
         let one: UDPSocket, two: UDPSocket
         let proxy: DatagramProxy
@@ -44,7 +44,8 @@ struct DatagramProxyTests {
                 Poll.wait(for: proxy.descriptors, until: .now + .milliseconds(100)))
         }
 
-        /// The next datagram that reaches the second peer within `duration` microseconds.
+        /// Returns the next datagram that reaches the second peer within `duration`, or `nil` if
+        /// none does.
         borrowing func arrival(within duration: Duration) throws -> RaftPOSIX.Datagram? {
             let end = Instant.now + duration
             while Instant.now < end {
@@ -57,52 +58,54 @@ struct DatagramProxyTests {
         }
     }
 
-    @Test("a datagram is recorded, and arrives from the address that its receiver expects")
+    @Test(
+        "the proxy records a datagram, and forwards it from the address that the receiver expects")
     func forwards() throws {
-        let stage = try Stage()
-        try stage.send(term: 3)
-        let arrived = try #require(try stage.arrival(within: .seconds(5)))
-        #expect(arrived.bytes == (try stage.bytes(term: 3)))
-        #expect(arrived.source == stage.proxy.addresses(seenBy: NodeID(2))[0])
-        let captured = stage.proxy.takeCaptured()
+        let fixture = try Stage()
+        try fixture.send(term: 3)
+        let arrived = try #require(try fixture.arrival(within: .seconds(5)))
+        #expect(arrived.bytes == (try fixture.bytes(term: 3)))
+        #expect(arrived.source == fixture.proxy.addresses(seenBy: NodeID(2))[0])
+        let captured = fixture.proxy.takeCaptured()
         #expect(captured.map(\.message) == [.probe(Probe(term: Term(3)))])
         #expect(captured.map(\.route) == [Stage.way])
         #expect(captured.map(\.isForwarded) == [true])
-        #expect(stage.proxy.takeCaptured() == [])
+        #expect(fixture.proxy.takeCaptured() == [])
     }
 
-    @Test("a datagram on a cut route does not arrive, and is recorded as lost")
+    @Test("the proxy drops a datagram on a cut route, and records it as lost")
     func cut() throws {
-        let stage = try Stage()
-        stage.proxy.isolate([NodeID(2)])
-        try stage.send(term: 3)
-        #expect(try stage.arrival(within: .milliseconds(20)) == nil)
-        #expect(stage.proxy.captured.map(\.isForwarded) == [false])
-        #expect(stage.proxy.captured.map(\.bytes) == [try stage.bytes(term: 3)])
-        stage.proxy.isolate([])
-        try stage.send(term: 4)
-        #expect(try stage.arrival(within: .seconds(5))?.bytes == stage.bytes(term: 4))
+        let fixture = try Stage()
+        fixture.proxy.isolate([NodeID(2)])
+        try fixture.send(term: 3)
+        #expect(try fixture.arrival(within: .milliseconds(20)) == nil)
+        #expect(fixture.proxy.captured.map(\.isForwarded) == [false])
+        #expect(fixture.proxy.captured.map(\.bytes) == [try fixture.bytes(term: 3)])
+        fixture.proxy.isolate([])
+        try fixture.send(term: 4)
+        #expect(try fixture.arrival(within: .seconds(5))?.bytes == fixture.bytes(term: 4))
     }
 
-    @Test("a delayed datagram does not arrive early")
+    @Test("the proxy holds a datagram back for the configured delay")
     func delay() throws {
-        let stage = try Stage()
+        let fixture = try Stage()
         let duration = Duration.milliseconds(30)
-        stage.proxy[Stage.way] = LinkQuality(delay: duration...duration)
+        fixture.proxy[Stage.way] = LinkQuality(delay: duration...duration)
         let began = Instant.now
-        try stage.send(term: 3)
-        #expect(stage.proxy.nextDeliveryTime.map { $0 >= began + .milliseconds(30) } == true)
-        #expect(try stage.arrival(within: .seconds(5)) != nil)
+        try fixture.send(term: 3)
+        #expect(fixture.proxy.nextDeliveryTime.map { $0 >= began + .milliseconds(30) } == true)
+        #expect(try fixture.arrival(within: .seconds(5)) != nil)
         #expect(Instant.now >= began + .milliseconds(30))
     }
 
-    @Test("a datagram from a stranger is not forwarded")
+    @Test("the proxy does not forward a datagram from an unknown address")
     func strangers() throws {
-        let stage = try Stage()
-        let stranger = try UDPSocket(boundTo: stage.one.localAddress.withPort(0))
-        _ = stranger.send(try stage.bytes(term: 3), to: stage.proxy.addresses(seenBy: NodeID(1))[1])
-        try stage.serve()
-        #expect(try stage.arrival(within: .milliseconds(20)) == nil)
-        #expect(stage.proxy.captured == [])
+        let fixture = try Stage()
+        let unknown = try UDPSocket(boundTo: fixture.one.localAddress.withPort(0))
+        _ = unknown.send(
+            try fixture.bytes(term: 3), to: fixture.proxy.addresses(seenBy: NodeID(1))[1])
+        try fixture.serve()
+        #expect(try fixture.arrival(within: .milliseconds(20)) == nil)
+        #expect(fixture.proxy.captured == [])
     }
 }

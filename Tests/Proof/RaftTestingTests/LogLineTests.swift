@@ -3,9 +3,9 @@ import Testing
 
 @testable import RaftTesting
 
-@Suite("What a peer has logged")
+@Suite("Parsing a peer's JSON log")
 struct LogLineTests {
-    @Test("a line has an event, text and number fields, and a message")
+    @Test("a JSON log line is parsed into its event, level, message and typed fields")
     func fields() throws {
         let text =
             #"{"time":"t","level":"warning","event":"peerSilent","cluster":"c","peer":1,"other":2,"#
@@ -23,6 +23,7 @@ struct LogLineTests {
     }
 
     @Test(
-        "a command's output is not parsed as a log line", arguments: ["", "run 4", "{", "[]", "7"])
+        "output that is not a JSON object is not parsed as a log line",
+        arguments: ["", "run 4", "{", "[]", "7"])
     func others(text: String) { #expect(JSONLogLine(text.utf8) == nil) }
 }

@@ -1,9 +1,11 @@
 import RaftTesting
 import Testing
 
-@Suite("Running a program to its end")
+@Suite("Running a program to completion")
 struct ProgramRunTests {
-    @Test("a program can write more to standard error than a pipe holds")
+    @Test(
+        "ProgramRun captures all of a program's standard error, even if it exceeds the pipe's capacity"
+    )
     func longError() throws {
         let run = try ProgramRun("/bin/sh", ["-c", "head -c 200000 /dev/zero >&2; echo done"])
         #expect(run.output == "done\n")

@@ -7,13 +7,13 @@ struct StatisticsTests {
     private static let hundred = DurationSample((1...100).shuffled().map { .milliseconds($0) })
 
     @Test(
-        "the nth percentile is the shortest duration that n percent do not exceed",
+        "the nth percentile is the shortest duration that n percent of the samples do not exceed",
         arguments: [(1, 1), (50, 50), (90, 90), (99, 99), (100, 100)])
     func percentiles(percent: Int, milliseconds: Int) {
         #expect(Self.hundred.percentile(percent) == .milliseconds(milliseconds))
     }
 
-    @Test("a percentile of a few spans is always one of them")
+    @Test("a percentile of a small sample is always one of the sampled durations")
     func fewSpans() {
         let sample = DurationSample([.milliseconds(30), .milliseconds(10), .milliseconds(20)])
         #expect(sample.median == .milliseconds(20))
@@ -24,7 +24,9 @@ struct StatisticsTests {
         #expect(sample.maximum == .milliseconds(30))
     }
 
-    @Test("a histogram uses the narrowest rows that fit: 1, 2 or 5 times a power of ten")
+    @Test(
+        "a histogram uses the narrowest bucket width that fits and is 1, 2 or 5 times a power of ten"
+    )
     func rows() {
         let histogram = Histogram(Self.hundred, rows: 12)
         #expect(histogram.width == .milliseconds(10))
@@ -33,7 +35,7 @@ struct StatisticsTests {
         #expect(Histogram(Self.hundred, rows: 10).width == .milliseconds(20))
     }
 
-    @Test("a histogram begins at the row of the shortest span")
+    @Test("a histogram begins at the bucket that holds the shortest duration")
     func start() {
         let histogram = Histogram(
             DurationSample([.microseconds(1_234), .microseconds(1_236)]), rows: 2)
@@ -42,22 +44,24 @@ struct StatisticsTests {
         #expect(histogram.counts == [1, 1])
     }
 
-    @Test("spans that are all the same have one row")
+    @Test("a histogram of identical durations has a single bucket")
     func oneRow() {
         #expect(Histogram(DurationSample([.milliseconds(5), .milliseconds(5)])).counts == [2])
         #expect(Histogram(DurationSample([.zero])).counts == [1])
     }
 
-    @Test("the longest bar fills the width, and a row with one duration is still visible")
+    @Test(
+        "a histogram's longest bar fills the width, and a bucket with a single sample is still visible"
+    )
     func bars() {
-        let spans = [Duration](repeating: .milliseconds(10), count: 999) + [.milliseconds(12)]
-        let lines = Histogram(DurationSample(spans), rows: 3).lines(columns: 34)
+        let durations = [Duration](repeating: .milliseconds(10), count: 999) + [.milliseconds(12)]
+        let lines = Histogram(DurationSample(durations), rows: 3).lines(columns: 34)
         #expect(lines[0] == "      10.0 ms  ██████████ 999")
         #expect(lines.last == "      12.0 ms  █ 1")
     }
 
     @Test(
-        "milliseconds have one digit after the point, rounded",
+        "a duration is printed in milliseconds, rounded to one decimal place",
         arguments: [(0, "0.0"), (49, "0.0"), (50, "0.1"), (61_349, "61.3"), (1_000_000, "1000.0")])
     func milliseconds(microseconds: Int, text: String) {
         #expect(Duration.microseconds(microseconds).inMilliseconds == text)

@@ -3,7 +3,7 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("Checking the history of real processes")
+@Suite("Checking the traffic between real processes")
 struct TrafficCheckerTests {
     private let one = NodeID(1)
     private let two = NodeID(2)
@@ -38,7 +38,9 @@ struct TrafficCheckerTests {
         traffic.record(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
         traffic.record(report(of: two, 3, vote: two, leads: true), requestedAt: instant(2))
         traffic.record(report(of: two, 3, vote: two, leads: true), requestedAt: instant(3))
-        #expect(traffic.violations == ["two leaders in term 3: peers 1 and 2"], "said once")
+        #expect(
+            traffic.violations == ["two leaders in term 3: peers 1 and 2"],
+            "the violation is reported only once")
         #expect(traffic.voteCount == 2)
         #expect(traffic.leaderCount == 1)
         #expect(traffic.lastTerm == Term(3))
@@ -59,7 +61,9 @@ struct TrafficCheckerTests {
             traffic.violations == ["peer 1 votes twice in term 2: for peer 2 and for peer 1"])
     }
 
-    @Test("a missing vote is a violation only if the peer was asked after the vote was seen")
+    @Test(
+        "a status report that lacks a vote is a violation only if it was requested after the vote was seen"
+    )
     func forgottenVote() {
         var traffic = TrafficChecker()
         let granted = RequestVote.Reply(term: Term(2), isGranted: true)
@@ -71,12 +75,12 @@ struct TrafficCheckerTests {
         #expect(traffic.violations == ["peer 1 forgot its vote for 2 in term 2"])
     }
 
-    @Test("a term that goes down is a violation, except on a wiped peer or in a probe")
+    @Test("a decreasing term is a violation, except on a wiped peer or in a probe")
     func terms() {
         var traffic = TrafficChecker()
-        let question = Message.probe(Probe(term: Term(1)))
+        let probe = Message.probe(Probe(term: Term(1)))
         traffic.record(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
-        traffic.record(datagram(question, from: one, to: two, at: 2))
+        traffic.record(datagram(probe, from: one, to: two, at: 2))
         traffic.record(report(of: one, 5), requestedAt: instant(2))
         #expect(traffic.violations == [])
         traffic.peersWithWipedDisks = [two]

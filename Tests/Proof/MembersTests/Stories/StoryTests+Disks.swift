@@ -5,9 +5,11 @@ import Testing
 
 @testable import RaftSimulation
 
-// Disks and machines.
+// Tests that wipe, restore and replace disks and machines.
 extension StoryTests {
-    @Test("an emptied peer votes again within 0.5 s, even while another of five is down")
+    @Test(
+        "a peer with a wiped disk may vote again within 0.5 s, even while another of the five peers is down"
+    )
     func emptied() throws {
         try begin(five, isWriting: false)
         world.crash(follower)
@@ -18,7 +20,9 @@ extension StoryTests {
         #expect(world.starts == 1)
     }
 
-    @Test("a replaced machine that returns, beside a peer with the old file, elects nobody")
+    @Test(
+        "a replaced machine that returns is not elected, even by a peer that has the old cluster file"
+    )
     func twin() throws {
         try begin(three)
         let moved = three.merging([3: 13]) { $1 }
@@ -41,7 +45,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a lost disk of two peers, and two peers that become one, need no operator and lose nothing"
+        "a cluster of two survives a lost disk and shrinks to one peer without an operator or data loss"
     )
     func lossless() throws {
         try begin(file(1...2))
@@ -54,11 +58,13 @@ extension StoryTests {
         change(to: one)
         try settle(on: one)
         expectWrites()
-        // The silent peer may have gone on alone.
+        // The term jumps, because the unreachable peer may have continued alone.
         #expect(world[1].directory.state.term > Term(1_000_000))
     }
 
-    @Test("two emptied disks of three get the store of the third, under a much higher token")
+    @Test(
+        "if two of three disks are wiped, the cluster recovers from the third disk in a much higher term"
+    )
     func twoEmptied() throws {
         try begin(three)
         world.isWriting = false
@@ -70,7 +76,9 @@ extension StoryTests {
         #expect(world[1].directory.state.term > Term(1_000_000))
     }
 
-    @Test("new machines at new addresses do not recover by themselves beside the old majority")
+    @Test(
+        "new machines at new addresses do not start a recovery while the old majority is still running"
+    )
     func majorityReplaced() throws {
         try begin(three)
         let moved = [1: 1, 2: 12, 3: 13]
@@ -80,7 +88,9 @@ extension StoryTests {
         #expect(world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] })
     }
 
-    @Test("a backup from the time when a peer was alone undoes neither members nor commands")
+    @Test(
+        "restoring a backup from when a peer was the only member undoes no membership change and no write"
+    )
     func restoredSoleMember() throws {
         try begin(one)
         let backup = world[1].directory
@@ -96,20 +106,25 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("two peers swap their addresses, and swap them back")
+    @Test(
+        "the cluster settles after two peers swap their addresses, and again after they swap back")
     func swap() throws {
         try begin(three)
         let first = world[1]
         let second = world[2]
         for file in [[1: 2, 2: 1, 3: 3], three] {
             for machine in [first, second] { world.crash(machine) }
-            (first.host, second.host) = (second.host, first.host)
+            let firstHost = first.host
+            first.host = second.host
+            second.host = firstHost
             change(to: file)
             try settle(on: file)
         }
     }
 
-    @Test("a newcomer with the directory of an earlier cluster does not stop this one")
+    @Test(
+        "a new peer that still has the data of an earlier cluster does not disturb the current cluster"
+    )
     func staleNewcomer() throws {
         try begin(five)
         for id in 1...5 { if id == 4 { world.crash(world[id]) } else { world.wipe(world[id]) } }
@@ -124,7 +139,9 @@ extension StoryTests {
         #expect(state(world.leader?.host ?? 1)?.peersWithOtherClusterID == [NodeID(4)])
     }
 
-    @Test("a replaced machine that returns does not take the place of its silent successor")
+    @Test(
+        "a replaced machine that returns does not become a member while its replacement is unreachable"
+    )
     func twinOfSilentPeer() throws {
         try begin(three)
         let moved = three.merging([3: 13]) { $1 }
@@ -140,7 +157,7 @@ extension StoryTests {
         try settle(on: moved)
     }
 
-    @Test("an emptied machine at the address that its peer has left gets no vote")
+    @Test("a wiped machine at a peer's former address does not become a voting member")
     func emptiedAtOldAddress() throws {
         try begin(three)
         let moved = three.merging([3: 13]) { $1 }
@@ -158,16 +175,16 @@ extension StoryTests {
     }
 
     @Test(
-        "a late datagram of a replaced disk hides its member only for a moment",
+        "a late datagram from a member's previous disk makes a follower exclude that member only briefly",
         arguments: [nil, "a bit has flipped"])
     func lateDatagram(logDamage: String?) throws {
         try begin(three)
         let followers = world.running.filter { !$0.isLeader }
-        let hearer = followers[0]
+        let receiver = followers[0]
         let swapped = followers[1]
         var late: [UInt8] = []
         world.drops = { from, to, bytes in
-            if from == swapped.host, to == hearer.host { late = bytes }
+            if from == swapped.host, to == receiver.host { late = bytes }
             return false
         }
         world.crash(swapped)
@@ -178,22 +195,24 @@ extension StoryTests {
         world.start(swapped)
         world.run(for: .seconds(1))
         try settle(on: three)
-        world.crash(hearer)
-        world.start(hearer, logDamage: logDamage)
-        // A damaged peer is still waiting then; any other has had all its answers.
+        world.crash(receiver)
+        world.start(receiver, logDamage: logDamage)
+        // A peer with a damaged log is still waiting for replies when the late datagram arrives.
+        // Any other peer has received all its replies by then.
         if logDamage == nil { world.run(for: .seconds(3)) }
-        world.deliver(late, from: swapped.host, to: hearer)
+        world.deliver(late, from: swapped.host, to: receiver)
         let answers = world.now + .milliseconds(50)
         world.drops = { [world] from, _, _ in from == swapped.host && world.now < answers }
-        try #require(hearer.node?.membership.vacancies == [NodeID(swapped.id)])
+        try #require(receiver.node?.membership.vacancies == [NodeID(swapped.id)])
         world.run(for: .seconds(2))
-        #expect(hearer.node?.membership.vacancies == [])
-        #expect(hearer.logged("logReplaced") == (logDamage != nil))
+        #expect(receiver.node?.membership.vacancies == [])
+        #expect(receiver.logged("logReplaced") == (logDamage != nil))
     }
 
-    /// Replaces the machine of peer 5, and stops its successor.
+    /// Replaces the machine of peer 5, and then stops the new machine.
     ///
-    /// The old machine then talks to peer 1, which has the old file, in a later term.
+    /// The old machine returns, and talks in a later term to peer 1, which has the old cluster
+    /// file.
     private func bringBackReplacedMachine(hasKeys: Bool) throws {
         try begin(five, hasKeys: hasKeys)
         let moved = five.merging([5: 11]) { $1 }
@@ -207,7 +226,9 @@ extension StoryTests {
         world.run(for: .seconds(2))
     }
 
-    @Test("the answers of a replaced machine do not make its successor doubt its disk")
+    @Test(
+        "replies from a replaced machine do not make its replacement believe that its disk was rolled back"
+    )
     func answersOfTwin() throws {
         try bringBackReplacedMachine(hasKeys: false)
         world.start(world[11])
@@ -215,7 +236,9 @@ extension StoryTests {
         #expect(!world[11].logged("rolledBack"))
     }
 
-    @Test("a member gets its challenge, although the machine that it has replaced keeps talking")
+    @Test(
+        "a new machine gets an authentication challenge even while the machine that it replaced keeps sending"
+    )
     func challengeBesideTwin() throws {
         try bringBackReplacedMachine(hasKeys: true)
         var challenged: Set<Int> = []
@@ -228,7 +251,9 @@ extension StoryTests {
         #expect(challenged.contains(11))
     }
 
-    @Test("a peer whose file had a wrong address for a leaving member asks at the record's")
+    @Test(
+        "a follower whose cluster file had a wrong address for a leaving leader uses the recorded address"
+    )
     func wrongAddressOfLeaver() throws {
         try begin(three)
         let follower = follower

@@ -5,10 +5,10 @@ import Testing
 
 @testable import RaftSimulation
 
-// Founding.
+// Tests of when peers with empty disks bootstrap a cluster, and of its first membership record.
 extension StoryTests {
     @Test(
-        "newcomers found no cluster while a member with the old file answers",
+        "new peers do not bootstrap a cluster while a member with the old cluster file answers them",
         arguments: [false, true])
     func newcomersFirst(hasKeys: Bool) throws {
         try begin(one, hasKeys: hasKeys)
@@ -21,7 +21,9 @@ extension StoryTests {
         #expect(world.starts == 1)
     }
 
-    @Test("newcomers found no cluster while a member of an earlier version answers")
+    @Test(
+        "new peers do not bootstrap a cluster while a member that runs an earlier version answers them"
+    )
     func newcomersBeforeUpgrade() throws {
         world.install(one, on: 1).isEarlierVersion = true
         world.start([1], with: one)
@@ -36,7 +38,9 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("founders without a command join the older history when they meet it")
+    @Test(
+        "peers that bootstrapped a second cluster but stored nothing join the older cluster when it returns"
+    )
     func foundersJoin() throws {
         try begin(one)
         world.crash(world[1])
@@ -49,7 +53,7 @@ extension StoryTests {
     }
 
     @Test(
-        "founders with commands stop when they meet an older history, and nothing is overwritten",
+        "a second cluster that has stored data stops and keeps its log when the older cluster returns",
         arguments: [(false, false), (true, false), (false, true)])
     func foundersYield(wasEarlierVersion: Bool, hasOldFile: Bool) throws {
         world.install(one, on: 1).isEarlierVersion = wasEarlierVersion
@@ -73,7 +77,7 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("a cluster stays fixed until its last peer is upgraded, and then records its members")
+    @Test("a cluster writes its first membership record only after its last peer has been upgraded")
     func upgrade() throws {
         for id in 1...3 { world.install(three, on: id).isEarlierVersion = true }
         world.start(1...3, with: three)
@@ -89,7 +93,7 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("a cluster whose disks have no room for its first record still fails over")
+    @Test("a cluster still fails over if its disks have no room for the first membership record")
     func fullDisks() throws {
         for id in 1...3 { world.install(three, on: id).isFull = true }
         world.start(1...3, with: three)
@@ -105,13 +109,16 @@ extension StoryTests {
         try settle(on: three)
     }
 
-    @Test("a peer that missed the first record elects nobody with an emptied one")
+    @Test(
+        "a peer that missed the first membership record cannot elect a leader together with a wiped peer"
+    )
     func missedFirstRecord() throws {
         world.drops = { _, to, bytes in to == 3 && bytes.contains(text: "SetMembers") }
         world.start(1...3, with: three)
         expectWrites()
         world.run(for: .seconds(1))
-        try #require(world[1].record != nil && world[3].record == nil)
+        try #require(world[1].record != nil)
+        try #require(world[3].record == nil)
         world.island = [1]
         world.wipe(world[2])
         world.start(world[2])

@@ -5,9 +5,11 @@ import Testing
 
 @testable import RaftSimulation
 
-// Growing and shrinking.
+// Tests that add, remove and move peers.
 extension StoryTests {
-    @Test("three peers become five within 4 s, and the work runs on", arguments: [false, true])
+    @Test(
+        "a cluster grows from three peers to five within 4 s, without restarting the service",
+        arguments: [false, true])
     func grow(hasKeys: Bool) throws {
         try begin(three, hasKeys: hasKeys)
         change(to: five)
@@ -15,7 +17,9 @@ extension StoryTests {
         #expect(world.starts == 1)
     }
 
-    @Test("a follower that first answers its leader after seconds ends the fixed mode then")
+    @Test(
+        "the first membership record is written even if a follower takes seconds to first answer the leader"
+    )
     func lateAnswer() throws {
         world.drops = { from, to, bytes in
             to == (from == 3 ? 2 : 3)
@@ -23,12 +27,14 @@ extension StoryTests {
         }
         world.start(1...3, with: three)
         world.run(for: .seconds(5))
-        try #require(world.leader != nil && world.machines.allSatisfy { $0.record == nil })
+        try #require(world.leader != nil)
+        try #require(world.machines.allSatisfy { $0.record == nil })
         world.drops = { _, _, _ in false }
         try settle(on: three)
     }
 
-    @Test("a cluster that only elects changes its members without writing an entry")
+    @Test(
+        "a cluster that is used only for elections changes its members without writing a log entry")
     func noEntries() throws {
         try begin(three, isWriting: false)
         change(to: file(2...5))
@@ -36,7 +42,9 @@ extension StoryTests {
         #expect(world.machines.allSatisfy { $0.directory.log.last == .zero })
     }
 
-    @Test("a leader that leaves hands over once, is told so, and returns later with its data")
+    @Test(
+        "a leader that is removed hands over once, logs its removal, and can rejoin later with its old disk"
+    )
     func leave() throws {
         try begin(five)
         let leaver = try #require(world.leader)
@@ -53,7 +61,9 @@ extension StoryTests {
         #expect(world[1].record?[NodeID(leaver.id)]?.disk == disk)
     }
 
-    @Test("the leader's file alone changes nothing, and the leader says what it waits for")
+    @Test(
+        "the leader adds no peers until a majority has the new cluster file, and logs why it is waiting"
+    )
     func filesVote() throws {
         try begin(three)
         let leader = try #require(world.leader)
@@ -68,7 +78,7 @@ extension StoryTests {
     }
 
     @Test(
-        "under a long timeout, a new peer that keeps crashing is added only once it stays",
+        "with a long election timeout, a new peer that keeps crashing is added only once it stays up",
         arguments: [1_200, 2_500])
     func crashingNewcomer(millisecondsDown: Int) throws {
         let two = file(1...2)
@@ -90,7 +100,9 @@ extension StoryTests {
         try settle(on: two)
     }
 
-    @Test("an only member leads as soon as it has listened for the other peers of its file")
+    @Test(
+        "a sole member whose cluster file lists other peers listens for those peers before it leads"
+    )
     func onlyMemberLeadsAfterListening() throws {
         try begin(one, isWriting: false)
         world.crash(world[1])
@@ -102,7 +114,7 @@ extension StoryTests {
         #expect(world[1].isWorking)
     }
 
-    @Test("a peer that never answers is not added")
+    @Test("the leader does not change the members while one of the new peers does not answer")
     func absent() throws {
         try begin(three)
         for machine in world.machines { world.reload(machine, with: five) }
@@ -112,7 +124,9 @@ extension StoryTests {
         #expect(world.leader?.record?.ids.count == 3)
     }
 
-    @Test("a file without a member, or with only witnesses, is refused")
+    @Test(
+        "a peer refuses a cluster file that keeps none of the members, or gives every peer priority 0"
+    )
     func wrongFiles() throws {
         try begin(three)
         world.reload(world[1], with: file(4...6))
@@ -125,7 +139,7 @@ extension StoryTests {
         #expect(world.starts == 1)
     }
 
-    @Test("a leader that a reload makes a witness hands over")
+    @Test("a leader hands over when a reloaded cluster file gives it priority 0")
     func witness() throws {
         try begin(three)
         let old = try #require(world.leader)
@@ -134,7 +148,9 @@ extension StoryTests {
         #expect(world.run { world.starts == 2 && !old.isWorking })
     }
 
-    @Test("a peer moves after the others have reloaded, and the work runs on")
+    @Test(
+        "the service keeps running if a peer moves to its new address only after the cluster files changed"
+    )
     func move() throws {
         try begin(three)
         let mover = follower

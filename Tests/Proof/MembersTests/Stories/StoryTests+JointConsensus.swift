@@ -5,10 +5,10 @@ import Testing
 
 @testable import RaftSimulation
 
-// The joint consensus.
+// Tests of the joint consensus, in which both the old and the new members must agree.
 extension StoryTests {
     @Test(
-        "the leader and the newcomers cannot go on without the old majority, nor the reverse (Figure 10)",
+        "during a joint consensus, the leader needs majorities of both the old and new members (Figure 10)",
         arguments: [[2, 3], [3, 4, 5]])
     func twoMajorities(cutOff: Set<Int>) throws {
         try begin(three)
@@ -28,7 +28,9 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("a peer with an old record gets no vote, even from a majority of its old members")
+    @Test(
+        "a peer with an outdated membership record is not elected, even by a majority of the old members"
+    )
     func oldRecord() throws {
         try begin(three, isWriting: false)
         world.drops = { _, to, bytes in to == 3 && bytes.contains(text: "SetMembers") }
@@ -39,10 +41,13 @@ extension StoryTests {
         #expect(world.running.filter(\.isLeader).map(\.id) == [1])
     }
 
+    /// What the new members have not received: the joint record, log entries, or a later round of
+    /// heartbeats.
     enum Lack: CaseIterable { case record, entries, laterRound }
 
     @Test(
-        "a joint consensus lasts while the new majority lacks something", arguments: Lack.allCases)
+        "a joint consensus does not end until a majority of the new members has caught up",
+        arguments: Lack.allCases)
     func carried(lack: Lack) throws {
         try begin(three, isWriting: false)
         let next = file([1, 4, 5])
@@ -65,7 +70,9 @@ extension StoryTests {
         try settle(on: next)
     }
 
-    @Test("a new leader writes its predecessor's joint record again before it ends it")
+    @Test(
+        "a new leader rewrites an inherited joint membership record in its own term before ending the change"
+    )
     func restamp() throws {
         try begin(three)
         change(to: five)

@@ -5,9 +5,11 @@ import Testing
 
 @testable import RaftSimulation
 
-// A majority that is well has a leader.
+// Tests that a healthy majority always has a leader.
 extension StoryTests {
-    @Test("if all peers are drained at once, the service goes on", arguments: [2, 3])
+    @Test(
+        "the service keeps running on the leader if all peers are drained at once",
+        arguments: [2, 3])
     func allDrained(peers: Int) throws {
         try begin(file(1...peers), isWriting: false)
         try lead(by: 1)
@@ -19,14 +21,16 @@ extension StoryTests {
         #expect(world.run { world.working.map(\.id) == [2] }, "\(world.story)")
     }
 
-    @Test("a leader that leaves keeps serving while the peers that stay cannot save its log")
+    @Test(
+        "a leader that is being removed keeps running the service while the remaining peers' disks stall"
+    )
     func leavingBesideStalledDisks() throws {
         try begin(three)
         try lead(by: 1)
         world.run(for: .seconds(1))
         change(to: file(2...3))
         try #require(world.run { world[1].record?.phase == .joint }, "\(world.story)")
-        // The followers become willing only after their disks have stalled.
+        // The cooldown keeps the followers from taking over before their disks have stalled.
         let cooldown = ServerInput.event(.electionCooldown(for: .seconds(2)))
         for id in 2...3 { world.cluster.handle(cooldown, at: world[id].index) }
         world.run(for: .seconds(1))
@@ -38,7 +42,9 @@ extension StoryTests {
         try settle(on: file(2...3))
     }
 
-    @Test("a change to a drained peer does not begin, so the previous file undoes it")
+    @Test(
+        "a change that would keep only a drained peer does not start, so the old cluster file can cancel it"
+    )
     func noWayBack() throws {
         try begin(three)
         try lead(by: 1)
@@ -55,7 +61,9 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("a leaving peer stands if all peers that stay are drained, and the leader has restarted")
+    @Test(
+        "writes resume if the leader restarts during a membership change whose new members are all drained"
+    )
     func leavingPeerAsLastResort() throws {
         try begin(three)
         try lead(by: 1)
@@ -69,7 +77,8 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("a follower refuses a file that gives another follower's address to a different id")
+    @Test(
+        "a follower refuses a cluster file that gives another follower's address to a different id")
     func shiftedFollower() throws {
         try begin(three)
         try lead(by: 2)
@@ -81,7 +90,9 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("an only member that restarts as a witness of the new file still leads the change")
+    @Test(
+        "a sole member that restarts with priority 0 still adds the new peers, and then one of them leads"
+    )
     func onlyWitnessLeft() throws {
         try begin(one)
         world.crash(world[1])
@@ -91,7 +102,9 @@ extension StoryTests {
         #expect(world.run { world.working.map { $0.id != 1 } == [true] }, "\(world.story)")
     }
 
-    @Test("a peer that has dropped its log does not go on alone, and gets the store back")
+    @Test(
+        "a peer that discarded its damaged log does not continue alone, and gets the data back from the other peer"
+    )
     func stuckRegrouping() throws {
         let two = file(1...2)
         try begin(two)
@@ -110,7 +123,9 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("a reload that gives the peers' addresses to other ids is refused")
+    @Test(
+        "peers refuse a cluster file that gives their addresses to other ids, and the service keeps running"
+    )
     func shiftedIDs() throws {
         try begin(three)
         try lead(by: 2)

@@ -5,10 +5,10 @@ import Testing
 
 @testable import RaftSimulation
 
-// A lost majority.
+// Tests of recovery after a majority of the members is lost.
 extension StoryTests {
     @Test(
-        "a peer whose disk went back notices that, whichever starts first, and recovers without the dead peer",
+        "a peer notices that its disk was rolled back, and can be recovered without a dead peer that it waits for",
         arguments: [[1, 2], [2, 1]])
     func rolledBack(order: [Int]) throws {
         try begin(three)
@@ -20,7 +20,7 @@ extension StoryTests {
             world.start(old)
             world.run(for: .seconds(1))
         }
-        // A peer that starts asks the others, and so remembers their terms.
+        // A peer probes the other peers when it starts, and so remembers their terms.
         world.crash(world[2])
         world.start(world[2])
         world.run(for: .seconds(1))
@@ -36,7 +36,9 @@ extension StoryTests {
         try settle(on: file(1...2))
     }
 
-    @Test("recover needs a file without the lost peers, and a majority that is really gone")
+    @Test(
+        "a recover request is refused while a majority is still alive, or while a remaining member is down"
+    )
     func recoveryRefused() throws {
         try begin(five)
         let gone = [3, 4, 5].map { NodeID($0) }
@@ -53,7 +55,9 @@ extension StoryTests {
         #expect(world.machines.allSatisfy { $0.record?.ancestors == [] })
     }
 
-    @Test("after recover, the best store goes on within 2 s, and a lost peer can join again")
+    @Test(
+        "after a recover request, the survivors resume within 2 s, and a lost peer can rejoin later"
+    )
     func recovery() throws {
         try begin(five)
         world.crash(world[1])
@@ -84,7 +88,7 @@ extension StoryTests {
         #expect(!record.membership().isQuorum { $0 != NodeID(3) })
     }
 
-    @Test("two survivors that each recover alone never exchange entries")
+    @Test("two survivors that each recover alone stay separate clusters when they meet again")
     func twoRecoveries() throws {
         try begin(three)
         for machine in world.machines { world.crash(machine) }

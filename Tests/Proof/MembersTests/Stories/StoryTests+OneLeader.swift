@@ -5,9 +5,12 @@ import Testing
 
 @testable import RaftSimulation
 
-// One term has one leader, whichever disks and records come and go. The checkers decide.
+// Tests that a term has at most one leader, however disks and membership records change. The
+// simulator's checkers detect a violation, and `deinit` reports it.
 extension StoryTests {
-    @Test("a vote for a replaced machine is not repeated for its successor")
+    @Test(
+        "a peer that voted for a replaced machine does not vote for its replacement in the same term"
+    )
     func voteForTwin() throws {
         let moved = three.merging([3: 13]) { $1 }
         try begin(three, isWriting: false)
@@ -18,7 +21,7 @@ extension StoryTests {
         }
         try lead(by: 2)
         world.run(for: .seconds(1))
-        // The joint record reaches only the new machine, which then gets the order to take over.
+        // The joint record reaches only the new machine, which is then asked to take over.
         var isJoint = false
         world.onRecord = { isJoint = isJoint || $0.server?.node.record?.phase == .joint }
         world.drops = { from, to, _ in
@@ -41,7 +44,8 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("a campaign gets no vote from a disk that has replaced a voter of its term")
+    @Test(
+        "a candidate gets no vote from a new disk whose predecessor has already voted in that term")
     func termLedTwice() throws {
         try begin(five, isWriting: false)
         try lead(by: 3)
@@ -76,7 +80,9 @@ extension StoryTests {
         #expect(!world[1].isLeader)
     }
 
-    @Test("a paused leader commits nothing with the quorum of a later record")
+    @Test(
+        "a leader that resumes after a suspension commits nothing with the quorum of a later membership"
+    )
     func pausedLeader() throws {
         try begin(three, isWriting: false)
         try lead(by: 1)

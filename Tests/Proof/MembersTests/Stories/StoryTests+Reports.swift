@@ -6,9 +6,11 @@ import Testing
 
 @testable import RaftSimulation
 
-// What the peers do and report, so that a verdict can be true.
+// Tests of what the peers do and report, on which the cluster's health verdict relies.
 extension StoryTests {
-    @Test("a follower tries its paths only when a client asks, and names the one that is cut")
+    @Test(
+        "a follower probes the other followers only when a client asks, and reports those it cannot reach"
+    )
     func pathBetweenFollowers() throws {
         try begin(three, isWriting: false)
         try lead(by: 1)
@@ -34,7 +36,9 @@ extension StoryTests {
         #expect(state(2)?.silentMembers == [])
     }
 
-    @Test("a follower names the cut path to a member whose previous disk it has heard last")
+    @Test(
+        "a follower reports a member as unreachable even if it has only heard from that member's previous disk"
+    )
     func pathToNewDisk() throws {
         try begin(three, isWriting: false)
         try lead(by: 1)
@@ -47,7 +51,9 @@ extension StoryTests {
         #expect(state(2)?.silentMembers == [NodeID(3)])
     }
 
-    @Test("a peer without the command is not chosen, and hands over if it leads all the same")
+    @Test(
+        "a peer with no service configured is not chosen as successor, and hands over if it is made leader"
+    )
     func peerWithoutCommand() throws {
         try begin(three) { $0.machinesWithoutCommand = [3] }
         change(to: file(1...4))
@@ -63,7 +69,7 @@ extension StoryTests {
         #expect(world.run { world.leader?.isWorking == true })
     }
 
-    @Test("a replaced machine ends its standby")
+    @Test("a machine that has been replaced stops the standby instance of its service")
     func standbyOfReplacedMachine() throws {
         try begin(three) { $0.command?.isStandby = true }
         try lead(by: 1)
@@ -79,7 +85,7 @@ extension StoryTests {
         #expect(world[13].peer.command?.standby != nil)
     }
 
-    @Test("a peer reports a refused reload until it has taken a file")
+    @Test("a peer reports the error of a refused reload until it accepts a cluster file")
     func refusedReload() throws {
         try begin(three)
         world.reload(world[1], with: file(4...6))

@@ -5,22 +5,24 @@ import Testing
 
 @testable import RaftSimulation
 
-// No second cluster, and no recovery, beside members that can be heard.
+// Tests that peers neither bootstrap a second cluster nor start a recovery while they can hear
+// existing members.
 extension StoryTests {
+    /// The setting that the new cluster file changes in addition to the peers.
     enum Novelty: CaseIterable { case keys, optionalKeys, timingWithKeys }
 
     @Test(
-        "newcomers whose file also has other keys or another timing wait for the member's restart",
+        "new peers whose cluster file also changes the keys or timing wait until the existing member restarts",
         arguments: Novelty.allCases)
-    func growWithNewSettings(novelty: Novelty) throws {
-        try begin(one, hasKeys: novelty == .timingWithKeys)
+    func growWithNewSettings(setting: Novelty) throws {
+        try begin(one, hasKeys: setting == .timingWithKeys)
         for id in 2...3 { world.install(three, on: id) }
         for machine in world.machines {
-            machine.file.keys = novelty == .optionalKeys ? .optional : .required
-            guard novelty == .timingWithKeys else { continue }
+            machine.file.keys = setting == .optionalKeys ? .optional : .required
+            guard setting == .timingWithKeys else { continue }
             machine.file.timing = Timing(electionTimeout: .milliseconds(500) ... .seconds(1))
         }
-        if novelty != .optionalKeys { world.reload(world[1], with: three) }
+        if setting != .optionalKeys { world.reload(world[1], with: three) }
         world.start([2, 3], with: three)
         world.run(for: .seconds(4))
         #expect(world.starts == 1)
@@ -31,7 +33,9 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("newcomers found no cluster while members that their file omits talk to them")
+    @Test(
+        "new peers do not bootstrap a cluster while they hear from members that their cluster file omits"
+    )
     func newcomersBesideMembers() throws {
         try begin(three)
         try lead(by: 1)
@@ -48,7 +52,9 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("new machines for all ids found no cluster while the old ones talk to them")
+    @Test(
+        "new machines that replace every peer do not bootstrap a cluster while they hear from the old machines"
+    )
     func blueGreen() throws {
         try begin(three)
         let green = [1: 11, 2: 12, 3: 13]
@@ -60,7 +66,9 @@ extension StoryTests {
         #expect(world.working.map { $0.record?.clusterID } == [clusterID], "\(world.story)")
     }
 
-    @Test("the old leader logs an error if the new machines of its file have founded a cluster")
+    @Test(
+        "the old leader logs an error if the machines in its new cluster file have bootstrapped a second cluster"
+    )
     func greenFirst() throws {
         try begin(three)
         try lead(by: 1)
@@ -73,7 +81,7 @@ extension StoryTests {
     }
 
     @Test(
-        "names that move to new machines cause no recovery beside the old majority",
+        "moving host names to new machines starts no recovery while the old majority is still running",
         arguments: [false, true])
     func movedNames(filesDiffer: Bool) throws {
         try begin(three, usesNames: true)
@@ -92,7 +100,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a survivor that has just started agrees to no recovery before it could hear the old leader",
+        "a peer that has just started agrees to no recovery until it has had time to hear from the old leader",
         arguments: [0, 20, 40, 60, 80])
     func survivorListensFirst(delay: Int) throws {
         try begin(three, usesNames: true)
@@ -107,7 +115,9 @@ extension StoryTests {
         #expect(world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] }, "\(world.story)")
     }
 
-    @Test("the next leader does not take a replaced machine back from its name's previous address")
+    @Test(
+        "a new leader does not reinstate a replaced machine that still answers at a host name's old address"
+    )
     func staleNameAtNextLeader() throws {
         try begin(three, usesNames: true)
         try lead(by: 1)
@@ -124,7 +134,9 @@ extension StoryTests {
         #expect(!world.run(upTo: .seconds(3)) { !isMember() }, "\(world.story)")
     }
 
-    @Test("newcomers found no cluster while only a follower has their file")
+    @Test(
+        "new peers do not bootstrap a cluster even if only a follower has the cluster file that lists them"
+    )
     func newcomersBesideFollower() throws {
         try begin(three)
         try lead(by: 1)
@@ -137,7 +149,7 @@ extension StoryTests {
     }
 
     @Test(
-        "lost machines stop within 3 s of reaching a member, although others have their ids",
+        "machines that return after a recovery replaced them run no second service after 3 s",
         arguments: [false, true])
     func lostReturn(hasKeys: Bool) throws {
         try begin(three, hasKeys: hasKeys)
@@ -153,7 +165,7 @@ extension StoryTests {
     }
 
     @Test(
-        "two survivors that go on in turn get different tokens, and do not say that nothing is lost",
+        "if two survivors recover alone one after the other, the second gets a higher term than the first",
         arguments: [2, 3])
     func halvesInTurn(peers: Int) throws {
         try begin(file(1...peers))
@@ -168,7 +180,9 @@ extension StoryTests {
         #expect(tokens[0] < tokens[1])
     }
 
-    @Test("volumes that were missing at a boot keep the change that the third peer had missed")
+    @Test(
+        "peers whose volumes return after a recovery back up their old logs before they rejoin the cluster"
+    )
     func volumesMissing() throws {
         try begin(three)
         world.crash(world[1])
@@ -190,7 +204,9 @@ extension StoryTests {
         #expect([2, 3].map { world[$0].directory.logBackups } == volumes.map { [$0.log.last] })
     }
 
-    @Test("without bootstrap, newcomers that reach no member found nothing, and join later")
+    @Test(
+        "with bootstrap disabled, new peers that reach no member create no cluster, and join when one returns"
+    )
     func newcomersWithoutBootstrap() throws {
         try begin(one)
         for id in 1...3 { world.install(three, on: id).file.mayBootstrap = false }
@@ -204,7 +220,7 @@ extension StoryTests {
         expectWrites()
     }
 
-    @Test("without bootstrap, a lost disk of two peers waits for recover")
+    @Test("with bootstrap disabled, a cluster of two that loses a disk waits for a recover request")
     func lostDiskWithoutBootstrap() throws {
         let two = file(1...2)
         try begin(two)
@@ -220,7 +236,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a removed peer does not recover beside the members, although they ignore its probes",
+        "a removed peer starts no recovery while the members are running, although they ignore its probes",
         arguments: [false, true], [0, 2_000])
     func removedBesideMembers(hasKeys: Bool, millisecondsAfterReload: Int) throws {
         try begin(file(1...4), hasKeys: hasKeys)
@@ -237,7 +253,7 @@ extension StoryTests {
         #expect(world.machines.allSatisfy { $0.record?.ancestors == [] }, "\(world.story)")
     }
 
-    @Test("if only a removed peer survives, it recovers with its log")
+    @Test("a removed peer that is the only survivor can recover the cluster from its own log")
     func removedSurvivor() throws {
         try begin(three)
         expectWrites()
@@ -252,7 +268,8 @@ extension StoryTests {
         #expect(world[3].record?.ancestors.count == 1)
     }
 
-    /// Gives a peer a file of its own, and asks it to recover unless it goes on by itself.
+    /// Starts a peer with a cluster file that lists only itself, and asks it to recover unless it
+    /// does so on its own.
     private func goOnAlone(_ id: Int, without gone: [Int]) throws {
         world.start([id], with: file([id]))
         world.run(for: .seconds(2))
