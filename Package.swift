@@ -2,10 +2,10 @@
 
 import PackageDescription
 
-/// What every target is held to.
+/// The compiler settings for every Swift target.
 ///
-/// Warnings become errors in CI only, by flag: a newer compiler's
-/// new warning must not break a user's build.
+/// Only CI turns warnings into errors, with a flag on the command line. Otherwise, a new warning in
+/// a newer compiler would break a user's build.
 let strict: [SwiftSetting] = [
     .strictMemorySafety(),
     .enableUpcomingFeature("ExistentialAny"),
@@ -16,17 +16,17 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ImmutableWeakCaptures"),
 ]
 
-/// The name of the target in a folder, such as `RaftWire` in `Peer/RaftWire`.
+/// Returns the name of the target in a folder, such as `RaftWire` in `Peer/RaftWire`.
 func name(in folder: String) -> String { String(folder.split(separator: "/").last ?? "") }
 
-/// A library in a folder of `Sources`, and what it may import.
+/// Declares a library in a folder of `Sources`, with the modules that it may import.
 func module(_ folder: String, _ imports: Target.Dependency...) -> Target {
     .target(
         name: name(in: folder), dependencies: imports, path: "Sources/\(folder)",
         swiftSettings: strict)
 }
 
-/// A `main` in a folder of `Sources`, and what it may import.
+/// Declares an executable in a folder of `Sources`, with the modules that it may import.
 func program(_ folder: String, _ imports: Target.Dependency...) -> Target {
     .executableTarget(
         name: name(in: folder), dependencies: imports + ["CRaftOldGlibc"],
@@ -34,17 +34,19 @@ func program(_ folder: String, _ imports: Target.Dependency...) -> Target {
         swiftSettings: strict)
 }
 
-/// The tests of the module in a folder of `Sources`.
+/// Declares the test target for the module in a folder of `Sources`.
 func tests(of folder: String, _ imports: Target.Dependency...) -> Target {
     .testTarget(
         name: "\(name(in: folder))Tests", dependencies: imports,
         path: folder == "Raft" ? "Tests/Raft" : "Tests/\(folder)Tests", swiftSettings: strict)
 }
 
-// A target stands below all that it needs: what is left by RAFT_ONLY is found in one pass.
+// List each target after all of its dependencies. The code for `RAFT_ONLY` below relies on this
+// order to find the needed targets in one backward pass.
 let package = Package(
     name: "raft",
-    // For `Raft` alone, which uses `Duration.attoseconds`; everything else needs Linux.
+    // Only the `Raft` library builds on macOS, and it needs version 15 for `Duration.attoseconds`.
+    // Everything else needs Linux.
     platforms: [.macOS(.v15)],
     products: [
         .library(name: "Raft", targets: ["Raft"]),
@@ -211,20 +213,20 @@ let package = Package(
 )
 
 extension Target {
-    /// The targets that it imports.
+    /// The names of the targets that this target depends on.
     var imports: [String] {
         dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } }
     }
 }
 
-/// Whether an environment variable has a value.
+/// Returns whether an environment variable is set and not empty.
 func isSet(_ variable: String) -> Bool { Context.environment[variable, default: ""] != "" }
 
 // MARK: Which targets are built
 
 if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
-    // `RAFT_ONLY=Raft,raftsim swift test` builds these modules and programs, their tests, and what
-    // they import.
+    // `RAFT_ONLY=Raft,raftsim swift test` builds only the named modules and programs, their tests,
+    // and their dependencies.
     var needed = Set(names.split(separator: ",").flatMap { ["\($0)", "\($0)Tests"] })
     for target in package.targets.reversed() where needed.contains(target.name) {
         needed.formUnion(target.imports)
@@ -244,10 +246,10 @@ if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
 
 /// Flags that shorten a first debug build.
 ///
-/// They compile each module in one job, without debug information and without the compiler's checks
-/// of its own work. They are here, and not in `run-cluster.sh`, so that the script and `swift test`
-/// share their object files. `RAFT_DEBUG=1` leaves them out, for a debugger or for line numbers in
-/// a crash.
+/// They compile each module in one job, without debug information and without the compiler's
+/// internal verification. They are set here, and not in `run-cluster.sh`, so that the script and
+/// `swift test` share their object files. Set `RAFT_DEBUG=1` to leave them out if you need a
+/// debugger or line numbers in a crash report.
 let quickBuildFlags = [
     "-whole-module-optimization", "-num-threads", "1", "-no-emit-module-separately-wmo",
     "-disable-batch-mode", "-index-ignore-system-modules",
@@ -265,7 +267,8 @@ let quickBuildFlags = [
     let isTestedCompiler = false
 #endif
 
-/// Whether SwiftPM has fetched this package for another one, which must not get our flags.
+/// Whether SwiftPM has fetched this package as a dependency of another package, whose build must
+/// not get the flags above.
 let isDependency = Context.packageDirectory.split(separator: "/").contains("checkouts")
 
 if isTestedCompiler && !isDependency && !isSet("RAFT_DEBUG") {
