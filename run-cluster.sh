@@ -1,28 +1,30 @@
 #!/usr/bin/env bash
-# Runs a cluster of raftd peers on this machine: see usage below, or run-cluster.sh help.
+# Runs a cluster of raftd peers on this machine. `run-cluster.sh help` lists the commands.
 #
-# Its files are in .run beside this script:
+# The script keeps its files in the directory .run, next to the script:
 #
 #   ID.log, ID.pid, data/  the log, the process id and the data directory of each peer
 #   cluster-N.json         cluster.json as it was last applied, with exactly N peers
 #   running.json           a link to the cluster-N.json of the running cluster
-#   cluster.json           the link that the peers read, which also identifies their processes
-#   settings               what else is needed to restart a peer
+#   cluster.json           the link that the peers read; its path also identifies their processes
+#   settings               everything else that is needed to restart a peer
 #
-# Only start, demo, restart and resize read the checkout's cluster.json, so a bad edit never puts
-# the peers out of reach. raftctl finds the cluster by these files too: see ScriptCluster.swift.
+# Only the commands start, demo, restart and resize read the checkout's cluster.json, so the other
+# commands can still reach the peers after a bad edit. raftctl also uses the files in .run to find
+# the cluster (see DevelopmentCluster.swift).
 set -euo pipefail
 shopt -s nullglob
-given_locale=${LC_ALL:-}
+user_locale=${LC_ALL:-}
 export LC_ALL=C
 
-top=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)
-run=$top/.run
-me=$0
-page=''
-# The directory with the programs.
+checkout=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)
+run_dir=$checkout/.run
+script=$0
+# The process that serves the web page for `demo --page`.
+page_pid=''
+# The directory that contains raftd and raftctl.
 bin=''
-# The command that runs on the leader, and the directory in which it runs.
+# The service, which is the user's command that runs on the leader, and its working directory.
 service=()
 service_directory=$PWD
 # The ids of the cluster's peers, and the address of each id.
@@ -31,27 +33,27 @@ declare -A addresses=()
 
 usage() {
     cat <<EOF
-usage: $me [start] [N] [-- COMMAND...]
+usage: $script [start] [N] [-- COMMAND...]
            start the peers of cluster.json, or N peers (3 to 5), and run
            COMMAND on the leader only
-       $me status, state   who leads, as each peer sees it
-       $me kill ID         kill -9 a peer
-       $me freeze ID       suspend a peer, as if it hung (SIGSTOP)
-       $me thaw ID         let a frozen peer continue
-       $me restart ID      stop a peer if it runs, and start it
-       $me resize N        change the number of peers (3 to 5)
-       $me pid ID          print the process id of a peer
-       $me logs [-f] [ID]  print the logs; -f follows them
-       $me stop            stop all peers
-       $me demo [--page] [N] [-- COMMAND...]
+       $script status, state   who leads, as each peer sees it
+       $script kill ID         kill -9 a peer
+       $script freeze ID       suspend a peer, as if it hung (SIGSTOP)
+       $script thaw ID         let a frozen peer continue
+       $script restart ID      stop a peer if it runs, and start it
+       $script resize N        change the number of peers (3 to 5)
+       $script pid ID          print the process id of a peer
+       $script logs [-f] [ID]  print the logs; -f follows them
+       $script stop            stop all peers
+       $script demo [--page] [N] [-- COMMAND...]
            kill three leaders and freeze a fourth, and show how each one is
            replaced; --page shows it in a browser as well
-       $me install [--prefix DIR]
+       $script install [--prefix DIR]
            build a release, and install programs, manual pages, completions and
            systemd units (default /usr/local)
-       $me uninstall [--prefix DIR]
+       $script uninstall [--prefix DIR]
            remove what install has put there
-       $me package [FILE]
+       $script package [FILE]
            make a Debian package or, if FILE ends in .tar.gz, an archive
 
 ID is the id of a peer, or the word "leader" or "follower".
@@ -61,41 +63,43 @@ EOF
 
 # Messages --------------------------------------------------------------------------------------
 
-bold='' dim='' green='' red='' plain=''
+bold='' dim='' green='' red='' reset=''
 if [[ -t 1 && -t 2 && -z ${NO_COLOR:-} && ${TERM:-dumb} != dumb ]]; then
-    bold=$'\e[1m' dim=$'\e[2m' green=$'\e[32m' red=$'\e[31m' plain=$'\e[0m'
+    bold=$'\e[1m' dim=$'\e[2m' green=$'\e[32m' red=$'\e[31m' reset=$'\e[0m'
 fi
 
-say() { printf '%s\n' "$*"; }
+print_line() { printf '%s\n' "$*"; }
 
-# Prints the reason and the remedy, and exits with status `$1`.
-refuse() {
+# Prints the remaining arguments as an error message, and exits with the status `$1`.
+fail() {
     local status=$1
     shift
-    printf '%s%s: %s%s\n' "$red" "${me##*/}" "$*" "$plain" >&2
+    printf '%s%s: %s%s\n' "$red" "${script##*/}" "$*" "$reset" >&2
     exit "$status"
 }
 
-misused() {
-    # A script with Windows line endings adds a carriage return to its arguments.
+# Prints an error about the command line, and exits with status 64.
+usage_error() {
+    # Make carriage returns visible. A calling script with Windows line endings adds one to its
+    # arguments.
     local reason=${*//$'\r'/\\r}
-    printf '%s%s: %s%s\n' "$red" "${me##*/}" "${reason//[[:cntrl:]]/?}" "$plain" >&2
-    printf 'For help, run: %s help\n' "$me" >&2
+    printf '%s%s: %s%s\n' "$red" "${script##*/}" "${reason//[[:cntrl:]]/?}" "$reset" >&2
+    printf 'For help, run: %s help\n' "$script" >&2
     exit 64
 }
 
-# Prints a path as you would type it: relative if possible, quoted if necessary.
-typed() { printf '%q' "$(realpath --no-symlinks --relative-base="$PWD" -- "$1")"; }
+# Prints a path as the user would type it: relative if possible, and quoted if necessary.
+display_path() { printf '%q' "$(realpath --no-symlinks --relative-base="$PWD" -- "$1")"; }
 
 # Prints the arguments with commas between them.
 comma_separated() {
     local text
     printf -v text '%s, ' "$@"
-    say "${text%, }"
+    print_line "${text%, }"
 }
 
-# Whether `$1` is one of the other arguments.
-is_among() {
+# Succeeds if `$1` is one of the other arguments.
+is_one_of() {
     local candidate
     for candidate in "${@:2}"; do
         if [[ $candidate == "$1" ]]; then return 0; fi
@@ -105,21 +109,22 @@ is_among() {
 
 # The programs ----------------------------------------------------------------------------------
 
-# Whether both programs exist and no source is newer than `$2` (by default, than either program).
-# The documentation in Sources is no part of the programs.
+# Succeeds if the directory `$1` has both programs, and no source file is newer than the file `$2`.
+# Without `$2`, the sources are compared with both programs. The documentation in Sources is
+# ignored, because it is not part of the programs.
 is_built() {
     local bin=$1 stamp=${2:-} since newer
     [[ -x $bin/raftd && -x $bin/raftctl ]] || return 1
     for since in "${stamp:-$bin/raftd}" "${stamp:-$bin/raftctl}"; do
         [[ -e $since ]] || return 1
-        newer=$(find "$top/Package.swift" "$top/Sources" -name '*.docc' -prune -o \
+        newer=$(find "$checkout/Package.swift" "$checkout/Sources" -name '*.docc' -prune -o \
             -type f ! -name '*.md' -newer "$since" -print -quit)
         [[ -z $newer ]] || return 1
     done
 }
 
-# Copies a build's output. On a terminal, it also shows the latest step in one line, which it erases
-# at the end.
+# Copies a build's output from standard input to standard output. On a terminal, it also shows the
+# latest build step in a single line, which it erases at the end.
 show_progress() {
     local line
     if [[ ! -t 2 || ${TERM:-dumb} == dumb ]]; then
@@ -127,53 +132,56 @@ show_progress() {
         return
     fi
     while IFS= read -r line; do
-        say "$line"
+        print_line "$line"
         if [[ $line == \[[0-9]* ]]; then printf '\r\e[K%s' "${line:0:70}" >&2; fi
     done
     printf '\r\e[K' >&2
 }
 
-# Runs a build, and prints its output only if it fails. The compiler's remarks would only confuse.
-quietly() {
+# Runs a build, and prints its output only if it fails. After a successful build, the compiler's
+# remarks would only confuse the user.
+run_quietly() {
     local output
     if ! output=$("$@" 2>&1 | show_progress); then
-        say "$output"
+        print_line "$output"
         return 1
     fi
 }
 
-# Finds the programs, or builds them in debug mode, which compiles faster.
+# Sets `bin` to a directory with up-to-date programs. If there is none, builds the programs in debug
+# mode, which compiles faster.
 build() {
-    bin=$top/.build/release
+    bin=$checkout/.build/release
     if is_built "$bin"; then return; fi
-    bin=$top/.build/debug
-    if is_built "$bin" "$run/built"; then return; fi
+    bin=$checkout/.build/debug
+    if is_built "$bin" "$run_dir/built"; then return; fi
     command -v swift >/dev/null ||
-        refuse 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
+        fail 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
     if [[ -x $bin/raftd ]]; then
-        say "${dim}Building raftd and raftctl, unless they are up to date.$plain" >&2
+        print_line "${dim}Building raftd and raftctl, unless they are up to date.$reset" >&2
     else
-        say "${dim}Building raftd and raftctl; the first time takes a minute or two.$plain" >&2
+        print_line "${dim}Building raftd and raftctl; the first time takes a minute or two.$reset" >&2
     fi
-    # The stamp has the time at which the build began, so an edit during the build counts as newer.
-    touch "$run/building.$$"
-    if ! quietly env RAFT_ONLY=raftd,raftctl swift build --package-path "$top" >&2; then
-        rm "$run/building.$$"
-        refuse 70 "raftd and raftctl could not be built; see above"
+    # Create the timestamp file before the build, so that an edit during the build counts as newer.
+    touch "$run_dir/building.$$"
+    if ! run_quietly env RAFT_ONLY=raftd,raftctl swift build --package-path "$checkout" >&2; then
+        rm "$run_dir/building.$$"
+        fail 70 "raftd and raftctl could not be built; see above"
     fi
-    mv "$run/building.$$" "$run/built"
+    mv "$run_dir/building.$$" "$run_dir/built"
 }
 
-# Builds only if raftctl is gone, so that `status` does not start a rebuild after an edit.
-need_raftctl() { [[ -x $bin/raftctl ]] || build; }
+# Builds only if raftctl is missing, so that `status` does not start a rebuild after an edit.
+require_raftctl() { [[ -x $bin/raftctl ]] || build; }
 
-# Runs raftctl as a user in the checkout would, so that both see the same cluster.
-ctl() { env --chdir="$top" --unset=RAFT_CONFIG "$bin/raftctl" "$@"; }
+# Runs raftctl as a user in the checkout would, so that the script and the user see the same
+# cluster.
+run_raftctl() { env --chdir="$checkout" --unset=RAFT_CONFIG "$bin/raftctl" "$@"; }
 
 # JSON ------------------------------------------------------------------------------------------
 
-# Sets the array `items` to the members of a JSON object or the elements of a list, without the
-# white space between their tokens. It does not look for mistakes: raftctl does that.
+# Sets the array `items` to the members of a JSON object or the elements of a JSON array, without
+# the white space between their tokens. It does not validate the JSON, because raftctl does that.
 split_json() {
     local rest=$1 token item='' depth=0
     local next_token='"([^"\\]|\\.)*"|[][{}:,]|[-+.[:alnum:]]+'
@@ -192,7 +200,8 @@ split_json() {
     done
 }
 
-# Prints the member `$1` of the JSON object `$2`, without quotation marks; nothing if it is null.
+# Prints the value of the member `$1` of the JSON object `$2`, without quotation marks. Prints
+# nothing if the member is missing or null.
 json_value() {
     local items member value
     split_json "$2"
@@ -200,7 +209,7 @@ json_value() {
         if [[ $member == "\"$1\":"* && $member != "\"$1\":null" ]]; then
             value=${member#*:}
             value=${value#\"}
-            say "${value%\"}"
+            print_line "${value%\"}"
             return 0
         fi
     done
@@ -213,56 +222,57 @@ peers_in() {
     local items entry
     split_json "$(json_value peers "$1")"
     for entry in "${items[@]}"; do
-        say "$(json_value id "$entry") $(json_value address "$entry")"
+        print_line "$(json_value id "$entry") $(json_value address "$entry")"
     done
 }
 
-# Whether a host is this machine. If no tool lists the machine's addresses, raftd will find out.
+# Succeeds if the host `$1` is this machine. Also succeeds if no tool can list the machine's
+# addresses, because raftd will then report a wrong address itself.
 is_local() {
-    local host=${1//[][]/} own address
+    local host=${1//[][]/} local_addresses address
     if [[ $host =~ ^(127\.[0-9.]+|::1|localhost)$ ]]; then return 0; fi
-    own=$(ip -o address 2>/dev/null || hostname -I 2>/dev/null) || return 0
+    local_addresses=$(ip -o address 2>/dev/null || hostname -I 2>/dev/null) || return 0
     for address in "${host%\%*}" $(getent ahosts "$host" | cut -d ' ' -f 1); do
-        if [[ $address =~ ^127\.[0-9.]+$ || " ${own//\// } " == *" $address "* ]]; then return 0; fi
+        if [[ $address =~ ^127\.[0-9.]+$ || " ${local_addresses//\// } " == *" $address "* ]]; then return 0; fi
     done
     return 1
 }
 
-# Sets `file_text` and `file_checksum` from cluster.json; exits if a peer is on another machine.
-read_file() {
-    local file=$top/cluster.json id address
-    [[ -e $file ]] || refuse 78 "$(typed "$file") is missing; git can restore it"
-    [[ -f $file && -r $file ]] || refuse 78 "$(typed "$file") cannot be read"
+# Sets `file_text` and `file_checksum` from cluster.json. Exits if a peer is on another machine.
+read_cluster_file() {
+    local file=$checkout/cluster.json id address
+    [[ -e $file ]] || fail 78 "$(display_path "$file") is missing; git can restore it"
+    [[ -f $file && -r $file ]] || fail 78 "$(display_path "$file") cannot be read"
     file_checksum=$(cksum <"$file")
-    # raftd also accepts UTF-16, in which some Windows editors save.
+    # raftd also accepts UTF-16, because some Windows editors save files in that encoding.
     case $(od -An -tx1 -N2 "$file") in
     ' ff fe' | ' fe ff') file_text=$(iconv -f UTF-16 -t UTF-8 "$file" || true) ;;
     *) file_text=$(tr -d '\0' <"$file") ;;
     esac
     while read -r id address; do
         if [[ $address =~ ^(.+):[0-9]+$ ]] && ! is_local "${BASH_REMATCH[1]}"; then
-            refuse 78 "peer $id in $(typed "$file") is at $address, which is not on this machine." \
+            fail 78 "peer $id in $(display_path "$file") is at $address, which is not on this machine." \
                 "This script starts all peers here, so give them addresses such as 127.0.0.1:7001"
         fi
     done < <(peers_in "$file_text")
 }
 
-# Sets `file_size` to the number of peers in cluster.json; exits if the file cannot be used.
-check_file() {
-    local file=$top/cluster.json answer status=0
-    # raftctl exits with 78 for a mistake in the file or its key file, and describes the mistake.
-    answer=$(ctl --config cluster.json --timeout 1ms leader 2>&1) || status=$?
+# Sets `file_size` to the number of peers in cluster.json. Exits if the file cannot be used.
+check_cluster_file() {
+    local file=$checkout/cluster.json output status=0
+    # If the cluster file or its key file has an error, raftctl describes it and exits with 78.
+    output=$(run_raftctl --config cluster.json --timeout 1ms leader 2>&1) || status=$?
     if ((status == 78)); then
-        answer=${answer#raftctl: }
-        refuse 78 "${answer%; name another file*}"
+        output=${output#raftctl: }
+        fail 78 "${output%; name another file*}"
     fi
     file_size=$(peers_in "$file_text" | wc -l)
     ((file_size >= 3 && file_size <= 5)) ||
-        refuse 78 "$(typed "$file") must list 3 to 5 peers for this script, but lists $file_size"
+        fail 78 "$(display_path "$file") must list 3 to 5 peers for this script, but lists $file_size"
 }
 
-# Prints the `peers` of cluster.json for a cluster of `$1`, one per line: the first ones of the
-# file, and then new ones on the ports after the highest one.
+# Prints the `peers` entries for a cluster of `$1` peers, one per line. The first entries come from
+# cluster.json. If the file has too few, the others get the ids and ports after its highest ones.
 derive_peers() {
     local items count id address highest_id=0 highest_port=0 host
     split_json "$(json_value peers "$file_text")"
@@ -277,12 +287,12 @@ derive_peers() {
     done
 }
 
-# Prints cluster.json for a cluster of `$1` peers, as a file in .run. A cluster of five has to be
-# configured as five, or its majority would be wrong.
-derive() {
-    local items member directory=${top//\\/\\\\}
+# Prints a version of cluster.json that lists exactly `$1` peers, to be saved in .run. A cluster of
+# five must be configured with five peers, or they would compute the wrong majority.
+derive_configuration() {
+    local items member directory=${checkout//\\/\\\\}
     directory=${directory//\"/\\\"}
-    say '{'
+    print_line '{'
     split_json "$file_text"
     for member in "${items[@]}"; do
         case $member in
@@ -290,46 +300,48 @@ derive() {
         '"probing":'*) if [[ $command == demo ]]; then continue; fi ;;
         '"keyFile":"'[!/]*) member="\"keyFile\":\"$directory/${member#*:\"}" ;;
         esac
-        say "  $member,"
+        print_line "  $member,"
     done
-    # With probing, the followers would notice a frozen leader before their election timeout.
-    if [[ $command == demo ]]; then say '  "probing":false,'; fi
-    say '  "peers":['
+    # The demo shows an election timeout. With probing, the followers would notice a frozen leader
+    # before that timeout.
+    if [[ $command == demo ]]; then print_line '  "probing":false,'; fi
+    print_line '  "peers":['
     derive_peers "$1" | sed 's/^/    /; $!s/$/,/'
-    say '  ]'
-    say '}'
+    print_line '  ]'
+    print_line '}'
 }
 
-# Makes a derived configuration the one that the peers read at their next start or SIGHUP.
+# Saves the derived configuration `$1`, which the peers read at their next start or SIGHUP.
 write_configuration() {
     local name key target
     name=cluster-$(peers_in "$1" | wc -l).json
-    say "$1" >"$run/$name.new"
-    mv "$run/$name.new" "$run/$name"
-    ln -sfn "$name" "$run/running.json"
+    print_line "$1" >"$run_dir/$name.new"
+    mv "$run_dir/$name.new" "$run_dir/$name"
+    ln -sfn "$name" "$run_dir/running.json"
     load_configuration
     key=$(json_value keyFile "$file_text")
     if ((size == file_size)) && [[ $command != demo ]]; then
-        # The peers read cluster.json itself, so that an edit and SIGHUP reload them.
+        # Let the peers read cluster.json itself, so that the user can edit it and send SIGHUP.
         target=../cluster.json
     elif [[ $key == [!/]* ]]; then
-        # The peers keep the relative path, or after a resize they would take it for a new key file.
+        # Keep the path of the key file relative. Otherwise the path would change in a resize, and
+        # the peers would mistake it for a new key file.
         target=relative-key.json
         {
-            say "{\"keyFile\":\"$key\","
-            sed '1d; /^  "keyFile":/d' "$run/$name"
-        } >"$run/$target"
+            print_line "{\"keyFile\":\"$key\","
+            sed '1d; /^  "keyFile":/d' "$run_dir/$name"
+        } >"$run_dir/$target"
     else
         target=$name
     fi
-    ln -sfn "$target" "$run/cluster.json"
+    ln -sfn "$target" "$run_dir/cluster.json"
     applied_checksum=$file_checksum
 }
 
 # Sets `configuration`, `ids`, `addresses` and `size` to those of the running cluster.
 load_configuration() {
     local id address
-    configuration=$(<"$run/running.json")
+    configuration=$(<"$run_dir/running.json")
     ids=()
     while read -r id address; do
         ids+=("$id")
@@ -340,12 +352,12 @@ load_configuration() {
 
 save_settings() {
     printf '%s\0' "$bin" "$data" "$applied_checksum" "$service_directory" "${service[@]}" \
-        >"$run/settings"
+        >"$run_dir/settings"
 }
 
 load_settings() {
     local settings
-    mapfile -d '' -t settings <"$run/settings"
+    mapfile -d '' -t settings <"$run_dir/settings"
     bin=${bin:-${settings[0]}}
     data=${settings[1]}
     applied_checksum=${settings[2]}
@@ -353,76 +365,79 @@ load_settings() {
     service=("${settings[@]:4}")
 }
 
-# Loads the cluster that was started and not stopped since; exits if there is none.
-need_cluster() {
-    if [[ -r $run/running.json && -r $run/settings ]]; then
+# Loads the configuration and the settings of the cluster that was started and has not been stopped.
+# Exits if there is no such cluster.
+require_cluster() {
+    if [[ -r $run_dir/running.json && -r $run_dir/settings ]]; then
         load_configuration
         load_settings
-    elif [[ -n $(running) ]]; then
-        refuse 1 "peers are running, but their files in $(typed "$run") are gone; $me stop stops them"
+    elif [[ -n $(running_ids) ]]; then
+        fail 1 "peers are running, but their files in $(display_path "$run_dir") are gone; $script stop stops them"
     else
-        refuse 1 "no cluster is running; $me starts one"
+        fail 1 "no cluster is running; $script starts one"
     fi
 }
 
-# Prints a setting of a configuration, or its default.
+# Prints the setting `$1` of the configuration `$2`, or its default value.
 setting() {
     local value
     value=$(json_value "$1" "$2")
     case $1 in
-    heartbeatMilliseconds) say "${value:-100}" ;;
-    electionTimeoutMilliseconds) say "${value:-[300,600]}" ;;
-    *) say "$value" ;;
+    heartbeatMilliseconds) print_line "${value:-100}" ;;
+    electionTimeoutMilliseconds) print_line "${value:-[300,600]}" ;;
+    *) print_line "$value" ;;
     esac
 }
 
 # Exits unless the running cluster can change to the derived configuration `$1` without a stop.
 check_change() {
-    local key shared file advice="To apply that, run $me stop and then $me"
-    file=$(typed "$top/cluster.json")
+    local key shared file advice="To apply that, run $script stop and then $script"
+    file=$(display_path "$checkout/cluster.json")
     for key in cluster heartbeatMilliseconds electionTimeoutMilliseconds keyFile; do
         [[ $(setting "$key" "$1") == "$(setting "$key" "$configuration")" ]] ||
-            refuse 78 "\"$key\" has changed in $file, and all peers must agree on it. $advice"
+            fail 78 "\"$key\" has changed in $file, and all peers must agree on it. $advice"
     done
-    # Peers may join or leave, but not both at once, and the others keep their addresses.
+    # Peers may either join or leave in one change, and the remaining peers must keep their
+    # addresses.
     shared=$({ peers_in "$1" && peers_in "$configuration"; } | sort | uniq -d | wc -l)
     ((shared == size || shared == $(peers_in "$1" | wc -l))) ||
-        refuse 78 "the ids or addresses in $file differ from those of the running peers. $advice"
+        fail 78 "the ids or addresses in $file differ from those of the running peers. $advice"
 }
 
 # The processes ---------------------------------------------------------------------------------
 
-# Prints the id of the peer that process `$1` is; fails for any other process.
+# Prints the peer id of the process `$1`. Fails if the process is not one of this script's peers.
 peer_of_process() {
     local arguments
     { mapfile -d '' -t arguments <"/proc/$1/cmdline"; } 2>/dev/null || return 1
-    [[ ${arguments[0]:-} == */raftd && ${arguments[*]:1:3} == "--config $run/cluster.json --id" ]] ||
+    [[ ${arguments[0]:-} == */raftd && ${arguments[*]:1:3} == "--config $run_dir/cluster.json --id" ]] ||
         return 1
-    say "${arguments[4]}"
+    print_line "${arguments[4]}"
 }
 
-# Prints the id and the pid of each running peer. It needs none of the files in .run.
+# Prints the id and the pid of each running peer. This works even if the files in .run are gone.
 peer_processes() {
     local path pid id
-    for path in $(grep -lsxzF -- "$run/cluster.json" /proc/[0-9]*/cmdline || true); do
+    for path in $(grep -lsxzF -- "$run_dir/cluster.json" /proc/[0-9]*/cmdline || true); do
         pid=${path//[^0-9]/}
-        if id=$(peer_of_process "$pid"); then say "$id $pid"; fi
+        if id=$(peer_of_process "$pid"); then print_line "$id $pid"; fi
     done
 }
 
 # Prints the ids of the running peers.
-running() { peer_processes | cut -d ' ' -f 1 | sort -nu; }
+running_ids() { peer_processes | cut -d ' ' -f 1 | sort -nu; }
 
-# Prints the pid of a running peer. Searches all processes if the pid file is wrong or missing.
+# Prints the pid of the running peer `$1`. Searches all processes if the pid file is wrong or
+# missing.
 pid_of() {
     local pid=''
-    { read -r pid <"$run/$1.pid"; } 2>/dev/null || true
+    { read -r pid <"$run_dir/$1.pid"; } 2>/dev/null || true
     if [[ ! $pid =~ ^[0-9]+$ || $(peer_of_process "$pid") != "$1" ]]; then
         pid=$(peer_processes | awk -v id="$1" '$1 == id && !found++ { print $2 }')
     fi
-    # A bare return in a trap would give the status from before the trap.
+    # The status must be explicit. In a trap, a bare `return` gives the status from before the trap.
     [[ -n $pid ]] || return 1
-    say "$pid"
+    print_line "$pid"
 }
 
 is_frozen() {
@@ -431,15 +446,15 @@ is_frozen() {
 }
 
 # Prints the ids of the frozen peers.
-frozen() {
+frozen_ids() {
     local id
-    for id in $(running); do
-        if is_frozen "$id"; then say "$id"; fi
+    for id in $(running_ids); do
+        if is_frozen "$id"; then print_line "$id"; fi
     done
 }
 
-# Sends SIGCONT to the stopped processes in the session of raftd `$1`: to raftd itself, and to its
-# guard and its service if somebody has stopped those too.
+# Sends SIGCONT to the raftd process `$1` and to every stopped process in its session. Somebody may
+# also have stopped the service, or the guard process that supervises the service.
 resume_session() {
     local path
     kill -CONT "$1" 2>/dev/null || true
@@ -448,34 +463,35 @@ resume_session() {
     done
 }
 
-# Starts peers and waits until they listen; exits if one fails to start. Each peer gets its own
-# session, so that the terminal's input and signals reach only this script. The service finds
-# raftctl in its PATH.
-launch() {
+# Starts the peers with the given ids, and waits until they listen. Exits if one fails to start.
+# Each peer gets its own session, so that the terminal's input and signals reach only this script.
+# `bin` is added to PATH, so that the service can find raftctl.
+start_peers() {
     local id key keys=()
     local -A child=()
-    # raftd would look for a relative key file beside the link, not beside cluster.json.
+    # Pass the key file explicitly. raftd would resolve a relative path from the directory of the
+    # link in .run, and not from that of cluster.json.
     key=$(json_value keyFile "$configuration")
     if [[ -n $key ]]; then keys=(--key-file "$(LC_ALL=C.UTF-8 printf '%b' "${key//\\\"/\"}")"); fi
     for id in "$@"; do
-        setsid env --chdir="$service_directory" LC_ALL="$given_locale" PATH="$bin:$PATH" \
-            "$bin/raftd" --config "$run/cluster.json" --id "$id" --data-dir "$data/$id" "${keys[@]}" \
+        setsid env --chdir="$service_directory" LC_ALL="$user_locale" PATH="$bin:$PATH" \
+            "$bin/raftd" --config "$run_dir/cluster.json" --id "$id" --data-dir "$data/$id" "${keys[@]}" \
             ${service[0]+--} "${service[@]}" \
-            >>"$run/$id.log" 2>&1 </dev/null 9>&- &
+            >>"$run_dir/$id.log" 2>&1 </dev/null 9>&- &
         child[$id]=$!
         disown $!
-        printf '%s\n' $! >"$run/$id.pid"
+        printf '%s\n' $! >"$run_dir/$id.pid"
     done
     for id in "$@"; do
-        until listens "${child[$id]}" "$id"; do
-            kill -0 "${child[$id]}" 2>/dev/null || explain "$id"
+        until is_listening "${child[$id]}" "$id"; do
+            kill -0 "${child[$id]}" 2>/dev/null || report_failed_start "$id"
             sleep 0.01
         done
     done
 }
 
-# Whether a process has the socket of a peer.
-listens() {
+# Succeeds if the process `$1` has bound the socket of the peer `$2`.
+is_listening() {
     local inode
     for inode in $(sockets_at "${addresses[$2]}"); do
         if [[ -n $(find "/proc/$1/fd" -lname "socket:\[$inode\]" 2>/dev/null) ]]; then return; fi
@@ -483,39 +499,39 @@ listens() {
     return 1
 }
 
-# Exits if another process has the port of an address.
-refuse_if_taken() {
+# Exits if a process has already bound the port of the address `$1`.
+fail_if_port_taken() {
     local holder
-    holder=$(holder_of "$1")
+    holder=$(describe_port_holder "$1")
     [[ -z $holder ]] ||
-        refuse 71 "port ${1##*:} is taken by $holder; stop that first, or change the addresses in" \
-            "$(typed "$top/cluster.json")"
+        fail 71 "port ${1##*:} is taken by $holder; stop that first, or change the addresses in" \
+            "$(display_path "$checkout/cluster.json")"
 }
 
-# Prints why a peer did not start, and exits with the matching status.
-explain() {
+# Prints why the peer `$1` did not start, and exits with the matching status.
+report_failed_start() {
     local line
-    refuse_if_taken "${addresses[$1]}"
-    line=$(tail -n 1 "$run/$1.log")
-    refuse 1 "peer $1 did not start: ${line#raftd: }"
+    fail_if_port_taken "${addresses[$1]}"
+    line=$(tail -n 1 "$run_dir/$1.log")
+    fail 1 "peer $1 did not start: ${line#raftd: }"
 }
 
 # Prints the inodes of the sockets bound to an address's UDP port, one per line. For an IPv4
 # address, only sockets bound to that address or to the wildcard count.
 sockets_at() {
-    local host=${1%:*} place='' part
+    local host=${1%:*} hex_address='' part
     if [[ $host =~ ^[0-9.]+$ ]]; then
-        for part in ${host//./ }; do place=$(printf '%02X' "$part")$place; done
+        for part in ${host//./ }; do hex_address=$(printf '%02X' "$part")$hex_address; done
     fi
-    awk -v port=":$(printf '%04X' "${1##*:}")" -v place="$place" '
+    awk -v port=":$(printf '%04X' "${1##*:}")" -v hex_address="$hex_address" '
         substr($2, length($2) - 4) != port { next }
         { at = substr($2, 1, length($2) - 5) }
-        place == "" || at == place || at ~ /^0+$/ { print $10 }' \
+        hex_address == "" || at == hex_address || at ~ /^0+$/ { print $10 }' \
         /proc/net/udp /proc/net/udp6 2>/dev/null
 }
 
 # Describes the process that holds an address's UDP port; prints nothing if the port is free.
-holder_of() {
+describe_port_holder() {
     local inode descriptor pid command
     read -r inode < <(sockets_at "$1") || return 0
     descriptor=$(find /proc/[0-9]*/fd -lname "socket:\[$inode\]" -print -quit 2>/dev/null || true)
@@ -529,18 +545,19 @@ holder_of() {
     printf 'process %s (%s)' "$pid" "${command:0:70}"
 }
 
-# Waits until a peer's process is gone; fails after `$2` seconds.
+# Waits until the process of the peer `$1` has exited. Fails after `$2` seconds.
 await_exit() {
-    local deadline=$(($(milliseconds) + $2 * 1000))
+    local deadline=$(($(now_in_milliseconds) + $2 * 1000))
     while pid_of "$1" >/dev/null; do
-        (($(milliseconds) < deadline)) || return 1
+        (($(now_in_milliseconds) < deadline)) || return 1
         sleep 0.01
     done
 }
 
-milliseconds() { say $((${EPOCHREALTIME/[.,]/} / 1000)); }
+now_in_milliseconds() { print_line $((${EPOCHREALTIME/[.,]/} / 1000)); }
 
-# Asks these peers to stop, and kills those that do not within 15 s: a service may take 10 s.
+# Asks the given peers to stop, and kills those that have not stopped after 15 s. The limit is that
+# long because a service may take 10 s to stop.
 stop_peers() {
     local id pid
     for id in "$@"; do
@@ -552,50 +569,53 @@ stop_peers() {
     done
     for id in "$@"; do
         if ! await_exit "$id" 2; then
-            say "${dim}Waiting up to 15 s for peer $id to stop; its service may need the time.$plain" >&2
+            print_line "${dim}Waiting up to 15 s for peer $id to stop; its service may need the time.$reset" >&2
             if ! await_exit "$id" 13 && pid=$(pid_of "$id"); then
                 kill -KILL "$pid" 2>/dev/null || true
                 await_exit "$id" 1 || true
             fi
         fi
-        rm -f "$run/$id.pid" "$run/$id.frozen"
+        rm -f "$run_dir/$id.pid" "$run_dir/$id.frozen"
     done
 }
 
 # Sends SIGHUP to the running peers, which then read their configuration again.
 reload_peers() {
     local id pid
-    for id in $(running); do
+    for id in $(running_ids); do
         if pid=$(pid_of "$id"); then kill -HUP "$pid"; fi
     done
 }
 
-# Takes the script's lock; exits if another command does not release it soon.
+# Takes the lock that keeps two runs of this script from changing the cluster at once. Exits if the
+# other run does not release it within 3 s.
 lock() {
-    mkdir -p "$run" || refuse 73 "$run cannot be made"
-    exec 9>>"$run/lock"
-    flock -w 3 9 || refuse 75 "$(<"$run/lock") is still running; wait for it, or interrupt it"
-    printf '%s %s (process %d)\n' "$me" "$command" $$ >"$run/lock"
+    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be made"
+    exec 9>>"$run_dir/lock"
+    flock -w 3 9 || fail 75 "$(<"$run_dir/lock") is still running; wait for it, or interrupt it"
+    printf '%s %s (process %d)\n' "$script" "$command" $$ >"$run_dir/lock"
 }
 
-# What the peers say ------------------------------------------------------------------------------
+# Queries to the peers ----------------------------------------------------------------------------
 
-# Sets `leader` and `term` to those that a majority agrees on. The arguments go to `raftctl wait`.
+# Waits for a leader that a majority agrees on, and sets `leader` and `term`. The arguments are
+# passed to `raftctl wait`.
 await_leader() {
-    local answer status=0
-    answer=$(ctl wait --json "$@" 2>&1) || status=$?
-    # For example, the key file is gone. That says nothing about the leader.
-    if ((status == 78)); then refuse 78 "${answer#raftctl: }"; fi
+    local output status=0
+    output=$(run_raftctl wait --json "$@" 2>&1) || status=$?
+    # Status 78 is a configuration error, such as a missing key file. It does not mean that there is
+    # no leader.
+    if ((status == 78)); then fail 78 "${output#raftctl: }"; fi
     ((status == 0)) || return 1
-    answer=$(grep '^{' <<<"$answer")
-    leader=$(json_value id "$answer")
-    term=$(json_value term "$answer")
+    output=$(grep '^{' <<<"$output")
+    leader=$(json_value id "$output")
+    term=$(json_value term "$output")
 }
 
-# Prints the id of a peer that says that it is a follower.
+# Prints the id of a peer that reports that it is a follower.
 find_follower() {
     local items report
-    split_json "$(ctl state --json 2>/dev/null)"
+    split_json "$(run_raftctl state --json 2>/dev/null)"
     for report in "${items[@]}"; do
         if [[ $(json_value role "$report") == follower ]]; then
             json_value id "$report"
@@ -605,114 +625,116 @@ find_follower() {
     return 1
 }
 
-# Sets `peer` to the id of a peer of the running cluster; `$1` is an id, "leader" or "follower".
-need_peer() {
+# Sets `peer` to the id of a peer of the running cluster. `$1` is an id, "leader" or "follower".
+require_peer() {
     local alive
-    need_cluster
-    mapfile -t alive < <(running)
+    require_cluster
+    mapfile -t alive < <(running_ids)
     case $1 in
     leader)
-        need_raftctl
+        require_raftctl
         # An election may be under way, for example just after another kill.
-        await_leader --timeout 2s || refuse 1 "there is no leader; $me status says why"
+        await_leader --timeout 2s || fail 1 "there is no leader; $script status says why"
         peer=$leader
         ;;
     follower)
-        need_raftctl
-        peer=$(find_follower) || refuse 1 "no follower answers; $me status says why"
+        require_raftctl
+        peer=$(find_follower) || fail 1 "no follower answers; $script status says why"
         ;;
     *)
-        is_among "$1" "${ids[@]}" "${alive[@]}" ||
-            misused "there is no peer $1; this cluster has $(comma_separated "${ids[@]}")"
+        is_one_of "$1" "${ids[@]}" "${alive[@]}" ||
+            usage_error "there is no peer $1; this cluster has $(comma_separated "${ids[@]}")"
         peer=$1
         ;;
     esac
 }
 
-# Sets `pid` to the process of `peer`; exits if the peer is not running.
-need_process() {
-    pid=$(pid_of "$peer") || refuse 1 "peer $peer is not running; $me restart $peer starts it"
+# Sets `pid` to the process id of `peer`. Exits if the peer is not running.
+require_process() {
+    pid=$(pid_of "$peer") || fail 1 "peer $peer is not running; $script restart $peer starts it"
 }
 
 # Waits until all peers follow the same leader, and sets `leader` and `term`.
 await_agreement() {
     local deadline=$((SECONDS + 15))
-    until await_leader && (($(ctl state --json | grep -cE "\"leader\":${leader}[,}]") == size)); do
+    until await_leader && (($(run_raftctl state --json | grep -cE "\"leader\":${leader}[,}]") == size)); do
         ((SECONDS < deadline)) ||
-            refuse 1 "the peers do not agree on a leader after 15 s; $me logs says why"
+            fail 1 "the peers do not agree on a leader after 15 s; $script logs says why"
         sleep 0.02
     done
 }
 
-# Waits until the leader has started the service, or holds the lease if there is no service.
-# Exits if the service cannot be started, and sets `service_remark` if it has exited already.
+# Waits until the leader has started the service. Without a service, waits until the leader holds
+# the lease, which is its time-limited right to run one. Exits if the service cannot be started, and
+# sets `service_status_text` if the service has already exited.
 await_service() {
-    service_remark=''
+    service_status_text=''
     if ((${#service[@]} == 0)); then
-        ctl --timeout 5000 wait --here "$leader" >/dev/null || true
+        run_raftctl --timeout 5000 wait --here "$leader" >/dev/null || true
         return
     fi
     local deadline=$((SECONDS + 15)) report
     while true; do
-        report=$(ctl state --json || true)
+        report=$(run_raftctl state --json || true)
         case $report in
         *'"state":"cannot-start"'*)
-            refuse 69 "$(sed -n 's/.*\(cannot start .*\); retrying.*/\1/p;T;q' "$run/$leader.log")"
+            fail 69 "$(sed -n 's/.*\(cannot start .*\); retrying.*/\1/p;T;q' "$run_dir/$leader.log")"
             ;;
         *'"state":"running"'*) return ;;
         *'"state":"backing-off"'*)
-            service_remark=", which has exited; see $me logs"
+            service_status_text=", which has exited; see $script logs"
             return
             ;;
         esac
-        ((SECONDS < deadline)) || refuse 1 "peer $leader does not start the service; see $me logs"
+        ((SECONDS < deadline)) || fail 1 "peer $leader does not start the service; see $script logs"
         sleep 0.02
     done
 }
 
 # The commands ------------------------------------------------------------------------------------
 
-refuse_if_running() {
-    [[ -z $(running) ]] ||
-        refuse 1 "a cluster is already running; $me status shows it, and $me stop stops it"
+fail_if_running() {
+    [[ -z $(running_ids) ]] ||
+        fail 1 "a cluster is already running; $script status shows it, and $script stop stops it"
 }
 
 # Stops all peers, and sets `stopped` to their ids.
 stop_cluster() {
-    mapfile -t stopped < <(running)
+    mapfile -t stopped < <(running_ids)
     stop_peers "${stopped[@]}"
-    rm -f "$run/running.json" "$run"/*.pid "$run"/*.frozen
+    rm -f "$run_dir/running.json" "$run_dir"/*.pid "$run_dir"/*.frozen
 }
 
-# Stops everything that the script started, however the script exits.
+# Stops everything that the script has started. It runs as the EXIT trap.
 clean_up() {
     trap '' INT TERM HUP PIPE
-    if [[ -n $page ]]; then kill "$page" 2>/dev/null || true; fi
+    if [[ -n $page_pid ]]; then kill "$page_pid" 2>/dev/null || true; fi
     stop_cluster || true
 }
 
-# Whether the peers in `ids` can continue with the data in directory `$1`: they are its last
-# members, only with more or fewer peers.
+# Succeeds if the peers in `ids` can continue with the data in the directory `$1`. They can if they
+# are the last members of that data, with peers either added or removed. For example, data of the
+# members 1, 2 and 3 can be used by peers 1 to 5, but not by peers 2, 3 and 4.
 can_use_data() {
     local members id shared=0
     [[ -e $1/members ]] || return 0
     read -ra members <"$1/members"
     for id in "${ids[@]}"; do
-        if is_among "$id" "${members[@]}"; then shared=$((shared + 1)); fi
+        if is_one_of "$id" "${members[@]}"; then shared=$((shared + 1)); fi
     done
     ((shared == size || shared == ${#members[@]}))
 }
 
 record_members() {
     mkdir -p "$data"
-    say "${ids[*]}" >"$data/members"
+    print_line "${ids[*]}" >"$data/members"
 }
 
-# Sets `data`. A cluster keeps its data from one start to the next, but the data remembers the
-# members, so peers with other ids get a directory of their own.
+# Sets `data` to the cluster's data directory. A cluster keeps its data from one start to the next.
+# The data includes the membership, so peers with other ids get a directory of their own.
 choose_data_directory() {
     local first number=1
-    first=$run/data/$(json_value cluster "$configuration")-$size
+    first=$run_dir/data/$(json_value cluster "$configuration")-$size
     data=$first
     until can_use_data "$data"; do
         number=$((number + 1))
@@ -721,113 +743,114 @@ choose_data_directory() {
     record_members
 }
 
-# Starts `$1` peers, or those of cluster.json, and waits for a leader. The peers are stopped when
-# the script exits, unless the caller clears the EXIT trap.
-start_all() {
-    refuse_if_running
-    read_file
-    mkdir -p "$run" || refuse 73 "$run cannot be made"
+# Starts `$1` peers, or those of cluster.json if `$1` is empty, and waits for a leader. The peers
+# are stopped when the script exits, unless the caller clears the EXIT trap.
+start_cluster() {
+    fail_if_running
+    read_cluster_file
+    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be made"
     build
     lock
-    refuse_if_running
-    check_file
+    fail_if_running
+    check_cluster_file
     trap clean_up EXIT
     trap 'exit 130' INT
     trap 'exit 143' TERM
     trap 'exit 129' HUP
     trap 'exit 141' PIPE
-    rm -f "$run"/*.log "$run"/*.pid "$run"/*.frozen
-    write_configuration "$(derive "${1:-$file_size}")"
+    rm -f "$run_dir"/*.log "$run_dir"/*.pid "$run_dir"/*.frozen
+    write_configuration "$(derive_configuration "${1:-$file_size}")"
     choose_data_directory
     save_settings
-    launch "${ids[@]}"
-    await_leader --timeout 15s || refuse 1 "no leader after 15 s; $me logs says why"
-    # If the last run was resized, its data still has the members of that size.
-    ctl members --wait --timeout 5s >/dev/null 2>&1 || true
+    start_peers "${ids[@]}"
+    await_leader --timeout 15s || fail 1 "no leader after 15 s; $script logs says why"
+    # If the previous cluster was resized, its data still lists the members after that resize, so
+    # wait for the membership to change back.
+    run_raftctl members --wait --timeout 5s >/dev/null 2>&1 || true
     await_agreement
     await_service
 }
 
 start() {
-    start_all "$1"
+    start_cluster "$1"
     trap - EXIT
     local raftctl
-    raftctl=$(typed "$bin/raftctl")
-    if [[ ! . -ef $top || -n ${RAFT_CONFIG:-} ]]; then
-        raftctl+=" --config $(typed "$run/running.json")"
+    raftctl=$(display_path "$bin/raftctl")
+    if [[ ! . -ef $checkout || -n ${RAFT_CONFIG:-} ]]; then
+        raftctl+=" --config $(display_path "$run_dir/running.json")"
     fi
-    ctl state
+    run_raftctl state
     cat <<EOF
 
-${bold}Next:$plain
+${bold}Next:$reset
   $raftctl state
-  $me kill leader
-  $me restart $leader
-  $me resize $((size == 5 ? 3 : 5))
-  $me logs
-  $me stop
+  $script kill leader
+  $script restart $leader
+  $script resize $((size == 5 ? 3 : 5))
+  $script logs
+  $script stop
 EOF
 }
 
 status() {
     local id
-    need_cluster
-    [[ -n $(running) ]] || refuse 1 "no peer is running any more; $me starts a cluster"
-    need_raftctl
-    for id in $(frozen); do
-        say "${dim}Peer $id is frozen; $me thaw $id lets it continue.$plain" >&2
+    require_cluster
+    [[ -n $(running_ids) ]] || fail 1 "no peer is running any more; $script starts a cluster"
+    require_raftctl
+    for id in $(frozen_ids); do
+        print_line "${dim}Peer $id is frozen; $script thaw $id lets it continue.$reset" >&2
     done
-    ctl state
+    run_raftctl state
 }
 
 stop() {
     lock
     stop_cluster
     case ${#stopped[@]} in
-    0) say "No cluster is running." ;;
-    1) say "Stopped 1 peer." ;;
-    *) say "Stopped ${#stopped[@]} peers." ;;
+    0) print_line "No cluster is running." ;;
+    1) print_line "Stopped 1 peer." ;;
+    *) print_line "Stopped ${#stopped[@]} peers." ;;
     esac
 }
 
 print_pid() {
-    need_peer "$1"
-    need_process
-    say "$pid"
+    require_peer "$1"
+    require_process
+    print_line "$pid"
 }
 
 kill_peer() {
     lock
-    need_peer "$1"
-    need_process
+    require_peer "$1"
+    require_process
     kill -KILL "$pid"
-    await_exit "$peer" 5 || refuse 1 "process $pid does not end"
-    rm -f "$run/$peer.frozen"
-    say "Killed peer $peer (process $pid)."
+    await_exit "$peer" 5 || fail 1 "process $pid does not end"
+    rm -f "$run_dir/$peer.frozen"
+    print_line "Killed peer $peer (process $pid)."
 }
 
 freeze() {
     lock
-    need_peer "$1"
-    need_process
+    require_peer "$1"
+    require_process
     if is_frozen "$peer"; then
-        say "Peer $peer is already frozen (process $pid)."
+        print_line "Peer $peer is already frozen (process $pid)."
         return
     fi
     kill -STOP "$pid"
-    # A frozen peer cannot tell its role, which "thaw leader" needs.
-    say "$1" >"$run/$peer.frozen"
-    say "Froze peer $peer (process $pid); $me thaw $peer lets it continue."
+    # A frozen peer cannot report its role, so save how the user named it for "thaw leader".
+    print_line "$1" >"$run_dir/$peer.frozen"
+    print_line "Froze peer $peer (process $pid); $script thaw $peer lets it continue."
 }
 
-# Sets `peer` to the peer that was frozen as "leader" or "follower", or else to the only one that
-# was frozen by its id or by hand.
-need_frozen_peer() {
+# Sets `peer` to the peer that was frozen under the name `$1`, which is "leader" or "follower". If
+# there is none, picks the only peer that was frozen by its id or without this script.
+require_frozen_peer() {
     local id role all candidates=()
-    mapfile -t all < <(frozen)
-    ((${#all[@]} > 0)) || refuse 1 "no peer is frozen"
+    mapfile -t all < <(frozen_ids)
+    ((${#all[@]} > 0)) || fail 1 "no peer is frozen"
     for id in "${all[@]}"; do
-        role=$(cat "$run/$id.frozen" 2>/dev/null || true)
+        role=$(cat "$run_dir/$id.frozen" 2>/dev/null || true)
         case $role in
         "$1")
             peer=$id
@@ -838,121 +861,124 @@ need_frozen_peer() {
         esac
     done
     ((${#candidates[@]} == 1)) ||
-        refuse 1 "no peer was frozen as the $1; name a frozen peer: $(comma_separated "${all[@]}")"
+        fail 1 "no peer was frozen as the $1; name a frozen peer: $(comma_separated "${all[@]}")"
     peer=${candidates[0]}
 }
 
 thaw() {
     lock
     case $1 in
-    leader | follower) need_frozen_peer "$1" ;;
-    *) need_peer "$1" ;;
+    leader | follower) require_frozen_peer "$1" ;;
+    *) require_peer "$1" ;;
     esac
-    need_process
+    require_process
     if is_frozen "$peer"; then
         resume_session "$pid"
-        say "Thawed peer $peer (process $pid)."
+        print_line "Thawed peer $peer (process $pid)."
     else
-        say "Peer $peer is not frozen."
+        print_line "Peer $peer is not frozen."
     fi
-    rm -f "$run/$peer.frozen"
+    rm -f "$run_dir/$peer.frozen"
 }
 
-# Gives an edited cluster.json to all running peers, so that they do not differ from a restarted
-# one. Exits if that needs more than a reload.
+# Makes all running peers reload cluster.json if it has been edited, so that they have the same
+# configuration as a restarted peer. Exits if the edit needs more than a reload.
 apply_edits() {
     local derived
-    read_file
+    read_cluster_file
     [[ $file_checksum != "$applied_checksum" ]] || return 0
-    check_file
-    if [[ $run/cluster.json -ef $top/cluster.json ]] && ((file_size != size)); then
-        refuse 78 "$(typed "$top/cluster.json") now lists $file_size peers, and the cluster has" \
-            "$size. To apply that, run $me resize $file_size"
+    check_cluster_file
+    if [[ $run_dir/cluster.json -ef $checkout/cluster.json ]] && ((file_size != size)); then
+        fail 78 "$(display_path "$checkout/cluster.json") now lists $file_size peers, and the cluster has" \
+            "$size. To apply that, run $script resize $file_size"
     fi
-    derived=$(derive "$size")
+    derived=$(derive_configuration "$size")
     check_change "$derived"
     write_configuration "$derived"
     reload_peers
-    say "The peers reload the edited $(typed "$top/cluster.json")."
+    print_line "The peers reload the edited $(display_path "$checkout/cluster.json")."
 }
 
 restart() {
-    need_cluster
+    require_cluster
     build
     lock
-    # If the id is new in cluster.json, this explains how to add the peer.
-    if ! is_among "$1" leader follower "${ids[@]}"; then apply_edits; fi
-    need_peer "$1"
-    is_among "$peer" "${ids[@]}" ||
-        refuse 1 "peer $peer is leaving the cluster; $me resize $size completes that"
+    # If the id was just added to cluster.json, `apply_edits` exits and explains how to add the
+    # peer.
+    if ! is_one_of "$1" leader follower "${ids[@]}"; then apply_edits; fi
+    require_peer "$1"
+    is_one_of "$peer" "${ids[@]}" ||
+        fail 1 "peer $peer is leaving the cluster; $script resize $size completes that"
     apply_edits
     save_settings
     stop_peers "$peer"
-    launch "$peer"
-    say "Peer $peer runs (process $(pid_of "$peer"))."
+    start_peers "$peer"
+    print_line "Peer $peer runs (process $(pid_of "$peer"))."
 }
 
-# Changes the members as the manual says: the new file, a reload, and a start of the new peers.
+# Changes the members as the manual describes: writes the new cluster file, reloads the running
+# peers, and starts the new ones.
 resize() {
     local derived id address members joining=() leaving=()
-    need_cluster
+    require_cluster
     build
     lock
-    need_cluster
-    [[ -n $(running) ]] || refuse 1 "no peer is running any more; $me $1 starts a cluster of $1"
-    read_file
-    check_file
-    derived=$(derive "$1")
+    require_cluster
+    [[ -n $(running_ids) ]] || fail 1 "no peer is running any more; $script $1 starts a cluster of $1"
+    read_cluster_file
+    check_cluster_file
+    derived=$(derive_configuration "$1")
     check_change "$derived"
-    for id in $(frozen); do
+    for id in $(frozen_ids); do
         resume_session "$(pid_of "$id")"
-        rm -f "$run/$id.frozen"
-        say "Thawed peer $id, so that it takes part in the change."
+        rm -f "$run_dir/$id.frozen"
+        print_line "Thawed peer $id, so that it takes part in the change."
     done
     await_leader --timeout 5s ||
-        refuse 1 "only a leader can change the members, and there is none; $me status says why"
-    # `ids` is no substitute for the members: it has the peers of an earlier resize that failed.
-    read -ra members < <(json_value members "$(ctl members --json)" | tr '[],' '   ')
+        fail 1 "only a leader can change the members, and there is none; $script status says why"
+    # Ask the cluster for its members, because `ids` may include peers from an earlier resize that
+    # failed.
+    read -ra members < <(json_value members "$(run_raftctl members --json)" | tr '[],' '   ')
     while read -r id address; do
-        if ! is_among "$id" "${members[@]}" && ! pid_of "$id" >/dev/null; then
-            refuse_if_taken "$address"
+        if ! is_one_of "$id" "${members[@]}" && ! pid_of "$id" >/dev/null; then
+            fail_if_port_taken "$address"
             joining+=("$id")
         fi
     done < <(peers_in "$derived")
     write_configuration "$derived"
     save_settings
     reload_peers
-    launch "${joining[@]}"
-    ctl members --wait --timeout 15s ||
-        refuse 1 "the members have not changed yet; fix the above, and run $me resize $size again"
+    start_peers "${joining[@]}"
+    run_raftctl members --wait --timeout 15s ||
+        fail 1 "the members have not changed yet; fix the above, and run $script resize $size again"
     record_members
-    for id in $(running); do
-        if ! is_among "$id" "${ids[@]}"; then leaving+=("$id"); fi
+    for id in $(running_ids); do
+        if ! is_one_of "$id" "${ids[@]}"; then leaving+=("$id"); fi
     done
     stop_peers "${leaving[@]}"
-    for id in "${leaving[@]}"; do say "Stopped peer $id, which is no longer a member."; done
+    for id in "${leaving[@]}"; do print_line "Stopped peer $id, which is no longer a member."; done
 }
 
-# Prints logs in the order of time. A line of the service has no time, so it follows the line
-# before it.
-merge() {
+# Prints the given log files in chronological order. A line that the service wrote has no timestamp,
+# so it stays after the line that precedes it in its file.
+merge_logs() {
     awk 'FNR == 1 { time = "" }
         /^[0-9][0-9][0-9][0-9]-[0-9-]+T[0-9:.]+Z / { time = $1 }
         { print time "\t" $0 }' "$@" | sort -s -t $'\t' -k 1,1 | cut -f 2-
 }
 
 logs() {
-    local files=("$run"/[0-9]*.log) peer=$1
-    ((${#files[@]} > 0)) || refuse 1 "no cluster has been started yet; $me starts one"
-    if [[ $peer == leader || $peer == follower ]]; then need_peer "$peer"; fi
+    local files=("$run_dir"/[0-9]*.log) peer=$1
+    ((${#files[@]} > 0)) || fail 1 "no cluster has been started yet; $script starts one"
+    if [[ $peer == leader || $peer == follower ]]; then require_peer "$peer"; fi
     if [[ -n $peer ]]; then
-        files=("$run/$peer.log")
-        [[ -e ${files[0]} ]] || misused "there is no log of a peer $peer"
+        files=("$run_dir/$peer.log")
+        [[ -e ${files[0]} ]] || usage_error "there is no log of a peer $peer"
     fi
-    if is_among -f "${options[@]}"; then
+    if is_one_of -f "${options[@]}"; then
         exec tail -q -n +1 -F "${files[@]}" 2>/dev/null
     fi
-    merge "${files[@]}"
+    merge_logs "${files[@]}"
 }
 
 # The demo --------------------------------------------------------------------------------------
@@ -960,9 +986,9 @@ logs() {
 # Prints the entry of `raftctl history` about the leader of a term.
 history_of_term() {
     local items entry
-    split_json "$(ctl history --json)"
+    split_json "$(run_raftctl history --json)"
     for entry in "${items[@]}"; do
-        if [[ $(json_value term "$entry") == "$1" ]]; then say "$entry"; fi
+        if [[ $(json_value term "$entry") == "$1" ]]; then print_line "$entry"; fi
     done
 }
 
@@ -971,10 +997,10 @@ describe_cause() {
     local cause
     cause=$(json_value cause "$1")
     case $cause in
-    # Probing is off, so only the guard can have reported the death.
-    refused) say "its guard process saw it die and sent TimeoutNow, so nobody had to time out" ;;
-    timeout) say "nobody told the others: they heard no heartbeat for an election timeout" ;;
-    *) say "raftctl history gives the cause of the election as \"${cause:-unknown}\"" ;;
+    # Probing is off, so only the leader's guard process can have reported that the leader died.
+    refused) print_line "its guard process saw it die and sent TimeoutNow, so nobody had to time out" ;;
+    timeout) print_line "nobody told the others: they heard no heartbeat for an election timeout" ;;
+    *) print_line "raftctl history gives the cause of the election as \"${cause:-unknown}\"" ;;
     esac
 }
 
@@ -987,52 +1013,52 @@ describe_gap() {
     atLeast) bound='at least ' ;;
     esac
     if [[ -n $gap ]]; then
-        say "no leader for $green$bound$gap ms$plain"
+        print_line "no leader for $green$bound$gap ms$reset"
     else
-        say "no leader for an unknown time"
+        print_line "no leader for an unknown time"
     fi
 }
 
-# Round `$1` of the demo: sends the signal `$2`, KILL or STOP, to the leader at a random moment
-# between two heartbeats, reports the election, and brings the peer back.
+# Runs round `$1` of the demo. Sends the signal `$2`, which is KILL or STOP, to the leader at a
+# random moment between two heartbeats. Then reports the election, and brings the old leader back.
 fail_over() {
     local old=$leader pid action='kill -9' entry
     if [[ $2 == STOP ]]; then action='freeze (kill -STOP)'; fi
-    pid=$(pid_of "$old") || refuse 1 "peer $old has exited unexpectedly; see $me logs"
-    say "${bold}$1.$plain $action peer $old, the leader of term $term (process $pid)"
+    pid=$(pid_of "$old") || fail 1 "peer $old has exited unexpectedly; see $script logs"
+    print_line "${bold}$1.$reset $action peer $old, the leader of term $term (process $pid)"
     sleep "0.$((RANDOM % 900 + 100))"
     kill "-$2" "$pid"
     await_leader --timeout 15s --term-after "$term" --not "$old" ||
-        refuse 1 "no new leader after 15 s; see $me logs"
+        fail 1 "no new leader after 15 s; see $script logs"
     entry=$(history_of_term "$term")
-    say "   $(describe_cause "$entry")"
-    say "   $(describe_gap "$entry"), then the others agree: peer $leader leads term $term"
+    print_line "   $(describe_cause "$entry")"
+    print_line "   $(describe_gap "$entry"), then the others agree: peer $leader leads term $term"
     await_service
-    if ((${#service[@]} > 0)); then say "   peer $leader has started the service$service_remark"; fi
-    if [[ $2 == STOP ]]; then kill -CONT "$pid"; else launch "$old"; fi
+    if ((${#service[@]} > 0)); then print_line "   peer $leader has started the service$service_status_text"; fi
+    if [[ $2 == STOP ]]; then kill -CONT "$pid"; else start_peers "$old"; fi
     await_agreement
     if [[ $leader == "$old" ]]; then
-        say "   peer $old is back and leads again"
+        print_line "   peer $old is back and leads again"
     else
-        say "   peer $old is back and follows peer $leader"
+        print_line "   peer $old is back and follows peer $leader"
     fi
 }
 
 # Serves the live page until the script exits, and prints its URL.
 serve_page() {
     local deadline=$((SECONDS + 10)) url=''
-    : >"$run/page"
-    "$bin/raftctl" serve --json --config "$run/running.json" --listen 127.0.0.1:0 \
-        >"$run/page" 2>&1 </dev/null 9>&- &
-    page=$!
+    : >"$run_dir/page"
+    "$bin/raftctl" serve --json --config "$run_dir/running.json" --listen 127.0.0.1:0 \
+        >"$run_dir/page" 2>&1 </dev/null 9>&- &
+    page_pid=$!
     until [[ -n $url ]]; do
-        if ! kill -0 "$page" 2>/dev/null || ((SECONDS >= deadline)); then
-            refuse 1 "there is no page: $(tail -n 1 "$run/page")"
+        if ! kill -0 "$page_pid" 2>/dev/null || ((SECONDS >= deadline)); then
+            fail 1 "there is no page: $(tail -n 1 "$run_dir/page")"
         fi
         sleep 0.01
-        url=$(json_value url "$(grep '^{' "$run/page" || true)")
+        url=$(json_value url "$(grep '^{' "$run_dir/page" || true)")
     done
-    say "${bold}Open $url$plain and watch."
+    print_line "${bold}Open $url$reset and watch."
 }
 
 # Waits for Enter on a terminal, and otherwise for one second.
@@ -1046,25 +1072,25 @@ await_viewer() {
 
 demo() {
     local round=0 signal
-    start_all "$1"
-    say "Peer $leader leads term $term of a cluster of $size."
-    say "${dim}Probing is off, so a silent leader is noticed only by an election timeout.$plain"
-    if is_among --page "${options[@]}"; then
+    start_cluster "$1"
+    print_line "Peer $leader leads term $term of a cluster of $size."
+    print_line "${dim}Probing is off, so a silent leader is noticed only by an election timeout.$reset"
+    if is_one_of --page "${options[@]}"; then
         serve_page
         await_viewer "kill the leader"
     fi
     for signal in KILL KILL KILL STOP; do
         round=$((round + 1))
-        if [[ -n $page ]] && ((round > 1)); then sleep 3; fi
+        if [[ -n $page_pid ]] && ((round > 1)); then sleep 3; fi
         fail_over "$round" "$signal"
     done
-    say "${bold}Killed three leaders and froze one; the others elected a new one each time.$plain"
-    if [[ -n $page ]]; then await_viewer "stop"; fi
+    print_line "${bold}Killed three leaders and froze one; the others elected a new one each time.$reset"
+    if [[ -n $page_pid ]]; then await_viewer "stop"; fi
 }
 
 # The command line ------------------------------------------------------------------------------
 
-# Sets `command`, `options`, `operands` and `service`. Options may stand anywhere before "--".
+# Sets `command`, `options`, `operands` and `service`. Options may appear anywhere before "--".
 parse_arguments() {
     command=''
     options=()
@@ -1072,7 +1098,7 @@ parse_arguments() {
     while (($# > 0)); do
         case $1 in
         --)
-            [[ -n ${2:-} ]] || misused "a command must follow --"
+            [[ -n ${2:-} ]] || usage_error "a command must follow --"
             service=("${@:2}")
             break
             ;;
@@ -1089,40 +1115,41 @@ parse_arguments() {
     command=${command:-start}
 }
 
-# Exits if there is an option other than the arguments, or a service for a command that starts none.
+# Exits if the user gave an option that is not among the arguments of this function, or gave a
+# service to a command that does not start one.
 allow_options() {
     local option
     for option in "${options[@]}"; do
-        is_among "$option" "$@" || misused "$command has no option $option"
+        is_one_of "$option" "$@" || usage_error "$command has no option $option"
     done
-    if ((${#service[@]} > 0)) && ! is_among "$command" start demo; then
-        misused "only start and demo take a command after --"
+    if ((${#service[@]} > 0)) && ! is_one_of "$command" start demo; then
+        usage_error "only start and demo take a command after --"
     fi
 }
 
 expect_optional_size() {
     [[ $operand =~ ^(-?[0-9]|$) && ${#operands[@]} -le 1 ]] ||
-        misused "$command takes one number; write -- before a command"
-    [[ $operand =~ ^[3-5]?$ ]] || misused "N is from 3 to 5, not $operand"
+        usage_error "$command takes one number; write -- before a command"
+    [[ $operand =~ ^[3-5]?$ ]] || usage_error "N is from 3 to 5, not $operand"
 }
 
 expect_id() {
     [[ ${operands[*]} =~ ^([0-9]+|leader|follower)$ ]] ||
-        misused "$command takes the id of a peer, or the word \"leader\" or \"follower\""
+        usage_error "$command takes the id of a peer, or the word \"leader\" or \"follower\""
 }
 
 expect_no_operand() {
-    ((${#operands[@]} == 0)) || misused "$command takes no argument, but got \"$operand\""
+    ((${#operands[@]} == 0)) || usage_error "$command takes no argument, but got \"$operand\""
 }
 
 parse_arguments "$@"
 operand=${operands[0]:-}
-if is_among "$command" install uninstall package; then
+if is_one_of "$command" install uninstall package; then
     # The installer checks its own options.
     allow_options "${options[@]}"
-    RAFT_COMMAND=$me exec "$top/.packaging/install.sh" "$command" "${operands[@]}" "${options[@]}"
+    RAFT_COMMAND=$script exec "$checkout/.packaging/install.sh" "$command" "${operands[@]}" "${options[@]}"
 fi
-if is_among -h "${options[@]}" || is_among --help "${options[@]}"; then command=help; fi
+if is_one_of -h "${options[@]}" || is_one_of --help "${options[@]}"; then command=help; fi
 case $command in
 start)
     expect_optional_size
@@ -1152,7 +1179,7 @@ kill | freeze | thaw | restart | pid)
     ;;
 resize)
     allow_options
-    [[ ${operands[*]} =~ ^[3-5]$ ]] || misused "resize takes a number from 3 to 5"
+    [[ ${operands[*]} =~ ^[3-5]$ ]] || usage_error "resize takes a number from 3 to 5"
     resize "$operand"
     ;;
 logs)
@@ -1162,7 +1189,7 @@ logs)
     ;;
 help) usage ;;
 *)
-    if [[ ${1:-} == [0-9]* ]]; then misused "start takes one number; write -- before a command"; fi
-    misused "there is no command $command"
+    if [[ ${1:-} == [0-9]* ]]; then usage_error "start takes one number; write -- before a command"; fi
+    usage_error "there is no command $command"
     ;;
 esac
