@@ -110,20 +110,20 @@ struct DiskHealth: Hashable, Sendable {
 extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? diskHealth.fault : .damaged }
 
-    mutating func handleDiskEvent(_ event: DiskEvent, _ turn: inout ServerStep) {
+    mutating func handleDiskEvent(_ event: DiskEvent, _ step: inout ServerStep) {
         if case .lowSpace(let lowSpace) = event { snapshotSchedule.lowSpace = lowSpace }
-        turn.log(diskHealth.handle(event, at: turn.now))
-        updateStorageState(&turn)
+        step.log(diskHealth.handle(event, at: step.now))
+        updateStorageState(&step)
     }
 
     /// Tells the Raft node whether its storage is writable, unwritable or damaged.
     ///
     /// The node needs to know this to save what its membership record requires.
-    mutating func updateStorageState(_ turn: inout ServerStep) {
+    mutating func updateStorageState(_ step: inout ServerStep) {
         if repair != nil {
-            stepNode(.storage(.damaged), &turn)
+            stepNode(.storage(.damaged), &step)
         } else {
-            stepNode(.storage(diskHealth.isWritable ? .writable : .unwritable), &turn)
+            stepNode(.storage(diskHealth.isWritable ? .writable : .unwritable), &step)
         }
     }
 }

@@ -13,22 +13,22 @@ extension RaftServer {
     }
 
     /// Replaces a damaged log as soon as the replies of the other peers show that this is safe.
-    mutating func advanceRepair(_ turn: inout ServerStep) {
+    mutating func advanceRepair(_ step: inout ServerStep) {
         guard let repair,
             let (change, newest) = node.replaceDamagedLog(after: repair, memoryKeeper.memory)
         else { return }
         self.repair = nil
-        turn.save(change)
-        updateStorageState(&turn)
-        turn.log(.logReplaced(newest))
+        step.save(change)
+        updateStorageState(&step)
+        step.log(.logReplaced(newest))
     }
 
     /// Asks the other peers how far their logs go, and logs which peers the repair of the damaged
     /// log is still waiting for.
-    mutating func queryPeerLogs(_ turn: inout ServerStep) {
-        for query in repair?.beginRound(of: node, at: turn.now) ?? [] { send(query, &turn) }
-        guard let waits = repair?.waitReasonsToReport(of: node, memoryKeeper.memory, at: turn.now)
+    mutating func queryPeerLogs(_ step: inout ServerStep) {
+        for query in repair?.beginRound(of: node, at: step.now) ?? [] { send(query, &step) }
+        guard let waits = repair?.waitReasonsToReport(of: node, memoryKeeper.memory, at: step.now)
         else { return }
-        turn.log(.logRepairWaiting(waits, hasRecord: node.hasRecord))
+        step.log(.logRepairWaiting(waits, hasRecord: node.hasRecord))
     }
 }

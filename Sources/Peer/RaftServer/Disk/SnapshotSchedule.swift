@@ -135,19 +135,19 @@ struct SnapshotSchedule: Hashable, Sendable {
 
 extension RaftServer {
     /// Starts taking a snapshot of the state machine if the log is long or the disk is nearly full.
-    mutating func startSnapshotIfDue(_ turn: inout ServerStep) {
-        guard snapshotSchedule.lowSpace != nil || turn.appliedBytes > 0,
+    mutating func startSnapshotIfDue(_ step: inout ServerStep) {
+        guard snapshotSchedule.lowSpace != nil || step.appliedBytes > 0,
             applyState?.mayTakeSnapshot == true,
             var cursor = applyState?.cursor,
             snapshotSchedule.beginIfDue(
                 &cursor, after: node.snapshot, leastBytes: settings.snapshotThresholdBytes,
-                waiting: applyState?.queue?.waitingBytes ?? 0, at: turn.now)
+                waiting: applyState?.queue?.waitingBytes ?? 0, at: step.now)
         else { return }
         applyState?.cursor = cursor
         if let job = applyState?.queue?.beginSnapshot(after: cursor.snapshotEnd) {
-            return turn.stateMachineJobs.append(job)
+            return step.stateMachineJobs.append(job)
         }
-        turn.output.actions.snapshotJobs.append(.take(Applier(stateMachines[0], at: cursor)))
+        step.output.actions.snapshotJobs.append(.take(Applier(stateMachines[0], at: cursor)))
     }
 
     /// Compacts the log with a snapshot that the state machine has finished taking.
@@ -157,20 +157,20 @@ extension RaftServer {
     /// (`isLastSnapshotUnrestorable`).
     mutating func handleTakenSnapshot(
         _ snapshot: Snapshot, isRefused isLastSnapshotUnrestorable: Bool = false,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
         snapshotSchedule.isLastSnapshotUnrestorable = isLastSnapshotUnrestorable
-        if isLastSnapshotUnrestorable { turn.log(.snapshotEmpty) }
+        if isLastSnapshotUnrestorable { step.log(.snapshotEmpty) }
         if applyState?.queue?.endSnapshot(with: snapshot.data) == .fullSnapshot { return }
         if var cursor = applyState?.cursor {
             let isKept = snapshotSchedule.decideWhetherToSave(
-                snapshot, of: &cursor, before: node.log, at: turn.now)
+                snapshot, of: &cursor, before: node.log, at: step.now)
             applyState?.cursor = cursor
             guard isKept else { return }
         }
         let bytes = snapshot.data.count
         snapshotSchedule.oversizedSnapshotBytes = bytes > Limits.snapshotBytes ? bytes : 0
-        guard !isSnapshotTooLarge else { return turn.log(.snapshotTooLarge(bytes)) }
-        if !isLastSnapshotUnrestorable { stepNode(.snapshotTaken(snapshot), &turn) }
+        guard !isSnapshotTooLarge else { return step.log(.snapshotTooLarge(bytes)) }
+        if !isLastSnapshotUnrestorable { stepNode(.snapshotTaken(snapshot), &step) }
     }
 }

@@ -56,19 +56,19 @@ extension RaftServer {
     ///   that still answers at another address, but has a different disk.
     mutating func updateContact(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) throws(DropReason) {
         guard node.disk != nil else { return }
-        switch membersPolicy.updateContact(peer, with: file, at: source, node, turn.now) {
+        switch membersPolicy.updateContact(peer, with: file, at: source, node, step.now) {
         case .sameDisk: break
         case .otherDisk:
             recordExchange.transfers[peer] = .init()
-            stepNode(.diskObserved(peer, disk: file?.membershipHeader?.disk), &turn)
+            stepNode(.diskObserved(peer, disk: file?.membershipHeader?.disk), &step)
         case .duplicate:
-            if file?.membershipHeader != nil { offerRecord(to: peer, at: source, &turn) }
+            if file?.membershipHeader != nil { offerRecord(to: peer, at: source, &step) }
             throw .stranger
         }
-        if file?.membershipHeader != nil { recordSoleMembership(&turn) }
+        if file?.membershipHeader != nil { recordSoleMembership(&step) }
     }
 
     /// Writes the first membership record of a single-peer cluster whose data directory comes from
@@ -76,12 +76,12 @@ extension RaftServer {
     ///
     /// The cluster needs a cluster id before it meets new peers, which may have bootstrapped a
     /// cluster of their own.
-    mutating func recordSoleMembership(_ turn: inout ServerStep) {
+    mutating func recordSoleMembership(_ step: inout ServerStep) {
         guard membersPolicy.needsSingleMemberRecord(node, remembered: memoryKeeper.memory.members)
         else { return }
         let record = membersPolicy.makeSingleMemberRecord(
-            of: node, policyContext(at: turn.now), using: &turn.generator)
-        reconfigure(node.isLeader ? .write(record) : .adopt(record), &turn)
+            of: node, policyContext(at: step.now), using: &step.generator)
+        reconfigure(node.isLeader ? .write(record) : .adopt(record), &step)
     }
 
     /// Returns whether the Raft node may process a message, given the sender's membership header.
@@ -90,40 +90,40 @@ extension RaftServer {
     /// it.
     mutating func admitMessage(
         _ message: Message, from peer: NodeID, _ standing: MembershipHeader?,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) throws(DropReason) -> Bool {
         guard node.disk != nil else { return true }
-        membersPolicy.observeMessage(message, from: peer, standing, node, turn.now)
+        membersPolicy.observeMessage(message, from: peer, standing, node, step.now)
         let isAdmitted = node.admits(message, from: peer, standing)
         guard let version = node.record?.version else {
             guard standing?.clusterID != nil else { return isAdmitted }
             if node.isEmpty, let source = membersPolicy.contacts[peer]?.source {
-                observeForeignPeer(peer, at: source, standing, &turn)
+                observeForeignPeer(peer, at: source, standing, &step)
             }
-            requestRecord(of: peer, &turn)
-            return isAdmitted && !membersPolicy.hasConflict(with: peer, at: turn.now)
+            requestRecord(of: peer, &step)
+            return isAdmitted && !membersPolicy.hasConflict(with: peer, at: step.now)
         }
         guard !node.awaitsRecordSave else { return isAdmitted }
         guard let standing else {
-            if mismatches.versions.insert(peer).inserted { turn.log(.peerNeedsUpgrade(peer)) }
+            if mismatches.versions.insert(peer).inserted { step.log(.peerNeedsUpgrade(peer)) }
             guard isAdmitted else { throw .otherConfiguration }
             return true
         }
         let peerVersion = standing.version ?? version
         if standing.clusterID != node.record?.clusterID || peerVersion < version {
-            offerRecord(to: peer, &turn)
+            offerRecord(to: peer, &step)
         } else if peerVersion > version {
-            requestRecord(of: peer, &turn)
+            requestRecord(of: peer, &step)
         }
         return isAdmitted
     }
 
     /// Sends this peer's membership record to another peer, at most once every 20 ms.
     private mutating func offerRecord(
-        to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep
+        to peer: NodeID, at endpoint: SocketAddress? = nil, _ step: inout ServerStep
     ) {
-        if reserveRecordExchange(to: peer, at: turn.now) {
-            sendRecord(to: peer, at: endpoint, &turn)
+        if reserveRecordExchange(to: peer, at: step.now) {
+            sendRecord(to: peer, at: endpoint, &step)
         }
     }
 
@@ -131,8 +131,8 @@ extension RaftServer {
     ///
     /// The probe shows this peer's version of the record, and a peer with a newer version responds
     /// by sending its record.
-    private mutating func requestRecord(of peer: NodeID, _ turn: inout ServerStep) {
-        if reserveRecordExchange(to: peer, at: turn.now) { sendProbe(to: peer, &turn) }
+    private mutating func requestRecord(of peer: NodeID, _ step: inout ServerStep) {
+        if reserveRecordExchange(to: peer, at: step.now) { sendProbe(to: peer, &step) }
     }
 
     /// Returns whether 20 ms have passed since the last offer or request of a membership record for
@@ -146,12 +146,12 @@ extension RaftServer {
     }
 
     mutating func sendRecord(
-        to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep
+        to peer: NodeID, at endpoint: SocketAddress? = nil, _ step: inout ServerStep
     ) {
-        guard let endpoint = endpoint ?? peers.endpoint(of: peer, at: turn.now) else { return }
+        guard let endpoint = endpoint ?? peers.endpoint(of: peer, at: step.now) else { return }
         for plain in recordDatagrams(to: peer) {
             enqueueImmediate(
-                authentication.sign(plain, to: peer, at: turn.now), to: endpoint, &turn)
+                authentication.sign(plain, to: peer, at: step.now), to: endpoint, &step)
         }
     }
 
@@ -172,7 +172,7 @@ extension RaftServer {
     /// Adds a piece of another peer's membership record, and processes the record once all pieces
     /// have arrived.
     mutating func receiveRecordPiece(
-        _ piece: Piece, from peer: NodeID, _ standing: MembershipHeader?, _ turn: inout ServerStep
+        _ piece: Piece, from peer: NodeID, _ standing: MembershipHeader?, _ step: inout ServerStep
     ) {
         guard let standing, recordExchange.transfers[peer] != nil else { return }
         var incoming = recordExchange.transfers[peer]?.incoming.take()
@@ -189,22 +189,22 @@ extension RaftServer {
             recordExchange.transfers[peer]?.incoming = incoming
             return
         }
-        if let record = MembershipRecord(bytes: bytes) { reconcileRecord(record, of: peer, &turn) }
+        if let record = MembershipRecord(bytes: bytes) { reconcileRecord(record, of: peer, &step) }
     }
 
     /// Compares another peer's membership record with this peer's record, and adopts or spreads the
     /// one that takes precedence.
     private mutating func reconcileRecord(
-        _ adoptTheirs: MembershipRecord, of peer: NodeID, _ turn: inout ServerStep
+        _ adoptTheirs: MembershipRecord, of peer: NodeID, _ step: inout ServerStep
     ) {
         switch node.precedence(of: adoptTheirs, at: peer) {
-        case .adoptTheirs: reconfigure(.adopt(adoptTheirs), &turn)
-        case .sendOwn: offerRecord(to: peer, &turn)
-        case .rewriteOwn: if let own = node.record { applyPolicyDecision(.write(own), &turn) }
+        case .adoptTheirs: reconfigure(.adopt(adoptTheirs), &step)
+        case .sendOwn: offerRecord(to: peer, &step)
+        case .rewriteOwn: if let own = node.record { applyPolicyDecision(.write(own), &step) }
         case .neither: break
         case .differentClusters:
-            turn.log(
-                membersPolicy.recordClusterConflict(adoptTheirs, of: peer, node, turn.now).map(
+            step.log(
+                membersPolicy.recordClusterConflict(adoptTheirs, of: peer, node, step.now).map(
                     LogLine.init))
         }
     }

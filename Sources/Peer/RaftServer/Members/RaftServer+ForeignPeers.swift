@@ -15,22 +15,22 @@ extension RaftServer {
     /// A peer with an empty disk trusts any such datagram. A member that has keys requires a valid
     /// signature.
     mutating func checkForForeignPeer(
-        _ datagram: IncomingDatagram, _ reason: DropReason, _ turn: inout ServerStep
+        _ datagram: IncomingDatagram, _ reason: DropReason, _ step: inout ServerStep
     ) {
         let hasPassedSession = [.stranger, .otherConfiguration].contains(reason)
         let isWrongPeerOrKey = [.misaddressed, .unauthenticated].contains(reason)
         let isAcceptableReplay = node.isEmpty && [.challenged, .replayed].contains(reason)
         let mayRevealForeignPeer = hasPassedSession || isWrongPeerOrKey || isAcceptableReplay
         guard mayRevealForeignPeer, node.disk != nil, node.isEmpty || node.hasRecord,
-            recordExchange.rateLimiter.spend(at: turn.now),
+            recordExchange.rateLimiter.spend(at: step.now),
             let (from, to, header) = (try? codec.decode(datagram.bytes))?.memberOrigin
         else { return }
         guard !node.isEmpty else {
-            return observeForeignPeer(from, at: datagram.source, header, &turn)
+            return observeForeignPeer(from, at: datagram.source, header, &step)
         }
         guard to == node.id else { return }
         var link =
-            recordExchange.foreignPeers.value(for: from, at: datagram.source, turn.now) ?? .init()
+            recordExchange.foreignPeers.value(for: from, at: datagram.source, step.now) ?? .init()
         let isAtOwnAddress = peers.peer(at: datagram.source) == from
         var isFresh = true
         if isAtOwnAddress {
@@ -40,19 +40,19 @@ extension RaftServer {
         {
             let session =
                 link.session
-                ?? authenticator.makeSession(withForeignPeer: from.number, using: &turn.secrets)
+                ?? authenticator.makeSession(withForeignPeer: from.number, using: &step.secrets)
             guard session.hasSigned(datagram.bytes) else { return }
             link.session = session
             isFresh = false
         }
         if MembersPolicy.isLeftBehind(from, header, by: node) {
             link.credit = min(link.credit + datagram.bytes.count, 1 << 20)
-            if isFresh || verifyFreshness(datagram, over: &link, &turn) {
-                offerRecord(to: from, at: datagram.source, over: &link, &turn)
+            if isFresh || verifyFreshness(datagram, over: &link, &step) {
+                offerRecord(to: from, at: datagram.source, over: &link, &step)
             }
         }
-        recordExchange.foreignPeers.store(link, for: from, at: datagram.source, turn.now)
-        observeForeignPeer(from, at: datagram.source, header, &turn)
+        recordExchange.foreignPeers.store(link, for: from, at: datagram.source, step.now)
+        observeForeignPeer(from, at: datagram.source, header, &step)
     }
 
     /// Reports to the membership policy that a foreign peer was just heard, and logs any resulting
@@ -62,11 +62,11 @@ extension RaftServer {
     /// file.
     mutating func observeForeignPeer(
         _ id: NodeID, at source: SocketAddress, _ header: MembershipHeader?, isAnswer: Bool = false,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
         let event = membersPolicy.observeForeignPeer(
-            id, at: source, header, isAnswer: isAnswer, node, turn.now)
-        turn.log(event.map(LogLine.init))
+            id, at: source, header, isAnswer: isAnswer, node, step.now)
+        step.log(event.map(LogLine.init))
     }
 
     /// Returns whether a signed datagram from a foreign peer is fresh.
@@ -74,13 +74,13 @@ extension RaftServer {
     /// If the datagram could be a replay, its sender is sent a challenge.
     private mutating func verifyFreshness(
         _ datagram: IncomingDatagram, over link: inout MembershipRecordExchange.ForeignPeerLink,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) -> Bool {
         let reception = link.session?.receive(
-            datagram.bytes, at: turn.now - .zero, using: &turn.secrets)
+            datagram.bytes, at: step.now - .zero, using: &step.secrets)
         if reception?.result == .challenged, let challenge = reception?.replies.first {
             link.credit -= challenge.count
-            enqueueImmediate(challenge, to: datagram.source, &turn)
+            enqueueImmediate(challenge, to: datagram.source, &step)
         }
         return reception?.result == .accepted
     }
@@ -92,22 +92,22 @@ extension RaftServer {
     private mutating func offerRecord(
         to id: NodeID, at source: SocketAddress,
         over link: inout MembershipRecordExchange.ForeignPeerLink,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
-        guard turn.now >= link.nextOffer else { return }
+        guard step.now >= link.nextOffer else { return }
         let pieces = recordDatagrams(to: id)
         let signatures = authentication.hasKeys ? pieces.count * Authenticator.signatureBytes : 0
         let cost = pieces.reduce(signatures) { $0 + $1.count }
         guard cost <= link.credit else { return }
         link.credit = link.credit - cost
-        link.nextOffer = turn.now + .milliseconds(200)
+        link.nextOffer = step.now + .milliseconds(200)
         let isAtOwnAddress = peers.peer(at: source) == id
         for piece in pieces {
             let signed =
                 isAtOwnAddress
-                ? authentication.sign(piece, to: id, at: turn.now)
-                : link.session?.sign(piece, at: turn.now - .zero) ?? piece
-            enqueueImmediate(signed, to: source, &turn)
+                ? authentication.sign(piece, to: id, at: step.now)
+                : link.session?.sign(piece, at: step.now - .zero) ?? piece
+            enqueueImmediate(signed, to: source, &step)
         }
     }
 }

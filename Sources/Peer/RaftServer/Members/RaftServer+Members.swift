@@ -46,38 +46,38 @@ extension RaftServer {
 
     /// Runs the membership policy, carries out its decisions, and saves the membership record if it
     /// has changed.
-    mutating func runMembershipPolicy(_ turn: inout ServerStep) {
+    mutating func runMembershipPolicy(_ step: inout ServerStep) {
         guard node.disk != nil else { return }
-        membersPolicy.updateLeaderSearch(node, at: turn.now)
-        syncNodeWithPolicy(&turn)
+        membersPolicy.updateLeaderSearch(node, at: step.now)
+        syncNodeWithPolicy(&step)
         let decisions =
             membersPolicy.hasNothingToDecide(node, settings.file, digest)
-            ? [] : membersPolicy.decide(node, policyContext(at: turn.now), using: &turn.generator)
-        for decision in decisions { applyPolicyDecision(decision, &turn) }
-        if membersPolicy.isChanging(node) { syncNodeWithPolicy(&turn) }
-        saveRecordIfNeeded(&turn)
+            ? [] : membersPolicy.decide(node, policyContext(at: step.now), using: &step.generator)
+        for decision in decisions { applyPolicyDecision(decision, &step) }
+        if membersPolicy.isChanging(node) { syncNodeWithPolicy(&step) }
+        saveRecordIfNeeded(&step)
     }
 
     /// Passes the Raft node the reconfigurations that bring it in line with the membership policy.
-    mutating func syncNodeWithPolicy(_ turn: inout ServerStep) {
-        for order in membersPolicy.reconfigurations(for: node, settings.file, at: turn.now) {
-            stepNode(order, &turn)
+    mutating func syncNodeWithPolicy(_ step: inout ServerStep) {
+        for order in membersPolicy.reconfigurations(for: node, settings.file, at: step.now) {
+            stepNode(order, &step)
         }
     }
 
-    mutating func applyPolicyDecision(_ decision: PolicyDecision, _ turn: inout ServerStep) {
+    mutating func applyPolicyDecision(_ decision: PolicyDecision, _ step: inout ServerStep) {
         switch decision {
         case .write(let record):
-            reconfigure(.write(record), &turn)
+            reconfigure(.write(record), &step)
             for peer in peers.ids where membersPolicy.contacts[peer]?.membershipHeader != nil {
-                sendRecord(to: peer, &turn)
+                sendRecord(to: peer, &step)
             }
         case .skipAhead(let record):
-            if skipLogAhead(&turn) { applyPolicyDecision(.write(record), &turn) }
+            if skipLogAhead(&step) { applyPolicyDecision(.write(record), &step) }
         case .recover(let record):
-            reconfigure(.adopt(record), &turn)
-            for peer in node.others { sendRecord(to: peer, &turn) }
-        case .report(let event): turn.log(LogLine(event))
+            reconfigure(.adopt(record), &step)
+            for peer in node.others { sendRecord(to: peer, &step) }
+        case .report(let event): step.log(LogLine(event))
         }
     }
 
@@ -85,11 +85,11 @@ extension RaftServer {
     /// will not return.
     ///
     /// Returns the reason if the request is refused, and otherwise `nil`.
-    mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout ServerStep) -> String? {
+    mutating func recover(gone: [NodeID]?, request: UInt64, _ step: inout ServerStep) -> String? {
         switch membersPolicy.recover(
-            gone: gone, request: request, node, policyContext(at: turn.now), using: &turn.generator)
+            gone: gone, request: request, node, policyContext(at: step.now), using: &step.generator)
         {
-        case .started(let record): applyPolicyDecision(.recover(record), &turn)
+        case .started(let record): applyPolicyDecision(.recover(record), &step)
         case .alreadyStarted: break
         case .refused(let reason): return reason
         }
@@ -101,14 +101,14 @@ extension RaftServer {
     /// That snapshot then supersedes whatever log a lost peer may still have.
     ///
     /// - Returns: `false` while the state machine is still taking the snapshot.
-    private mutating func skipLogAhead(_ turn: inout ServerStep) -> Bool {
-        stepNode(.commitWholeLog, &turn)
-        guard let data = fullSnapshot(&turn) else { return !isStateMachineDetached }
+    private mutating func skipLogAhead(_ step: inout ServerStep) -> Bool {
+        stepNode(.commitWholeLog, &step)
+        guard let data = fullSnapshot(&step) else { return !isStateMachineDetached }
         guard data.count <= Limits.snapshotBytes, !snapshotSchedule.isLastSnapshotUnrestorable
         else { return true }
         let index = LogIndex(node.log.last.index.number + Self.indexJump)
         let last = LogPosition(term: node.durable.term, index: index)
-        stepNode(.skipAhead(Snapshot(last: last, data: data)), &turn)
+        stepNode(.skipAhead(Snapshot(last: last, data: data)), &step)
         return true
     }
 
@@ -116,63 +116,63 @@ extension RaftServer {
 
     /// Applies a reconfiguration to the Raft node, and updates the rest of the server if the
     /// membership record has changed as a result.
-    mutating func reconfigure(_ order: Reconfiguration, _ turn: inout ServerStep) {
+    mutating func reconfigure(_ order: Reconfiguration, _ step: inout ServerStep) {
         let old = node.record
-        stepNode(order, &turn)
+        stepNode(order, &step)
         guard let record = node.record, record != old else { return }
         membersPolicy.handleRecordChange(of: node, after: old)
         if record.clusterID != old?.clusterID {
             recordExchange.foreignPeers = ForeignPeerTable()
             clusterIDQueries = [:]
-            if let old, !record.ancestors.isEmpty { turn.log(.recovered(record, after: old)) }
+            if let old, !record.ancestors.isEmpty { step.log(.recovered(record, after: old)) }
         }
         if record.members != old?.members {
-            turn.log(.newMembershipRecord(record, after: old, at: node.id, disk: node.disk))
+            step.log(.newMembershipRecord(record, after: old, at: node.id, disk: node.disk))
         }
-        applyPostponedFile(&turn)
-        if record.members != old?.members { updateDirectory(&turn) }
+        applyPostponedFile(&step)
+        if record.members != old?.members { updateDirectory(&step) }
         // A member with a new disk may be on a new machine, so look its name up again. Otherwise
         // the replaced machine, still running at the old address, would itself look like a new
         // disk.
         for member in record.members where member.isVoting {
             guard let disk = old?[member.id]?.disk, disk != member.disk else { continue }
-            peers.lookUpAgain(member.id, at: turn.now)
+            peers.lookUpAgain(member.id, at: step.now)
         }
-        syncNodeWithPolicy(&turn)
+        syncNodeWithPolicy(&step)
     }
 
-    private mutating func saveRecordIfNeeded(_ turn: inout ServerStep) {
-        let retryTime = recordSave.retryTime ?? turn.now
-        guard !node.isRecordSaved, recordSave.current == nil, repair == nil, turn.now >= retryTime
+    private mutating func saveRecordIfNeeded(_ step: inout ServerStep) {
+        let retryTime = recordSave.retryTime ?? step.now
+        guard !node.isRecordSaved, recordSave.current == nil, repair == nil, step.now >= retryTime
         else { return }
         recordSave.current = node.record
-        turn.output.actions.record = node.record?.bytes
-        turn.output.actions.backsUpLog = membersPolicy.needsLogBackup(node)
+        step.output.actions.record = node.record?.bytes
+        step.output.actions.backsUpLog = membersPolicy.needsLogBackup(node)
     }
 
     /// Handles the end of a save of the membership record.
     ///
     /// After a success, a probe lets the leader know. After a failure, the save is retried in one
     /// second.
-    mutating func finishRecordSave(failure: String?, _ turn: inout ServerStep) {
+    mutating func finishRecordSave(failure: String?, _ step: inout ServerStep) {
         guard let record = recordSave.current.take() else { return }
         if let failure {
-            if recordSave.retryTime == nil { turn.log(.membershipSaveFailed(failure)) }
-            return recordSave.retryTime = turn.now + .seconds(1)
+            if recordSave.retryTime == nil { step.log(.membershipSaveFailed(failure)) }
+            return recordSave.retryTime = step.now + .seconds(1)
         }
         recordSave.retryTime = nil
-        stepNode(.saved(record), &turn)
-        if let leader = node.leader, leader != node.id { sendProbe(to: leader, &turn) }
+        stepNode(.saved(record), &step)
+        if let leader = node.leader, leader != node.id { sendProbe(to: leader, &step) }
     }
 
     /// Rebuilds the peer directory from the cluster file and the membership record, and drops the
     /// state of peers that are in neither.
-    mutating func updateDirectory(_ turn: inout ServerStep) {
-        peers.update(listed: settings.peers, node.record, without: node.id, at: turn.now)
+    mutating func updateDirectory(_ step: inout ServerStep) {
+        peers.update(listed: settings.peers, node.record, without: node.id, at: step.now)
         let ids = peers.ids
         membersPolicy.removeContacts(except: ids)
         recordExchange.transfers = recordExchange.transfers.filter { ids.contains($0.key) }
-        authentication.authenticator?.replacePeers(ids.map(\.number), using: &turn.secrets)
+        authentication.authenticator?.replacePeers(ids.map(\.number), using: &step.secrets)
     }
 
     // MARK: For clients

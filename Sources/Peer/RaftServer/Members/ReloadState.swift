@@ -63,9 +63,9 @@ struct ReloadState: Hashable, Sendable {
 extension RaftServer {
     /// Handles a reloaded configuration by applying it, postponing it, or refusing it if the
     /// cluster file cannot be right.
-    mutating func reload(_ change: ConfigurationChange, _ turn: inout ServerStep) {
-        turn.output.actions.logLevel = change.logLevel
-        guard let file = change.file else { return acceptReload(change, &turn) }
+    mutating func reload(_ change: ConfigurationChange, _ step: inout ServerStep) {
+        step.output.actions.logLevel = change.logLevel
+        guard let file = change.file else { return acceptReload(change, &step) }
         reloadState.postponedFile = nil
         reloadState.peersOfRefusedFile = nil
         reloadState.held = nil
@@ -73,38 +73,38 @@ extension RaftServer {
             file == settings.file
             ? [] : membersPolicy.reassignedAddresses(by: file, node, address: address).map(\.owner)
         guard !displaced.isEmpty, !displaced.contains(node.id) else {
-            return applyReloadedFile(file, of: change, &turn)
+            return applyReloadedFile(file, of: change, &step)
         }
         // Wait for probes to show whether the displaced members are running. Past traffic does not
         // show that: followers do not talk to each other, and a member that was heard recently may
         // just have stopped.
         reloadState.held = .init(
-            change: change, displaced: displaced, until: turn.now + node.contactTimeout * 3 / 2)
+            change: change, displaced: displaced, until: step.now + node.contactTimeout * 3 / 2)
     }
 
     /// Applies or refuses a reload that gives a member's address to another id, once probes have
     /// had time to show whether that member is still running.
-    mutating func finishHeldReloadIfDue(_ turn: inout ServerStep) {
-        guard let held = reloadState.held, let file = held.change.file, turn.now >= held.until
+    mutating func finishHeldReloadIfDue(_ step: inout ServerStep) {
+        guard let held = reloadState.held, let file = held.change.file, step.now >= held.until
         else { return }
         reloadState.held = nil
-        applyReloadedFile(file, of: held.change, &turn)
+        applyReloadedFile(file, of: held.change, &step)
     }
 
     private mutating func applyReloadedFile(
-        _ file: ClusterFile, of change: ConfigurationChange, _ turn: inout ServerStep
+        _ file: ClusterFile, of change: ConfigurationChange, _ step: inout ServerStep
     ) {
         var change = change
         guard file != settings.file else {
             change.file = nil
-            return acceptReload(change, &turn)
+            return acceptReload(change, &step)
         }
         let isAllNew = !file.peers.contains { new in
             settings.peers.contains { $0.address == new.address }
         }
-        reloadState.fastProbingEnd = isAllNew ? turn.now + .seconds(600) : .zero
-        switch membersPolicy.reloadOutcome(of: file, node, address: address, at: turn.now) {
-        case .applied: switchToFile(file, &turn)
+        reloadState.fastProbingEnd = isAllNew ? step.now + .seconds(600) : .zero
+        switch membersPolicy.reloadOutcome(of: file, node, address: address, at: step.now) {
+        case .applied: switchToFile(file, &step)
         case .postponed:
             reloadState.postponedFile = file
             change.file = nil
@@ -114,12 +114,12 @@ extension RaftServer {
             if keepsNoMember {
                 let unknown = file.peers.filter { !peers.ids.contains($0.id) && $0.id != node.id }
                 reloadState.peersOfRefusedFile = PeerDirectory(
-                    unknown, family: peers.family, at: turn.now)
+                    unknown, family: peers.family, at: step.now)
             }
-            return refuseReload(because: reason, &turn)
+            return refuseReload(because: reason, &step)
         }
-        syncNodeWithPolicy(&turn)
-        acceptReload(change, &turn)
+        syncNodeWithPolicy(&step)
+        acceptReload(change, &step)
     }
 
     /// Returns the address that this peer currently uses for a member, which may be this peer
@@ -128,35 +128,35 @@ extension RaftServer {
         id == node.id ? settings.address(of: id) : peers.address(of: id)
     }
 
-    private mutating func acceptReload(_ change: ConfigurationChange, _ turn: inout ServerStep) {
+    private mutating func acceptReload(_ change: ConfigurationChange, _ step: inout ServerStep) {
         reloadState.fileRefusal = nil
         reloadState.restartKeys = change.restartKeys
-        turn.log(.configurationRead(change))
+        step.log(.configurationRead(change))
     }
 
-    mutating func refuseReload(because reason: String, _ turn: inout ServerStep) {
+    mutating func refuseReload(because reason: String, _ step: inout ServerStep) {
         reloadState.fileRefusal = reason
-        turn.log(.configurationRefused(reason))
+        step.log(.configurationRefused(reason))
     }
 
     /// Applies a cluster file that was postponed until this peer had a membership record.
     ///
     /// The changed list of peers then no longer requires a restart, unless this peer's own address
     /// has changed.
-    mutating func applyPostponedFile(_ turn: inout ServerStep) {
+    mutating func applyPostponedFile(_ step: inout ServerStep) {
         guard let file = reloadState.postponedFile.take() else { return }
         let own = file.peers.first { $0.id == node.id }?.address
         if own == nil || own == settings.address(of: node.id) {
             reloadState.restartKeys.removeAll { $0 == "peers" }
         }
-        switchToFile(file, &turn)
+        switchToFile(file, &step)
     }
 
-    private mutating func switchToFile(_ file: ClusterFile, _ turn: inout ServerStep) {
-        if file.isProbing != settings.timing.isProbing { stepNode(.probing(file.isProbing), &turn) }
+    private mutating func switchToFile(_ file: ClusterFile, _ step: inout ServerStep) {
+        if file.isProbing != settings.timing.isProbing { stepNode(.probing(file.isProbing), &step) }
         settings.file = file
         digest = settings.digest
-        updateDirectory(&turn)
-        stepNode(.file(file.membership), &turn)
+        updateDirectory(&step)
+        stepNode(.file(file.membership), &step)
     }
 }

@@ -44,34 +44,34 @@ struct ClusterHealthMonitor: Hashable, Sendable {
 
     /// Logs any changes in the health of the cluster, and returns whether it has just logged that
     /// there is no leader.
-    mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ turn: inout ServerStep) -> Bool
+    mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ step: inout ServerStep) -> Bool
     {
         let silenceTimeout = max(Self.minimumSilence, node.timing.electionTimeout.upperBound)
-        updateFollowers(of: node, peers, silenceTimeout, &turn)
-        let isDue = deadline.map { turn.now >= $0 } ?? false
-        updateLeaderlessPeriod(node, peers, silenceTimeout, &turn)
+        updateFollowers(of: node, peers, silenceTimeout, &step)
+        let isDue = deadline.map { step.now >= $0 } ?? false
+        updateLeaderlessPeriod(node, peers, silenceTimeout, &step)
         if node.durable.term == .last, !hasLoggedLastTerm {
             hasLoggedLastTerm = true
-            turn.log(.termsExhausted)
+            step.log(.termsExhausted)
         }
         return isDue && leaderlessPeriod != nil
     }
 
     private mutating func updateFollowers(
         of node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
         guard node.isLeader else {
             leadershipStartTime = nil
             silentFollowers = []
             return
         }
-        let start = leadershipStartTime ?? turn.now
+        let start = leadershipStartTime ?? step.now
         leadershipStartTime = start
         silentFollowers.removeAll { !node.others.contains($0) }
         for peer in node.others {
             let contact = max(peers.lastContact(of: peer) ?? .zero, start)
-            let isSilent = turn.now - contact > silenceTimeout
+            let isSilent = step.now - contact > silenceTimeout
             guard isSilent != silentFollowers.contains(peer) else { continue }
             if isSilent {
                 silentFollowers.append(peer)
@@ -79,7 +79,7 @@ struct ClusterHealthMonitor: Hashable, Sendable {
                 silentFollowers.removeAll { $0 == peer }
             }
             let left = node.membership.members.count - silentFollowers.count
-            turn.log(
+            step.log(
                 isSilent
                     ? .peerSilent(peer, left: left, of: node.membership)
                     : .peerAnswersAgain(peer, left: left, of: node.membership))
@@ -88,20 +88,20 @@ struct ClusterHealthMonitor: Hashable, Sendable {
 
     private mutating func updateLeaderlessPeriod(
         _ node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
-        guard !node.hearsLeader(at: turn.now), !node.isRemoved else {
+        guard !node.hearsLeader(at: step.now), !node.isRemoved else {
             leaderlessPeriod = nil
             return
         }
         let state =
             leaderlessPeriod
             ?? LeaderlessPeriod(
-                since: turn.now, nextReminderTime: turn.now + Self.leaderlessReminderInterval)
+                since: step.now, nextReminderTime: step.now + Self.leaderlessReminderInterval)
         leaderlessPeriod = state
-        guard turn.now >= state.nextReminderTime else { return }
-        leaderlessPeriod?.nextReminderTime = turn.now + Self.leaderlessReminderInterval
-        let answering = peers.peersHeard(since: turn.now - silenceTimeout).count + 1
-        turn.log(.leaderless(node, for: turn.now - state.since, answering: answering))
+        guard step.now >= state.nextReminderTime else { return }
+        leaderlessPeriod?.nextReminderTime = step.now + Self.leaderlessReminderInterval
+        let answering = peers.peersHeard(since: step.now - silenceTimeout).count + 1
+        step.log(.leaderless(node, for: step.now - state.since, answering: answering))
     }
 }

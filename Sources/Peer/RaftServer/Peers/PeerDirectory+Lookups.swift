@@ -21,16 +21,16 @@ extension PeerDirectory {
     }
 
     /// Asks the host process to start the DNS lookups that are due.
-    mutating func startLookups(hasLeader: Bool, _ turn: inout ServerStep) {
-        let now = turn.now
+    mutating func startLookups(hasLeader: Bool, _ step: inout ServerStep) {
+        let now = step.now
         let due = entries.filter {
             $0.lookupDeadline(hasLeader: hasLeader).map { now >= $0 } ?? false
         }.map(\.id)
         for id in due {
             self[id]?.lookups.begin()
             self[id]?.switchToAlternateName()
-            turn.output.actions.lookups.append(id)
-            turn.output.actions.names[id] = address(of: id)
+            step.output.actions.lookups.append(id)
+            step.output.actions.names[id] = address(of: id)
         }
     }
 

@@ -7,9 +7,9 @@ extension RaftServer {
     /// peer.
     ///
     /// Nothing is sent if the Raft node is going to probe them anyway.
-    mutating func probeForRememberedTerms(_ turn: inout ServerStep) {
+    mutating func probeForRememberedTerms(_ step: inout ServerStep) {
         guard !node.timing.isProbing, node.mayVote else { return }
-        for peer in node.others { sendProbe(to: peer, &turn) }
+        for peer in node.others { sendProbe(to: peer, &step) }
     }
 
     /// Makes the Raft node continue as if its disk were empty, if another peer has shown that the
@@ -18,15 +18,15 @@ extension RaftServer {
     /// A leader hands over first, so that the next fencing token is a new one.
     ///
     /// - Returns: Whether this call has made the node start over.
-    mutating func handleDiskRollback(_ turn: inout ServerStep) -> Bool {
+    mutating func handleDiskRollback(_ step: inout ServerStep) -> Bool {
         guard memoryKeeper.isRollbackPending else { return false }
         guard !node.isLeader else {
-            guard lifecycle == .running, canHandOver(at: turn.now) else { return false }
+            guard lifecycle == .running, canHandOver(at: step.now) else { return false }
             lifecycle = .transferring(to: nil)
             return false
         }
         memoryKeeper.markRollbackHandled()
-        stepNode(.promisesForgotten, &turn)
+        stepNode(.promisesForgotten, &step)
         return true
     }
 

@@ -37,12 +37,12 @@ extension RaftServer {
     ///
     /// The query is sent as a client's GetState request, so a leader that runs an earlier release
     /// answers it too.
-    package mutating func queryLeaderService(_ turn: inout ServerStep) {
+    package mutating func queryLeaderService(_ step: inout ServerStep) {
         guard let leader = node.leader, leader != node.id,
-            let endpoint = peers.endpoint(of: leader, at: turn.now)
+            let endpoint = peers.endpoint(of: leader, at: step.now)
         else { return }
         let last = leaderServiceQuery?.leader == leader ? leaderServiceQuery?.query : nil
-        let query = sendStateQuery(at: (leader, endpoint), after: last, &turn)
+        let query = sendStateQuery(at: (leader, endpoint), after: last, &step)
         leaderServiceQuery = query.map { LeaderServiceQuery(leader: leader, query: $0) }
     }
 

@@ -58,13 +58,13 @@ struct QuerySchedule: Hashable, Sendable {
 }
 
 extension RaftServer {
-    mutating func sendDueQueries(_ turn: inout ServerStep) {
-        for topic in querySchedule.takeDue(of: openQueries(at: turn.now), at: turn.now) {
+    mutating func sendDueQueries(_ step: inout ServerStep) {
+        for topic in querySchedule.takeDue(of: openQueries(at: step.now), at: step.now) {
             switch topic {
-            case .logs: queryPeerLogs(&turn)
-            case .path(let peer), .rememberedTerm(let peer): sendProbe(to: peer, &turn)
-            case .records: queryRecords(&turn)
-            case .newMachines: announceClusterToNewMachines(&turn)
+            case .logs: queryPeerLogs(&step)
+            case .path(let peer), .rememberedTerm(let peer): sendProbe(to: peer, &step)
+            case .records: queryRecords(&step)
+            case .newMachines: announceClusterToNewMachines(&step)
             }
         }
     }
@@ -92,10 +92,10 @@ extension RaftServer {
     }
 
     mutating func sendProbe(
-        to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep
+        to peer: NodeID, at endpoint: SocketAddress? = nil, _ step: inout ServerStep
     ) {
         let probe = Message.probe(Probe(term: node.durable.term))
-        let envelope = Envelope(to: peer, sequence: node.sequence(at: turn.now), message: probe)
-        send(envelope, to: endpoint, &turn)
+        let envelope = Envelope(to: peer, sequence: node.sequence(at: step.now), message: probe)
+        send(envelope, to: endpoint, &step)
     }
 }

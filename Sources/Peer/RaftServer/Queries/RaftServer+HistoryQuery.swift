@@ -12,26 +12,26 @@ extension RaftServer {
     ///
     /// A peer with an empty disk does not sign the query, because the other cluster may have
     /// different keys.
-    mutating func queryClusterIDs(at targets: [PeerEndpoint], _ turn: inout ServerStep) {
+    mutating func queryClusterIDs(at targets: [PeerEndpoint], _ step: inout ServerStep) {
         let interval = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
-        let now = turn.now
+        let now = step.now
         clusterIDQueries = clusterIDQueries.filter {
             now < $1.sendTime + MembersPolicy.observationLifetime
         }
         for (peer, endpoint) in targets {
             let last = clusterIDQueries[endpoint]
             guard last.map({ now >= $0.sendTime + interval }) ?? true else { continue }
-            clusterIDQueries[endpoint] = sendStateQuery(at: (peer, endpoint), after: last, &turn)
+            clusterIDQueries[endpoint] = sendStateQuery(at: (peer, endpoint), after: last, &step)
         }
     }
 
     /// Handles a datagram if it is the reply to a query for a machine's cluster id, and returns
     /// whether it was.
-    mutating func receiveClusterIDReply(_ datagram: IncomingDatagram, _ turn: inout ServerStep)
+    mutating func receiveClusterIDReply(_ datagram: IncomingDatagram, _ step: inout ServerStep)
         -> Bool
     {
         guard !clusterIDQueries.isEmpty, let query = clusterIDQueries[datagram.source],
-            turn.now < query.sendTime + MembersPolicy.observationLifetime,
+            step.now < query.sendTime + MembersPolicy.observationLifetime,
             let (peer, report) = query.decodeReply(in: datagram, codec)
         else { return false }
         let header = report.configuration?.membershipHeader
@@ -42,7 +42,7 @@ extension RaftServer {
         guard header?.clusterID != nil || isClusterWithoutID else { return true }
         let isTrusted = !authentication.hasKeys || query.isSigned
         if isTrusted || node.isEmpty {
-            observeForeignPeer(peer, at: datagram.source, header, isAnswer: isTrusted, &turn)
+            observeForeignPeer(peer, at: datagram.source, header, isAnswer: isTrusted, &step)
         }
         return true
     }

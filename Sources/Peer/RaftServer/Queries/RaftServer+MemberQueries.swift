@@ -33,19 +33,19 @@ extension RaftServer {
     }
 
     /// Probes or queries every machine that may have a newer membership record or a different disk.
-    mutating func queryRecords(_ turn: inout ServerStep) {
+    mutating func queryRecords(_ step: inout ServerStep) {
         let movingPeers = peers.movingPeers
-        for peer in Set(peersToSearchFor(at: turn.now) + lostPeers).subtracting(movingPeers)
+        for peer in Set(peersToSearchFor(at: step.now) + lostPeers).subtracting(movingPeers)
             .sorted()
         {
-            sendProbe(to: peer, &turn)
+            sendProbe(to: peer, &step)
         }
         for peer in movingPeers {
             for endpoint in peers.reachableEndpoints(of: peer) {
-                sendProbe(to: peer, at: endpoint, &turn)
+                sendProbe(to: peer, at: endpoint, &step)
             }
         }
-        queryClusterIDs(at: endpointsToQuery(at: turn.now), &turn)
+        queryClusterIDs(at: endpointsToQuery(at: step.now), &step)
     }
 
     private func peersToSearchFor(at now: Instant) -> [NodeID] {
@@ -107,11 +107,11 @@ extension RaftServer {
         return .milliseconds(now < reloadState.fastProbingEnd ? 20 : 100)
     }
 
-    mutating func announceClusterToNewMachines(_ turn: inout ServerStep) {
+    mutating func announceClusterToNewMachines(_ step: inout ServerStep) {
         for peer in membersPolicy.newcomersThatMayBootstrap(node, settings.file) {
-            sendProbe(to: peer, &turn)
+            sendProbe(to: peer, &step)
         }
-        for target in announcementTargets(at: turn.now) { announceCluster(target, &turn) }
+        for target in announcementTargets(at: step.now) { announceCluster(target, &step) }
     }
 
     private func announcementTargets(at now: Instant) -> [PeerEndpoint] {
@@ -123,18 +123,18 @@ extension RaftServer {
     ///
     /// The probe is signed outside the regular session for that id, because another machine may be
     /// using the same id.
-    private mutating func announceCluster(_ target: PeerEndpoint, _ turn: inout ServerStep) {
+    private mutating func announceCluster(_ target: PeerEndpoint, _ step: inout ServerStep) {
         let probe = Datagram.peer(
-            from: node.id, to: target.id, sequence: node.sequence(at: turn.now),
-            addServerFields(.probe(Probe(term: node.durable.term)), to: target.id, at: turn.now),
+            from: node.id, to: target.id, sequence: node.sequence(at: step.now),
+            addServerFields(.probe(Probe(term: node.durable.term)), to: target.id, at: step.now),
             configuration: advertisedConfiguration)
         guard let bytes = try? codec.encode(probe, maximumBytes: maximumMessageBytes) else {
             return
         }
         var session = authentication.authenticator?.makeSession(
-            withForeignPeer: target.id.number, using: &turn.secrets)
+            withForeignPeer: target.id.number, using: &step.secrets)
         enqueueImmediate(
-            session?.sign(bytes, at: turn.now - .zero) ?? bytes, to: target.endpoint, &turn)
+            session?.sign(bytes, at: step.now - .zero) ?? bytes, to: target.endpoint, &step)
     }
 }
 

@@ -38,24 +38,24 @@ extension RaftServer {
     /// If `last` is an earlier query to the same machine, its session and sequence number are
     /// reused.
     mutating func sendStateQuery(
-        at target: PeerEndpoint, after last: StateQuery?, _ turn: inout ServerStep
+        at target: PeerEndpoint, after last: StateQuery?, _ step: inout ServerStep
     )
         -> StateQuery?
     {
-        let sequence = last?.sequence ?? node.sequence(at: turn.now)
+        let sequence = last?.sequence ?? node.sequence(at: step.now)
         guard var bytes = try? codec.encode(.query(.state, sequence: sequence)) else { return last }
-        var query = StateQuery(sequence: sequence, sendTime: turn.now)
+        var query = StateQuery(sequence: sequence, sendTime: step.now)
         if let ring = authentication.authenticator?.ring, !node.isEmpty {
             var session =
                 last?.session
                 ?? ClientSession(
                     with: target.id.number, cluster: settings.cluster, ring: ring,
-                    using: &turn.secrets)
+                    using: &step.secrets)
             bytes += repeatElement(UInt8(ascii: " "), count: Authenticator.signatureBytes)
             bytes = session.sign(bytes)
             query.session = session
         }
-        enqueueImmediate(bytes, to: target.endpoint, &turn)
+        enqueueImmediate(bytes, to: target.endpoint, &step)
         return query
     }
 }

@@ -98,34 +98,34 @@ extension RaftServer {
     mutating func deliver(
         _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
         in datagram: IncomingDatagram,
-        _ proof: SenderProof, _ turn: inout ServerStep
+        _ proof: SenderProof, _ step: inout ServerStep
     ) {
-        let inputIndex = turn.inputIndex
+        let inputIndex = step.inputIndex
         guard case .appendEntries(let request) = message, !request.entries.isEmpty,
             request.snapshot == nil, request.term == node.durable.term, node.leader == peer,
-            turn.appendEntriesBatch?.add(request, sequence: sequence, input: inputIndex) != false
+            step.appendEntriesBatch?.add(request, sequence: sequence, input: inputIndex) != false
         else {
-            return stepNode(message, from: peer, standing, sequence: sequence, &turn)
+            return stepNode(message, from: peer, standing, sequence: sequence, &step)
         }
-        if turn.appendEntriesBatch == nil {
-            turn.appendEntriesBatch = AppendEntriesBatch(
+        if step.appendEntriesBatch == nil {
+            step.appendEntriesBatch = AppendEntriesBatch(
                 request, standing, sequence: sequence, inputIndex: inputIndex)
         }
-        turn.appendEntriesBatch?.setTemplate(datagram, proof)
+        step.appendEntriesBatch?.setTemplate(datagram, proof)
     }
 
     /// Passes the current batch of AppendEntries requests to the Raft node, if there is one.
     ///
     /// This happens before the node handles anything else, and at the latest after the last input
     /// of the server step.
-    mutating func flushAppendEntriesBatch(_ turn: inout ServerStep) {
-        guard let appendEntriesBatch = turn.appendEntriesBatch.take() else { return }
-        let inputIndex = turn.inputIndex
-        turn.inputIndex = appendEntriesBatch.inputIndex
+    mutating func flushAppendEntriesBatch(_ step: inout ServerStep) {
+        guard let appendEntriesBatch = step.appendEntriesBatch.take() else { return }
+        let inputIndex = step.inputIndex
+        step.inputIndex = appendEntriesBatch.inputIndex
         stepNode(
             appendEntriesBatch.message, from: appendEntriesBatch.leader,
-            appendEntriesBatch.membershipHeader, sequence: appendEntriesBatch.sequence, &turn)
+            appendEntriesBatch.membershipHeader, sequence: appendEntriesBatch.sequence, &step)
         updateCatchUp(after: appendEntriesBatch.message)
-        turn.inputIndex = inputIndex
+        step.inputIndex = inputIndex
     }
 }

@@ -58,21 +58,21 @@ struct ApplyState: Hashable, Sendable {
     /// Applies entries from the backlog until the current step has applied `limit` bytes, and
     /// returns the applied commands.
     mutating func apply(
-        to stateMachine: inout some StateMachine, upTo limit: Int, _ turn: inout ServerStep
+        to stateMachine: inout some StateMachine, upTo limit: Int, _ step: inout ServerStep
     )
         -> [AppliedCommand]
     {
         var applied: [AppliedCommand] = []
-        while turn.appliedBytes < limit, let entry = backlog.popFirst() {
+        while step.appliedBytes < limit, let entry = backlog.popFirst() {
             let before = cursor.bytes
             if let command = cursor.apply(entry, to: &stateMachine) { applied.append(command) }
-            turn.appliedBytes += cursor.bytes - before
+            step.appliedBytes += cursor.bytes - before
         }
         if backlog.isEmpty {
             backlog = []
             lastPartialApplyTime = .zero
         } else {
-            lastPartialApplyTime = turn.now
+            lastPartialApplyTime = step.now
         }
         return applied
     }

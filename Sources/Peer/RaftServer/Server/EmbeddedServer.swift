@@ -98,20 +98,20 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     /// Handles the inputs of a step, and returns the order for the leader's work that follows from
     /// them, if any.
     @_specialize(where Machine == DetachedStateMachine)
-    private mutating func handleInputs(_ inputs: [Input], _ turn: inout ServerStep)
+    private mutating func handleInputs(_ inputs: [Input], _ step: inout ServerStep)
         -> LeaderWorkOrder?
     {
-        let now = turn.now
+        let now = step.now
         for input in inputs {
-            handleInput(input, &turn)
+            handleInput(input, &step)
             peer.workState = work.state
-            turn.inputIndex += 1
+            step.inputIndex += 1
         }
         updateWorkStateAndFitness(at: now)
-        peer.planStep(&turn)
+        peer.planStep(&step)
         let backoffEnd = attempts?.failures.backoffEnd ?? now
         let mayStart = peer.hasAppliedAllAcknowledged && now >= backoffEnd
-        let order = work.update(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn)
+        let order = work.update(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
         if case .start(let term, _) = order { peer.recordWorkStarted(in: term, at: now) }
         attempts?.update(work, peer.node, at: now)
         updateWorkStateAndFitness(at: now)
@@ -119,15 +119,15 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     }
 
     @_specialize(where Machine == DetachedStateMachine)
-    private func makeOutput(_ turn: inout ServerStep, with order: LeaderWorkOrder?) -> ServerOutput<
+    private func makeOutput(_ step: inout ServerStep, with order: LeaderWorkOrder?) -> ServerOutput<
         Actions
     > {
         var actions = Actions()
         if let order { actions.orders = [order] }
-        actions.jobs = turn.stateMachineJobs
-        actions.responses = turn.responses
+        actions.jobs = step.stateMachineJobs
+        actions.responses = step.responses
         actions.hasStopped = peer.isReadyToExit
-        return turn.end(adding: actions)
+        return step.end(adding: actions)
     }
 
     private mutating func updateWorkStateAndFitness(at now: Instant) {
@@ -153,39 +153,39 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         return isSlow || isCatchingUp
     }
 
-    private mutating func finishWork(error: String?, _ turn: inout ServerStep) {
+    private mutating func finishWork(error: String?, _ step: inout ServerStep) {
         // Ignore an error from work that was about to be cancelled. A proposal can fail because the
         // leadership was lost, before the cancellation has reached the work.
-        let isWorkStillWanted = work.isRunning(at: turn.now) && peer.wantsWork
+        let isWorkStillWanted = work.isRunning(at: step.now) && peer.wantsWork
         guard error == nil || isWorkStillWanted, peer.node.isLeader else { return }
-        attempts?.finish(in: peer.node.durable.term, error: error, &turn)
+        attempts?.finish(in: peer.node.durable.term, error: error, &step)
         if error != nil { peer.resign() }
     }
 
-    private mutating func handleInput(_ input: Input, _ turn: inout ServerStep) {
+    private mutating func handleInput(_ input: Input, _ step: inout ServerStep) {
         switch input {
         case .peer(let input):
-            if let query = peer.handle(input, &turn) { answerQuery(query, &turn) }
-        case .command(let command, let ticket): peer.propose(command, ticket: ticket, &turn)
-        case .read(let ticket): peer.read(ticket: ticket, &turn)
+            if let query = peer.handle(input, &step) { answerQuery(query, &step) }
+        case .command(let command, let ticket): peer.propose(command, ticket: ticket, &step)
+        case .read(let ticket): peer.read(ticket: ticket, &step)
         case .stateMachineReached(let progress): peer.applyState?.queue?.recordProgress(progress)
         case .stateMachineSampled(let activity):
-            health.recordSample(activity, committed: peer.node.commitIndex, &turn)
+            health.recordSample(activity, committed: peer.node.commitIndex, &step)
         case .snapshotRefused(let snapshot):
-            peer.handleTakenSnapshot(snapshot, isRefused: true, &turn)
-        case .workExpected: attempts = WorkAttempts(at: turn.now)
-        case .workFinished(let error): finishWork(error: error, &turn)
+            peer.handleTakenSnapshot(snapshot, isRefused: true, &step)
+        case .workExpected: attempts = WorkAttempts(at: step.now)
+        case .workFinished(let error): finishWork(error: error, &step)
         case .workWaiting: work.markWaiting()
         case .workEnded: work.markEnded()
-        case .stop: if !peer.isStopping { peer.beginShutdown(&turn) }
+        case .stop: if !peer.isStopping { peer.beginShutdown(&step) }
         }
     }
 
-    private mutating func answerQuery(_ query: ClientQuery, _ turn: inout ServerStep) {
+    private mutating func answerQuery(_ query: ClientQuery, _ step: inout ServerStep) {
         switch query {
         case .state(let asksForLease, let client):
-            var state = peer.state(at: turn.now)
-            state.command = attempts?.report(peer.fitness, at: turn.now)
+            var state = peer.state(at: step.now)
+            state.command = attempts?.report(peer.fitness, at: step.now)
             if health.isBlocked {
                 state.stateMachineFault = .blocked
             } else {
@@ -194,10 +194,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             if peer.snapshotSchedule.isLastSnapshotUnrestorable || peer.isSnapshotTooLarge {
                 state.stateMachineFault = state.stateMachineFault ?? .snapshotFails
             }
-            peer.reply(state, withLease: asksForLease, to: client, &turn)
+            peer.reply(state, withLease: asksForLease, to: client, &step)
         case .metrics(let line, let client):
-            peer.reply(peer.prometheusMetrics(at: turn.now), afterLine: line, to: client, &turn)
-        case .store(_, let client): peer.reply(.noStore, to: client, &turn)
+            peer.reply(peer.prometheusMetrics(at: step.now), afterLine: line, to: client, &step)
+        case .store(_, let client): peer.reply(.noStore, to: client, &step)
         }
     }
 }

@@ -75,10 +75,10 @@ struct LeaderWorkController: Hashable, Sendable {
 
     /// Brings the work in line with the lease, and returns the order to start it, cancel it or
     /// postpone its cancellation, if one is needed.
-    mutating func update(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ turn: inout ServerStep)
+    mutating func update(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ step: inout ServerStep)
         -> LeaderWorkOrder?
     {
-        let now = turn.now
+        let now = step.now
         lastStartCheck = now
         let notice = Timing.stopTime(at: node.timing.electionTimeout.lowerBound)
         let limit = node.lease(at: now).map { now + $0 - notice }
@@ -99,7 +99,7 @@ struct LeaderWorkController: Hashable, Sendable {
             return .cancel(at: limit)
         case .cancelled(let giveUpAt) where now >= giveUpAt:
             phase = .stuck
-            turn.log(.workIgnoresCancellation)
+            step.log(.workIgnoresCancellation)
         case .idle, .cancelled, .stuck: break
         }
         return nil

@@ -75,40 +75,40 @@ extension RaftServer {
     /// lead or no other peer can take over.
     package var isReadyToExit: Bool { lifecycle == .stopping(.readyToExit) }
 
-    mutating func handleStartup(_ startup: StartupInfo, _ turn: inout ServerStep) {
-        turn.log(startup.repairs.map { .repaired($0) })
-        turn.log(.listening(startup, settings, saved: node.durable))
-        turn.log(settings.logDamage.map { .logDamaged($0) })
-        turn.log(startup.warnings.map { .misconfigured($0) })
-        turn.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
-        turn.log(authentication.startupLogLines)
-        turn.log(.removal(of: node))
+    mutating func handleStartup(_ startup: StartupInfo, _ step: inout ServerStep) {
+        step.log(startup.repairs.map { .repaired($0) })
+        step.log(.listening(startup, settings, saved: node.durable))
+        step.log(settings.logDamage.map { .logDamaged($0) })
+        step.log(startup.warnings.map { .misconfigured($0) })
+        step.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
+        step.log(authentication.startupLogLines)
+        step.log(.removal(of: node))
         if node.abstains(because: .outdatedClusterFile),
             let uncertainty = settings.memory.mismatch(with: node.membership)
         {
-            turn.log(.clusterFileMayBeOutdated(settings.memory.members, node, uncertainty))
+            step.log(.clusterFileMayBeOutdated(settings.memory.members, node, uncertainty))
         }
         if node.abstains(because: .earlierPromise) {
-            turn.log(.waitingForEarlierPromise(settings.promiseDuration))
+            step.log(.waitingForEarlierPromise(settings.promiseDuration))
         }
-        if node.hasRecord { updateStorageState(&turn) }
-        probeForRememberedTerms(&turn)
-        if membersPolicy.soleMembershipMayBeOutdated(node, at: turn.now) {
-            for peer in node.learners { sendProbe(to: peer, &turn) }
+        if node.hasRecord { updateStorageState(&step) }
+        probeForRememberedTerms(&step)
+        if membersPolicy.soleMembershipMayBeOutdated(node, at: step.now) {
+            for peer in node.learners { sendProbe(to: peer, &step) }
         }
-        if isPaused { turn.log(.paused) }
+        if isPaused { step.log(.paused) }
         if settings.isDrained {
-            stepNode(.willingness(false), &turn)
-            turn.log(.drained)
+            stepNode(.willingness(false), &step)
+            step.log(.drained)
         }
     }
 
     /// Begins a shutdown.
     ///
     /// A leader keeps leading until its work has ended, and then hands over.
-    package mutating func beginShutdown(_ turn: inout ServerStep) {
+    package mutating func beginShutdown(_ step: inout ServerStep) {
         lifecycle = .stopping(.waitingForWork)
-        stepNode(.electionCooldown(for: Lifecycle.shutdownElectionCooldown), &turn)
+        stepNode(.electionCooldown(for: Lifecycle.shutdownElectionCooldown), &step)
     }
 
     /// Plans a hand-over because the leader's work has failed.
@@ -119,12 +119,12 @@ extension RaftServer {
     /// Plans a hand-over if another peer would be a better leader.
     ///
     /// The hand-over takes place once the leader's work has ended.
-    mutating func planHandOver(_ turn: inout ServerStep) {
+    mutating func planHandOver(_ step: inout ServerStep) {
         guard lifecycle == .running else { return }
-        guard let succession = preferredSuccession(at: turn.now) else {
-            return planHandOverToFitterPeer(&turn)
+        guard let succession = preferredSuccession(at: step.now) else {
+            return planHandOverToFitterPeer(&step)
         }
-        turn.log(.handOverToPreferredPeer(succession, at: node))
+        step.log(.handOverToPreferredPeer(succession, at: node))
         lifecycle = .yielding(to: succession.successor)
     }
 
@@ -140,43 +140,43 @@ extension RaftServer {
     }
 
     /// Carries a planned hand-over or shutdown forward, unless the leader's work is still running.
-    mutating func advanceLifecycle(_ turn: inout ServerStep) {
+    mutating func advanceLifecycle(_ step: inout ServerStep) {
         guard workState != .running else { return }
         switch lifecycle {
         case .running: break
         case .transferring(let target):
             lifecycle = .running
-            stepNode(.transferRequested(to: target), &turn)
+            stepNode(.transferRequested(to: target), &step)
         case .yielding:
             lifecycle = .running
             // The last writes of the work may leave every follower lagging behind. If that
             // cancelled the hand-over, the work would restart, the followers would catch up, and
             // the work would be stopped again, over and over.
-            let fallback = node.mustHandOver ? node.successors(at: turn.now).first : nil
-            let successor = preferredSuccession(at: turn.now)?.successor ?? fallback
-            if let successor { stepNode(.transferRequested(to: successor), &turn) }
-        case .resigning: completeResignation(&turn)
+            let fallback = node.mustHandOver ? node.successors(at: step.now).first : nil
+            let successor = preferredSuccession(at: step.now)?.successor ?? fallback
+            if let successor { stepNode(.transferRequested(to: successor), &step) }
+        case .resigning: completeResignation(&step)
         case .stopping(.waitingForWork):
             lifecycle = .stopping(
-                beginTransferBeforeExit(&turn) ? .waitingForSuccessor : .readyToExit)
-            advanceLifecycle(&turn)
+                beginTransferBeforeExit(&step) ? .waitingForSuccessor : .readyToExit)
+            advanceLifecycle(&step)
         case .stopping(.waitingForSuccessor):
             if !node.isLeader { lifecycle = .stopping(.readyToExit) }
         case .stopping(.readyToExit):
             // While the caller finishes its own shutdown, a peer may appear that can take over.
-            if canHandOver(at: turn.now) { stepNode(.transferRequested(to: nil), &turn) }
+            if canHandOver(at: step.now) { stepNode(.transferRequested(to: nil), &step) }
         }
     }
 
     /// Starts the hand-over that precedes an exit.
     ///
     /// Returns `false` if this peer does not lead, or if no other peer can take over.
-    private mutating func beginTransferBeforeExit(_ turn: inout ServerStep) -> Bool {
+    private mutating func beginTransferBeforeExit(_ step: inout ServerStep) -> Bool {
         guard node.isLeader else { return false }
-        switch node.transferRefusal(to: nil, at: turn.now) {
+        switch node.transferRefusal(to: nil, at: step.now) {
         case .noLiveFollower, .unwilling: return false
         case nil, .notLeader, .underWay:
-            stepNode(.transferRequested(to: nil), &turn)
+            stepNode(.transferRequested(to: nil), &step)
             return true
         }
     }
@@ -185,13 +185,13 @@ extension RaftServer {
     ///
     /// This peer's failure is the most recent and so ranks last, which means that the peers take
     /// turns if the work fails everywhere.
-    private mutating func completeResignation(_ turn: inout ServerStep) {
-        let successor = node.fittestSuccessor(at: turn.now) { $1.rank < fitness.rank }
-        guard successor != nil || !node.awaitsFirstReplies(at: turn.now) else { return }
+    private mutating func completeResignation(_ step: inout ServerStep) {
+        let successor = node.fittestSuccessor(at: step.now) { $1.rank < fitness.rank }
+        guard successor != nil || !node.awaitsFirstReplies(at: step.now) else { return }
         lifecycle = .running
         // If no follower could take over at all, request the transfer anyway, so that the node logs
         // why it is impossible.
-        guard successor != nil || !canHandOver(at: turn.now) else { return }
-        stepNode(.transferRequested(to: successor), &turn)
+        guard successor != nil || !canHandOver(at: step.now) else { return }
+        stepNode(.transferRequested(to: successor), &step)
     }
 }

@@ -9,46 +9,46 @@ extension RaftServer {
     /// `nil` if the datagram needs no further handling, because it was a challenge or an expected
     /// replay.
     mutating func authenticate(
-        _ datagram: IncomingDatagram, from peer: NodeID?, _ turn: inout ServerStep
+        _ datagram: IncomingDatagram, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
         let claimed = ClaimedSignature(endOf: datagram.bytes)
         guard authentication.hasKeys else {
-            try rejectIfSenderRequiresKeys(claimed, from: peer, &turn)
+            try rejectIfSenderRequiresKeys(claimed, from: peer, &step)
             return .notNeeded
         }
-        guard let peer else { return try authenticateClient(datagram, at: turn.now) }
+        guard let peer else { return try authenticateClient(datagram, at: step.now) }
         guard let claimed else {
             guard !authentication.acceptsUnsigned else { return .unsignedAccepted }
             // The sender must be the peer itself, because a client on the same machine uses a
             // different port.
-            turn.log(authentication.reportProblem(.unsigned(peer), at: turn.now))
+            step.log(authentication.reportProblem(.unsigned(peer), at: step.now))
             throw .unauthenticated
         }
-        return try authenticatePeer(datagram, claimed, from: peer, &turn)
+        return try authenticatePeer(datagram, claimed, from: peer, &step)
     }
 
     /// Drops the datagram of a peer that accepts only signed datagrams, when this peer has no keys.
     ///
     /// That way, both peers notice the mismatch.
     private mutating func rejectIfSenderRequiresKeys(
-        _ claimed: ClaimedSignature?, from peer: NodeID?, _ turn: inout ServerStep
+        _ claimed: ClaimedSignature?, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) {
         guard let peer, claimed?.refusesUnsigned == true else { return }
-        turn.log(authentication.reportProblem(.noKeysHere(peer), at: turn.now))
+        step.log(authentication.reportProblem(.noKeysHere(peer), at: step.now))
         throw .unauthenticated
     }
 
     private mutating func authenticatePeer(
         _ datagram: IncomingDatagram, _ claimed: ClaimedSignature, from peer: NodeID,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
         guard
             let reception = authentication.authenticator?.receive(
-                datagram.bytes, from: peer.number, at: turn.now - .zero, using: &turn.secrets)
+                datagram.bytes, from: peer.number, at: step.now - .zero, using: &step.secrets)
         else { return nil }
         for reply in reception.replies {
-            let endpoint = peers.endpoint(of: peer, answering: datagram.source, at: turn.now)
-            enqueue(reply, to: endpoint, &turn)
+            let endpoint = peers.endpoint(of: peer, answering: datagram.source, at: step.now)
+            enqueue(reply, to: endpoint, &step)
         }
         switch reception.result {
         case .accepted:
@@ -58,14 +58,14 @@ extension RaftServer {
         case .answeredChallenge: return nil
         case .challenged: throw .challenged
         case .dropped where reception.isExpectedReplay:
-            checkForForeignPeer(datagram, .replayed, &turn)
+            checkForForeignPeer(datagram, .replayed, &step)
             countExpectedReplay()
             return nil
         case .dropped(let reason):
             if authentication.authenticator?.hasKey(claimed.key) == false {
-                turn.log(authentication.reportProblem(.otherKey(peer, claimed.key), at: turn.now))
+                step.log(authentication.reportProblem(.otherKey(peer, claimed.key), at: step.now))
             }
-            if reason == .replayed { checkForRevertedPeer(datagram, from: peer, &turn) }
+            if reason == .replayed { checkForRevertedPeer(datagram, from: peer, &step) }
             throw DropReason(reason)
         }
     }
@@ -73,13 +73,13 @@ extension RaftServer {
     /// Counts a replayed datagram that suggests that the sender's machine was reverted to a
     /// snapshot, and logs a warning after several of them.
     private mutating func checkForRevertedPeer(
-        _ datagram: IncomingDatagram, from peer: NodeID, _ turn: inout ServerStep
+        _ datagram: IncomingDatagram, from peer: NodeID, _ step: inout ServerStep
     ) {
-        guard peers.isSilent(peer, for: ReusedCounterDetector.minimumSilence, at: turn.now),
+        guard peers.isSilent(peer, for: ReusedCounterDetector.minimumSilence, at: step.now),
             authentication.authenticator?.repeatsCounter(datagram.bytes, from: peer.number) == true,
-            authentication.reusedCounters.countReuse(peer, at: turn.now)
+            authentication.reusedCounters.countReuse(peer, at: step.now)
         else { return }
-        turn.log(authentication.reportProblem(.reverted(peer), at: turn.now))
+        step.log(authentication.reportProblem(.reverted(peer), at: step.now))
     }
 
     private mutating func authenticateClient(
@@ -99,7 +99,7 @@ extension RaftServer {
     /// Returns `nil` if the client has to answer a challenge first.
     mutating func admitQuery(
         _ query: Query, _ sequence: UInt64, in datagram: IncomingDatagram, _ proof: SenderProof,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) throws(DropReason) -> ReplyRecipient? {
         let signer: QuerySender?
         switch proof {
@@ -109,16 +109,16 @@ extension RaftServer {
         case .client(let client) where query.isPrivileged:
             guard
                 let challenge = authentication.authenticator?.challenge(
-                    client, at: turn.now - .zero, using: &turn.secrets)
+                    client, at: step.now - .zero, using: &step.secrets)
             else {
                 guard
-                    authentication.authenticator?.isInHandshake(client, at: turn.now - .zero)
+                    authentication.authenticator?.isInHandshake(client, at: step.now - .zero)
                         == true
                 else { throw .replayed }
                 countExpectedReplay()
                 return nil
             }
-            enqueue(challenge, to: datagram.source, &turn)
+            enqueue(challenge, to: datagram.source, &step)
             return nil
         case .client(let client), .freshClient(let client): signer = client
         }
@@ -136,14 +136,14 @@ extension RaftServer {
     mutating func admitStoreRequest(
         _ request: StoreDatagram, _ sequence: UInt64, in datagram: IncomingDatagram,
         _ proof: SenderProof,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
-        guard let client = try admitQuery(.store(request), sequence, in: datagram, proof, &turn)
+        guard let client = try admitQuery(.store(request), sequence, in: datagram, proof, &step)
         else {
             return nil
         }
         guard client.signer != nil || isFromPeerMachine(datagram) else {
-            reply(.forbidden, to: client, &turn)
+            reply(.forbidden, to: client, &step)
             return nil
         }
         unknownSenderLimiter.refund()

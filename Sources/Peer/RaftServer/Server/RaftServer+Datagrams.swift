@@ -8,14 +8,14 @@ extension RaftServer {
     /// A datagram that fails a check is dropped and counted.
     ///
     /// - Returns: The client's query, if the caller has to answer it.
-    mutating func receive(_ datagram: IncomingDatagram, _ turn: inout ServerStep) -> ClientQuery? {
+    mutating func receive(_ datagram: IncomingDatagram, _ step: inout ServerStep) -> ClientQuery? {
         counters.datagramsReceived += 1
         do throws(DropReason) {
-            return try processDatagram(datagram, &turn)
+            return try processDatagram(datagram, &step)
         } catch {
-            checkForClusterNameMismatch(datagram, &turn)
-            checkForForeignPeer(datagram, error, &turn)
-            countDrop(error, from: datagram.source, at: turn.now)
+            checkForClusterNameMismatch(datagram, &step)
+            checkForForeignPeer(datagram, error, &step)
+            countDrop(error, from: datagram.source, at: step.now)
             return nil
         }
     }
@@ -34,21 +34,21 @@ extension RaftServer {
     ///
     /// The cheap checks come first, and the signature is verified before the message is decoded.
     private mutating func processDatagram(
-        _ datagram: IncomingDatagram, _ turn: inout ServerStep
+        _ datagram: IncomingDatagram, _ step: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
         guard !datagram.isTruncated else { throw .tooLong }
         // A query counts as a client's even if it comes from a peer's address, because peers ask
         // for each other's cluster id as clients.
         var sender = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
-        guard sender != nil || unknownSenderLimiter.spend(at: turn.now) else { throw .tooMany }
-        if receiveLeaderServiceReply(datagram) || receiveClusterIDReply(datagram, &turn) {
+        guard sender != nil || unknownSenderLimiter.spend(at: step.now) else { throw .tooMany }
+        if receiveLeaderServiceReply(datagram) || receiveClusterIDReply(datagram, &step) {
             return nil
         }
-        sender = sender ?? identifyPeerBehindNAT(datagram, &turn)
-        guard let proof = try authenticate(datagram, from: sender, &turn) else { return nil }
-        let inputIndex = turn.inputIndex
+        sender = sender ?? identifyPeerBehindNAT(datagram, &step)
+        guard let proof = try authenticate(datagram, from: sender, &step) else { return nil }
+        let inputIndex = step.inputIndex
         if let sender, datagram.bytes.count <= settings.datagramBytes,
-            turn.appendEntriesBatch?.add(datagram, proof, input: inputIndex) == true
+            step.appendEntriesBatch?.add(datagram, proof, input: inputIndex) == true
         {
             authentication.recordProof(proof, of: sender)
             return nil
@@ -56,10 +56,10 @@ extension RaftServer {
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
             try verifySender(from, to: to, in: datagram, of: sender, proof)
-            try checkConfiguration(configuration, of: from, &turn)
-            try recordContact(from, with: configuration, at: datagram.source, &turn)
+            try checkConfiguration(configuration, of: from, &step)
+            try recordContact(from, with: configuration, at: datagram.source, &step)
             recordServicePresence(of: from, in: message)
-            guard try admitMessage(message, from: from, configuration?.membershipHeader, &turn)
+            guard try admitMessage(message, from: from, configuration?.membershipHeader, &step)
             else {
                 return nil
             }
@@ -70,17 +70,17 @@ extension RaftServer {
             let rollback = memoryKeeper.checkForRollback(
                 message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
                 to: node,
-                at: turn.now)
-            turn.log(rollback.map(LogLine.init))
-            guard !handleDiskRollback(&turn) else { return nil }
+                at: step.now)
+            step.log(rollback.map(LogLine.init))
+            guard !handleDiskRollback(&step) else { return nil }
             // A follower whose disk could not save its own vote must not offer to take over.
             if case .appendEntries = message, diskHealth.isHung || !diskHealth.isWritable {
-                stepNode(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
+                stepNode(.electionCooldown(for: node.timing.heartbeatInterval), &step)
             }
             deliver(
                 message, from: from, configuration?.membershipHeader, sequence: sequence,
                 in: datagram,
-                proof, &turn)
+                proof, &step)
             updateCatchUp(after: message)
             return nil
         case .record(let piece, let from, let to, let configuration):
@@ -91,26 +91,26 @@ extension RaftServer {
             try verifySender(from, to: to, in: datagram, of: sender, proof)
             // A machine that missed a membership change must learn of it, even if the timing
             // settings have changed since.
-            if !node.hasRecord { try checkConfiguration(configuration, of: from, &turn) }
-            try recordContact(from, with: configuration, at: datagram.source, &turn)
-            receiveRecordPiece(piece, from: from, configuration.membershipHeader, &turn)
+            if !node.hasRecord { try checkConfiguration(configuration, of: from, &step) }
+            try recordContact(from, with: configuration, at: datagram.source, &step)
+            receiveRecordPiece(piece, from: from, configuration.membershipHeader, &step)
             return nil
         case .query(.store(let request), let sequence):
-            return try admitStoreRequest(request, sequence, in: datagram, proof, &turn)
+            return try admitStoreRequest(request, sequence, in: datagram, proof, &step)
         case .query(let query, let sequence):
             // A query from a peer's address has not been charged to the rate limiter yet.
             let baseCost = sender == nil ? 0 : 1
             let pageCost = query.asksForPage ? DatagramRateLimiter.pageCost : 0
-            guard unknownSenderLimiter.spend(baseCost + pageCost, at: turn.now) else {
+            guard unknownSenderLimiter.spend(baseCost + pageCost, at: step.now) else {
                 throw .tooMany
             }
-            guard let client = try admitQuery(query, sequence, in: datagram, proof, &turn) else {
+            guard let client = try admitQuery(query, sequence, in: datagram, proof, &step) else {
                 return nil
             }
             // Without keys, this allows every user of this machine, because a datagram does not
             // identify a user.
             let isAllowed = proof.freshClient != nil || datagram.isLocal
-            return answerQuery(query, of: client, isAllowed: isAllowed, &turn)
+            return answerQuery(query, of: client, isAllowed: isAllowed, &step)
         case .reply: throw .unasked
         }
     }
@@ -132,12 +132,12 @@ extension RaftServer {
     /// Records that a peer is alive, along with its source address, disk id and configuration.
     private mutating func recordContact(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) throws(DropReason) {
-        try updateContact(peer, with: file, at: source, &turn)
+        try updateContact(peer, with: file, at: source, &step)
         let isMember = node.record?.hasVoter(peer, disk: file?.membershipHeader?.disk) ?? true
         peers.recordContact(
-            peer, with: file?.membershipHeader?.disk, from: source, isMember: isMember, at: turn.now
+            peer, with: file?.membershipHeader?.disk, from: source, isMember: isMember, at: step.now
         )
         connectivityChecks.markReachable(peer)
         if !mismatches.isEmpty { mismatches.clusters.remove(peer) }
@@ -153,15 +153,15 @@ extension RaftServer {
     /// Without keys, any process on that host could claim to be the peer, so the change is only
     /// logged and the result is also `nil`.
     private mutating func identifyPeerBehindNAT(
-        _ datagram: IncomingDatagram, _ turn: inout ServerStep
+        _ datagram: IncomingDatagram, _ step: inout ServerStep
     ) -> NodeID? {
-        let silent = peers.silentPeers(onHostOf: datagram.source, at: turn.now)
+        let silent = peers.silentPeers(onHostOf: datagram.source, at: step.now)
         guard !silent.isEmpty,
             case .peer(let from, let to, _, _, _)? = try? codec.decode(datagram.bytes),
             to == node.id, silent.contains(from)
         else { return nil }
-        if peers.shouldWarnAboutPort(of: from, at: turn.now) {
-            turn.log(.portChanged(of: from, settings, to: datagram.source, authentication.hasKeys))
+        if peers.shouldWarnAboutPort(of: from, at: step.now) {
+            step.log(.portChanged(of: from, settings, to: datagram.source, authentication.hasKeys))
         }
         return authentication.hasKeys ? from : nil
     }
@@ -181,26 +181,26 @@ extension RaftServer {
     /// membership record to settle who the members are. `other` is `nil` for a peer that runs an
     /// earlier release, which does not send its configuration.
     private mutating func checkConfiguration(
-        _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout ServerStep
+        _ other: ConfigurationDigest?, of peer: NodeID, _ step: inout ServerStep
     ) throws(DropReason) {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
         if let difference = digest.difference(of: other) {
             let hasSameTiming = digest.hasSameTiming(as: other)
-            if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&turn) }
+            if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&step) }
             guard hasSameTiming, node.admitsDifferentPeerList(from: other.membershipHeader) else {
                 if mismatches.configurations.insert(peer).inserted {
-                    turn.log(.configurationMismatch(peer, difference))
+                    step.log(.configurationMismatch(peer, difference))
                 }
                 throw .otherConfiguration
             }
         }
         if mismatches.configurations.remove(peer) != nil {
-            turn.log(.configurationMatchesAgain(peer))
+            step.log(.configurationMatchesAgain(peer))
         }
         if other.layout == digest.layout {
             mismatches.layouts.remove(peer)
         } else if mismatches.layouts.insert(peer).inserted {
-            turn.log(.minorConfigurationMismatch(peer))
+            step.log(.minorConfigurationMismatch(peer))
         }
     }
 
@@ -208,7 +208,7 @@ extension RaftServer {
     ///
     /// The name is part of the signature, so such a peer fails authentication too.
     private mutating func checkForClusterNameMismatch(
-        _ datagram: IncomingDatagram, _ turn: inout ServerStep
+        _ datagram: IncomingDatagram, _ step: inout ServerStep
     ) {
         guard let peer = peers.peer(at: datagram.source), !mismatches.clusters.contains(peer),
             let name = codec.otherCluster(claimedBy: datagram.bytes)
@@ -217,22 +217,22 @@ extension RaftServer {
         // Anybody can forge such a datagram, so the name is logged only if it differs from this
         // cluster's name just in letter case.
         let isSameWord = name.lowercased() == settings.cluster.lowercased()
-        turn.log(.clusterNameMismatch(peer, isSameWord ? name : nil, than: settings.cluster))
+        step.log(.clusterNameMismatch(peer, isSameWord ? name : nil, than: settings.cluster))
     }
 
     /// Handles a host's report that no process is listening at `endpoint`.
     ///
     /// If a peer has exactly this address, the Raft node takes the report as a hint that the peer
     /// has died.
-    mutating func handleConnectionRefused(by endpoint: SocketAddress, _ turn: inout ServerStep) {
+    mutating func handleConnectionRefused(by endpoint: SocketAddress, _ step: inout ServerStep) {
         counters.unsent[.refused, default: 0] += 1
         guard let peer = peers.peer(at: endpoint) else { return }
         // A peer that is moving may still answer at its other address.
         guard
-            !peers.movingPeers.contains(peer) || peers.endpoint(of: peer, at: turn.now) == endpoint
+            !peers.movingPeers.contains(peer) || peers.endpoint(of: peer, at: step.now) == endpoint
         else { return }
-        peers.recordRefusal(by: peer, at: turn.now)
-        stepNode(.connectionRefused(by: peer), &turn)
+        peers.recordRefusal(by: peer, at: step.now)
+        stepNode(.connectionRefused(by: peer), &step)
     }
 }
 

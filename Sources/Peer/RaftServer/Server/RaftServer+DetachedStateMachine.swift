@@ -25,11 +25,11 @@ extension RaftServer {
     ///
     /// Call this just before collecting the responses of a step, so that a command and its response
     /// leave in the same step.
-    mutating func queueBacklog(_ turn: inout ServerStep) {
+    mutating func queueBacklog(_ step: inout ServerStep) {
         updateCatchUp()
         if !isLogSealed { applyState?.queue?.unseal() }
-        let isEarly = awaitsEarlierLease(at: turn.now)
-        let queued = applyState?.fillQueue(before: isEarly ? node.durable.term : nil, &turn) ?? []
+        let isEarly = awaitsEarlierLease(at: step.now)
+        let queued = applyState?.fillQueue(before: isEarly ? node.durable.term : nil, &step) ?? []
         for command in queued { pendingRequests.markApplied(command) }
         let waitingBytes = applyState?.queue?.waitingBytes ?? 0
         if waitingBytes > StateMachineQueue.maximumWaitingBytes {
@@ -83,14 +83,14 @@ extension ApplyState {
     ///
     /// If `term` is given, queuing stops at the first entry of that term. Returns the commands that
     /// were queued.
-    fileprivate mutating func fillQueue(before term: Term?, _ turn: inout ServerStep)
+    fileprivate mutating func fillQueue(before term: Term?, _ step: inout ServerStep)
         -> [AppliedCommand]
     {
         guard var queue else { return [] }
         defer { self.queue = queue }
         var machine = DetachedStateMachine()
         var queued: [AppliedCommand] = []
-        func add(_ job: StateMachineJob?) { if let job { turn.stateMachineJobs.append(job) } }
+        func add(_ job: StateMachineJob?) { if let job { step.stateMachineJobs.append(job) } }
         var restoredBytes = 0
         if queue.hasRoom, let snapshot = pendingSnapshot.take() {
             cursor = ApplyCursor(after: snapshot.last)
@@ -101,7 +101,7 @@ extension ApplyState {
         while queue.hasRoom, let entry = backlog.first, entry.term != term {
             backlog.removeFirst()
             queue.waitingBytes -= entry.bytes
-            turn.appliedBytes += entry.bytes
+            step.appliedBytes += entry.bytes
             if let command = cursor.apply(entry, to: &machine) {
                 queued.append(command)
                 add(.apply(command.command, at: command.position))

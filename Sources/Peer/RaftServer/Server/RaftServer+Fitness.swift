@@ -59,11 +59,11 @@ extension RaftServer {
     }
 
     /// Plans a hand-over if this leader cannot run its work and a follower may be able to.
-    mutating func planHandOverToFitterPeer(_ turn: inout ServerStep) {
-        guard turn.now >= nextFitnessHandOver, let (successor, line) = findFitterPeer(at: turn.now)
+    mutating func planHandOverToFitterPeer(_ step: inout ServerStep) {
+        guard step.now >= nextFitnessHandOver, let (successor, line) = findFitterPeer(at: step.now)
         else { return }
-        nextFitnessHandOver = turn.now + RaftNode.minFitnessHandOverInterval
-        turn.log(line)
+        nextFitnessHandOver = step.now + RaftNode.minFitnessHandOverInterval
+        step.log(line)
         lifecycle = .transferring(to: successor)
     }
 

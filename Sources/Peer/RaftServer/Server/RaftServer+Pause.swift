@@ -9,15 +9,15 @@ extension RaftServer {
     /// refused.
     ///
     /// The reply to the client is sent only after the change has been saved.
-    mutating func setPaused(_ isPaused: Bool, _ turn: inout ServerStep) -> String? {
+    mutating func setPaused(_ isPaused: Bool, _ step: inout ServerStep) -> String? {
         let isResumingWithoutLeader = !isPaused && node.leader == nil
         guard node.isLeader || isResumingWithoutLeader else { return "it does not lead" }
         var isLeaving = !wantsWork
-        if case .underWay = node.transferRefusal(to: nil, at: turn.now) { isLeaving = true }
+        if case .underWay = node.transferRefusal(to: nil, at: step.now) { isLeaving = true }
         guard !isPaused || !isLeaving else { return "it is stopping or handing over" }
         guard isPaused != self.isPaused else { return nil }
         guard node.storage == .writable else { return "it cannot write its files" }
-        savePauseState(isPaused: isPaused, &turn)
+        savePauseState(isPaused: isPaused, &step)
         return nil
     }
 
@@ -25,16 +25,16 @@ extension RaftServer {
     ///
     /// The pause continues if the new leader is a witness (a peer with priority 0), which leads
     /// only to pass on its entries.
-    mutating func endPauseIfReplaced(_ turn: inout ServerStep) {
+    mutating func endPauseIfReplaced(_ step: inout ServerStep) {
         guard isPaused, let leader = node.leader, leader != node.id,
             !node.membership.contains(leader) || node.membership.priority(of: leader) > 0
         else { return }
-        savePauseState(isPaused: false, &turn)
+        savePauseState(isPaused: false, &step)
     }
 
-    private mutating func savePauseState(isPaused: Bool, _ turn: inout ServerStep) {
+    private mutating func savePauseState(isPaused: Bool, _ step: inout ServerStep) {
         settings.isPaused = isPaused
-        turn.save(DurableChange(isPaused: isPaused))
-        turn.log(isPaused ? .paused : .resumed)
+        step.save(DurableChange(isPaused: isPaused))
+        step.log(isPaused ? .paused : .resumed)
     }
 }

@@ -33,54 +33,54 @@ extension RaftServer {
     ///
     /// `isAllowed` says whether the client may make changes.
     mutating func answerQuery(
-        _ query: Query, of client: ReplyRecipient, isAllowed: Bool, _ turn: inout ServerStep
+        _ query: Query, of client: ReplyRecipient, isAllowed: Bool, _ step: inout ServerStep
     ) -> ClientQuery? {
         let bytes: [UInt8]?
         switch query {
         case .state, .lease: return .state(asksForLease: query == .lease, client)
         case .paths:
-            connectivityChecks.begin(node, peers, at: turn.now)
+            connectivityChecks.begin(node, peers, at: step.now)
             return .state(asksForLease: false, client)
         case .metrics(let line): return .metrics(afterLine: line, client)
         case .store(let request): return .store(request, client)
         case .transfer(let target):
-            bytes = executeChange(Reply.transfer, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.transfer, isAllowed, client, &step) {
                 $0.requestTransfer(to: target, &$1)
             }
         case .drain:
-            bytes = executeChange(Reply.drain, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.drain, isAllowed, client, &step) {
                 $0.setDrained(true, &$1)
             }
         case .undrain:
-            bytes = executeChange(Reply.undrain, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.undrain, isAllowed, client, &step) {
                 $0.setDrained(false, &$1)
             }
         case .pause(let isPaused):
-            bytes = executeChange(Reply.pause, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.pause, isAllowed, client, &step) {
                 $0.setPaused(isPaused, &$1)
             }
         case .vouch, .vouchForFile:
-            bytes = executeChange(Reply.vouch, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.vouch, isAllowed, client, &step) {
                 $0.vouch(query == .vouchForFile, client.sequence, &$1)
             }
         case .recover(let gone):
-            bytes = executeChange(Reply.recover, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.recover, isAllowed, client, &step) {
                 $0.recover(gone: gone, request: client.sequence, &$1)
             }
         case .members(let offset):
-            bytes = membersPage(from: offset, at: turn.now).flatMap {
+            bytes = membersPage(from: offset, at: step.now).flatMap {
                 encode(.members($0), for: client)
             }
-            enqueueReply(bytes, to: client, promisesNothing: true, &turn)
+            enqueueReply(bytes, to: client, promisesNothing: true, &step)
             return nil
         case .leaderChanges(let number):
             bytes = try? codec.encode(
-                leaderHistory.changes(after: number, at: turn.now), from: node.id,
+                leaderHistory.changes(after: number, at: step.now), from: node.id,
                 sequence: client.sequence, maximumBytes: client.maximumReplyBytes)
-            enqueueReply(bytes, to: client, promisesNothing: true, &turn)
+            enqueueReply(bytes, to: client, promisesNothing: true, &step)
             return nil
         }
-        enqueueReply(bytes, to: client, &turn)
+        enqueueReply(bytes, to: client, &step)
         return nil
     }
 
@@ -91,14 +91,14 @@ extension RaftServer {
     /// are left out.
     package mutating func reply(
         _ report: consuming StateReport, withLease: Bool, to client: ReplyRecipient,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
-        if withLease, let lease = node.leaseForClient(at: turn.now) {
+        if withLease, let lease = node.leaseForClient(at: step.now) {
             report.lease = lease
             // The extra 100 ms keep frequent queries from each causing a new last will (the
             // datagrams that the guard process sends if this process dies).
-            if turn.now + lease > reportedLeaseEnd {
-                reportedLeaseEnd = turn.now + lease + .milliseconds(100)
+            if step.now + lease > reportedLeaseEnd {
+                reportedLeaseEnd = step.now + lease + .milliseconds(100)
             }
         }
         var bytes = encode(.state(report), for: client)
@@ -106,24 +106,24 @@ extension RaftServer {
             omit(&report)
             bytes = encode(.state(report), for: client)
         }
-        enqueueReply(bytes, to: client, promisesNothing: !withLease, &turn)
+        enqueueReply(bytes, to: client, promisesNothing: !withLease, &step)
     }
 
     /// Sends a client the page of the metrics that begins after the given line number.
     package mutating func reply(
         _ metrics: PrometheusText, afterLine line: UInt64, to client: ReplyRecipient,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
         let bytes = try? codec.encode(
             metrics: metrics.lines, after: line, from: node.id, sequence: client.sequence,
             maximumBytes: client.maximumReplyBytes)
-        enqueueReply(bytes, to: client, promisesNothing: true, &turn)
+        enqueueReply(bytes, to: client, promisesNothing: true, &step)
     }
 
     package mutating func reply(
-        _ report: StoreReply, to client: ReplyRecipient, _ turn: inout ServerStep
+        _ report: StoreReply, to client: ReplyRecipient, _ step: inout ServerStep
     ) {
-        enqueueReply(encode(.store(report), for: client), to: client, &turn)
+        enqueueReply(encode(.store(report), for: client), to: client, &step)
     }
 
     /// Queues a reply to a client, and signs it if the query was signed.
@@ -131,18 +131,18 @@ extension RaftServer {
     /// A `reply` of `nil` means that the reply was too long, and counts the query as dropped.
     private mutating func enqueueReply(
         _ reply: [UInt8]?, to client: ReplyRecipient, promisesNothing: Bool = false,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
-        guard let reply else { return countDrop(.shortQuery, from: client.endpoint, at: turn.now) }
+        guard let reply else { return countDrop(.shortQuery, from: client.endpoint, at: step.now) }
         let signed = client.signer.flatMap {
             authentication.authenticator?.sign(reply: reply, to: $0)
         }
         guard promisesNothing, !diskHealth.isWritable else {
-            return enqueue(signed ?? reply, to: client.endpoint, &turn)
+            return enqueue(signed ?? reply, to: client.endpoint, &step)
         }
         // The operator must be able to find out why the peer cannot save, so this reply does not
         // wait for a save.
-        enqueueImmediate(signed ?? reply, to: client.endpoint, &turn)
+        enqueueImmediate(signed ?? reply, to: client.endpoint, &step)
     }
 
     /// Executes a client's request for a change, and returns the encoded reply.
@@ -153,17 +153,17 @@ extension RaftServer {
     /// the client would never learn the outcome.
     private mutating func executeChange(
         _ reply: (ControlReport) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
-        _ turn: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
+        _ step: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
     ) -> [UInt8]? {
         var changed = self
-        var changedStep = turn
+        var changedStep = step
         let refusal = isAllowed ? change(&changed, &changedStep) : ControlReport.notLocalReason
         let report = ControlReport(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal)
         guard let bytes = encode(reply(report), for: client) else { return nil }
         self = changed
-        turn = changedStep
+        step = changedStep
         return bytes
     }
 
@@ -175,7 +175,7 @@ extension RaftServer {
 
     /// Plans a hand-over that a client has requested, and returns the reason if the request is
     /// refused.
-    private mutating func requestTransfer(to target: NodeID?, _ turn: inout ServerStep) -> String? {
+    private mutating func requestTransfer(to target: NodeID?, _ step: inout ServerStep) -> String? {
         switch lifecycle {
         case .transferring(target): return nil
         case .yielding(let successor) where successor == target: return nil
@@ -184,14 +184,14 @@ extension RaftServer {
             return "it is stopping, resigning or handing over to another peer"
         }
         if target == node.id, node.isLeader { return "it leads already" }
-        switch node.transferRefusal(to: target, at: turn.now) {
+        switch node.transferRefusal(to: target, at: step.now) {
         case nil:
             // Do not stop the service unless a successor can be expected to take over.
-            guard node.hasSuccessorThatKeepsUp(target, at: turn.now) else {
+            guard node.hasSuccessorThatKeepsUp(target, at: step.now) else {
                 let who = target.map { "peer \($0)" } ?? "every willing follower"
                 return "\(who) lags behind the log; its disk may be full or slow"
             }
-            if let refusal = successorFitnessRefusal(to: target, at: turn.now) { return refusal }
+            if let refusal = successorFitnessRefusal(to: target, at: step.now) { return refusal }
             lifecycle = .transferring(to: target)
         case .underWay: break
         case let refusal?: return "\(refusal)"
@@ -217,17 +217,17 @@ extension RaftServer {
     ///
     /// A drained peer does not lead. The reply to the client is sent only after the change has been
     /// saved.
-    private mutating func setDrained(_ isDrained: Bool, _ turn: inout ServerStep) -> String? {
+    private mutating func setDrained(_ isDrained: Bool, _ step: inout ServerStep) -> String? {
         guard isDrained != node.isDrained else {
             // The client takes this reply to mean that the drain has succeeded, so the peer may no
             // longer lead even as a last resort.
-            if node.hasReservedTerm, !node.isLeader { stepNode(.willingness(false), &turn) }
+            if node.hasReservedTerm, !node.isLeader { stepNode(.willingness(false), &step) }
             return nil
         }
         guard node.storage == .writable else { return "it cannot write its files" }
-        stepNode(.willingness(!isDrained), &turn)
-        turn.save(DurableChange(state: nil, log: nil, isDrained: isDrained))
-        turn.log(isDrained ? .drained : .undrained)
+        stepNode(.willingness(!isDrained), &step)
+        step.save(DurableChange(state: nil, log: nil, isDrained: isDrained))
+        step.log(isDrained ? .drained : .undrained)
         return nil
     }
 
@@ -235,13 +235,13 @@ extension RaftServer {
     ///
     /// With that command, the operator asserts that no process has run under this id before, or
     /// that the cluster file is current (`isForFile`).
-    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout ServerStep)
+    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ step: inout ServerStep)
         -> String?
     {
-        switch membersPolicy.vouchOutcome(isForFile: isForFile, node, settings.file, at: turn.now) {
+        switch membersPolicy.vouchOutcome(isForFile: isForFile, node, settings.file, at: step.now) {
         case .refused(let reason): return reason
-        case .startsRecovery: return recover(gone: nil, request: request, &turn)
-        case .allowsVoting: stepNode(.firstRunVouched, &turn)
+        case .startsRecovery: return recover(gone: nil, request: request, &step)
+        case .allowsVoting: stepNode(.firstRunVouched, &step)
         case .changesNothing: break
         }
         return nil

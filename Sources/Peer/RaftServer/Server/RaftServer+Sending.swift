@@ -13,13 +13,13 @@ extension RaftServer {
     ///
     /// In a burst of AppendEntries requests that differ only in their entries, only the first is
     /// fully encoded, and the rest reuse its `BurstFrame`.
-    mutating func send(_ requests: [Envelope], _ turn: inout ServerStep) {
+    mutating func send(_ requests: [Envelope], _ step: inout ServerStep) {
         guard !requests.isEmpty else { return }
-        turn.output.requests.reserveCapacity(turn.output.requests.count + requests.count)
+        step.output.requests.reserveCapacity(step.output.requests.count + requests.count)
         var next = 0
         while next < requests.count {
             let first = requests[next]
-            let sent = send(first, &turn)
+            let sent = send(first, &step)
             next += 1
             guard next < requests.count, first.burstRequest(in: requests[next]) != nil, let sent,
                 let frame = BurstFrame(of: sent.bytes)
@@ -30,8 +30,8 @@ extension RaftServer {
                     with: request.entries, after: request.previous, limit: maximumMessageBytes)
             {
                 counters.countSentMessage(envelope.message)
-                let signed = authentication.sign(bytes, to: first.to, at: turn.now)
-                enqueue(signed, to: sent.endpoint, carrying: envelope, &turn)
+                let signed = authentication.sign(bytes, to: first.to, at: step.now)
+                enqueue(signed, to: sent.endpoint, carrying: envelope, &step)
                 next += 1
             }
         }
@@ -42,14 +42,14 @@ extension RaftServer {
     /// Returns the unsigned bytes and their destination, or `nil` if the message could not be sent.
     @discardableResult
     mutating func send(
-        _ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout ServerStep
+        _ envelope: Envelope, to endpoint: SocketAddress? = nil, _ step: inout ServerStep
     )
         -> (bytes: [UInt8], endpoint: SocketAddress)?
     {
         let envelope = Envelope(
             to: envelope.to, sequence: envelope.sequence,
-            message: addServerFields(envelope.message, to: envelope.to, at: turn.now))
-        guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: turn.now) else {
+            message: addServerFields(envelope.message, to: envelope.to, at: step.now))
+        guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: step.now) else {
             counters.unsent[.unknownAddress, default: 0] += 1
             return nil
         }
@@ -57,12 +57,12 @@ extension RaftServer {
             let bytes = try codec.encode(
                 envelope, from: node.id, advertisedConfiguration, maximumBytes: maximumMessageBytes)
             counters.countSentMessage(envelope.message)
-            let signed = authentication.sign(bytes, to: envelope.to, at: turn.now)
-            enqueue(signed, to: endpoint, carrying: envelope, &turn)
+            let signed = authentication.sign(bytes, to: envelope.to, at: step.now)
+            enqueue(signed, to: endpoint, carrying: envelope, &step)
             return (bytes, endpoint)
         } catch {
             counters.unsent[.unencodable, default: 0] += 1
-            turn.log(.unencodable(envelope.to, "\(error)"))
+            step.log(.unencodable(envelope.to, "\(error)"))
             return nil
         }
     }
@@ -130,23 +130,23 @@ extension RaftServer {
     /// would split the vote.
     mutating func enqueue(
         _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
         let datagram = OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: envelope)
         counters.datagramsSent += 1
         if let envelope, !envelope.message.isReply || envelope.message.grantsPreVote {
-            turn.output.requests.append(datagram)
+            step.output.requests.append(datagram)
         } else {
-            turn.output.actions.datagrams.append(datagram)
+            step.output.actions.datagrams.append(datagram)
         }
     }
 
     /// Queues a datagram that makes no promise, and therefore leaves without waiting for the disk.
     mutating func enqueueImmediate(
-        _ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout ServerStep
+        _ bytes: [UInt8], to endpoint: SocketAddress, _ step: inout ServerStep
     ) {
         counters.datagramsSent += 1
-        turn.output.requests.append(
+        step.output.requests.append(
             OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: nil))
     }
 }

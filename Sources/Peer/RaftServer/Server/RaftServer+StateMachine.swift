@@ -17,16 +17,16 @@ extension RaftServer {
     /// Proposes a client's command.
     ///
     /// The outcome appears under `ticket` in ``ServerStep/responses``, in this step or a later one.
-    package func propose(_ command: [UInt8], ticket: UInt64, _ turn: inout ServerStep) {
-        turn.commands.append((command, ticket))
+    package func propose(_ command: [UInt8], ticket: UInt64, _ step: inout ServerStep) {
+        step.commands.append((command, ticket))
     }
 
     /// Requests a linearizable read.
     ///
     /// The caller may read the state machine once `ticket` appears as readable in
     /// ``ServerStep/responses``, in this step or a later one.
-    package mutating func read(ticket: UInt64, _ turn: inout ServerStep) {
-        pendingRequests.addRead(ticket, at: turn.now, after: readBarrier)
+    package mutating func read(ticket: UInt64, _ step: inout ServerStep) {
+        pendingRequests.addRead(ticket, at: step.now, after: readBarrier)
     }
 
     /// The current term paired with the commit index, which is the position that a read has to wait
@@ -46,23 +46,23 @@ extension RaftServer {
 
     /// Proposes all commands that clients have submitted in this step, splitting long commands over
     /// several log entries.
-    mutating func proposeCommands(_ turn: inout ServerStep) {
-        guard !turn.commands.isEmpty else { return }
+    mutating func proposeCommands(_ step: inout ServerStep) {
+        guard !step.commands.isEmpty else { return }
         var entries: [[UInt8]] = []
         var ends: [(ticket: UInt64, count: Int, bytes: Int)] = []
         var room = settings.maximumPendingBytes - pendingRequests.bytes
-        for (command, ticket) in turn.commands {
+        for (command, ticket) in step.commands {
             if command.count > Applier.longestCommand {
-                refuse(ticket, .refused(.tooLong(limit: Applier.longestCommand)), &turn)
+                refuse(ticket, .refused(.tooLong(limit: Applier.longestCommand)), &step)
             } else if command.count > room || isLogSealed {
-                refuse(ticket, .busy, &turn)
+                refuse(ticket, .busy, &step)
             } else {
                 room -= command.count
                 entries += EntryKind.entries(of: command, bytes: node.limits.commandBytes)
                 ends.append((ticket, entries.count, command.count))
             }
         }
-        guard !ends.isEmpty, let outcome = stepNode(.proposedTogether(entries), &turn) else {
+        guard !ends.isEmpty, let outcome = stepNode(.proposedTogether(entries), &step) else {
             return
         }
         for (ticket, count, bytes) in ends {
@@ -70,65 +70,65 @@ extension RaftServer {
             case .appended(let last):
                 let index = LogIndex(last.index.number - UInt64(entries.count - count))
                 let position = LogPosition(term: last.term, index: index)
-                pendingRequests.addCommand(ticket, of: bytes, at: position, turn.now)
-            case .refused(let refusal): refuse(ticket, .refused(refusal), &turn)
+                pendingRequests.addCommand(ticket, of: bytes, at: position, step.now)
+            case .refused(let refusal): refuse(ticket, .refused(refusal), &step)
             }
         }
     }
 
     private func refuse(
-        _ ticket: UInt64, _ outcome: ClientResponse.Outcome, _ turn: inout ServerStep
+        _ ticket: UInt64, _ outcome: ClientResponse.Outcome, _ step: inout ServerStep
     ) {
-        turn.responses.append(ClientResponse(ticket: ticket, outcome: outcome))
+        step.responses.append(ClientResponse(ticket: ticket, outcome: outcome))
     }
 
     /// Applies committed entries, collects the responses that have become possible, and starts a
     /// snapshot if one is due.
     ///
     /// A new leader first appends an empty entry if it needs one to commit earlier entries (§8).
-    mutating func serveClients(_ turn: inout ServerStep) {
+    mutating func serveClients(_ step: inout ServerStep) {
         if node.lacksOwnEntry, applyState != nil, !isLogSealed {
-            stepNode(.proposed(command: [EntryKind.empty.rawValue]), &turn)
+            stepNode(.proposed(command: [EntryKind.empty.rawValue]), &step)
         }
-        if isStateMachineDetached { queueBacklog(&turn) } else { applyBacklog(&turn) }
-        turn.responses += pendingRequests.takeResponses(of: node, applyState, at: turn.now)
-        startSnapshotIfDue(&turn)
+        if isStateMachineDetached { queueBacklog(&step) } else { applyBacklog(&step) }
+        step.responses += pendingRequests.takeResponses(of: node, applyState, at: step.now)
+        startSnapshotIfDue(&step)
     }
 
     /// Hands a snapshot and newly committed entries from the Raft node to the state machine.
-    mutating func applyCommitted(_ promises: Output.Promises, _ turn: inout ServerStep) {
-        if let snapshot = promises.snapshot { install(snapshot, &turn) }
+    mutating func applyCommitted(_ promises: Output.Promises, _ step: inout ServerStep) {
+        if let snapshot = promises.snapshot { install(snapshot, &step) }
         guard !promises.committed.isEmpty else { return }
-        turn.output.actions.committed += promises.committed
+        step.output.actions.committed += promises.committed
         applyState?.backlog += promises.committed
         applyState?.queue?.waitingBytes += promises.committed.reduce(0) { $0 + $1.bytes }
-        applyBacklog(&turn)
+        applyBacklog(&step)
     }
 
-    private mutating func applyBacklog(_ turn: inout ServerStep) {
+    private mutating func applyBacklog(_ step: inout ServerStep) {
         guard applyState?.deadline != nil else { return }
         let limit = settings.appliedBytesPerStep
-        let applied = applyState?.apply(to: &stateMachines[0], upTo: limit, &turn) ?? []
+        let applied = applyState?.apply(to: &stateMachines[0], upTo: limit, &step) ?? []
         for command in applied { pendingRequests.markApplied(command) }
-        turn.output.actions.applied += applied
+        step.output.actions.applied += applied
     }
 
     /// Replaces the state of the state machine with a snapshot.
     ///
     /// A large snapshot is decoded on another thread.
-    private mutating func install(_ snapshot: Snapshot, _ turn: inout ServerStep) {
+    private mutating func install(_ snapshot: Snapshot, _ step: inout ServerStep) {
         snapshotSchedule.forgetDiscardedTrial()
         guard let current = stateMachine, let cursor = applyState?.cursor else {
-            return turn.output.actions.installed = snapshot
+            return step.output.actions.installed = snapshot
         }
         applyState?.backlog = []
         applyState?.pendingSnapshot = snapshot
         applyState?.queue?.waitingBytes = 0
         guard !isStateMachineDetached else { return }
         guard snapshot.data.count > settings.appliedBytesPerStep else {
-            return restoreSnapshotNow(&turn)
+            return restoreSnapshotNow(&step)
         }
-        turn.output.actions.snapshotJobs.append(
+        step.output.actions.snapshotJobs.append(
             .restore(snapshot, like: Applier(current, at: cursor)))
     }
 
@@ -137,23 +137,23 @@ extension RaftServer {
     ///
     /// A state machine on its own thread takes a while to produce the snapshot. Until it has, the
     /// result is `nil`, and the caller should try again in a later step.
-    mutating func fullSnapshot(_ turn: inout ServerStep) -> [UInt8]? {
+    mutating func fullSnapshot(_ step: inout ServerStep) -> [UInt8]? {
         guard !isStateMachineDetached else {
             return applyState?.queue?.takeFullSnapshot(in: node.durable.term)
         }
-        restoreSnapshotNow(&turn)
+        restoreSnapshotNow(&step)
         while applyState?.backlog.isEmpty == false {
-            turn.appliedBytes = 0
-            applyBacklog(&turn)
+            step.appliedBytes = 0
+            applyBacklog(&step)
         }
         return stateMachine?.snapshot()
     }
 
     /// Decodes the snapshot that is waiting to be restored, if there is one, without leaving the
     /// current thread.
-    private mutating func restoreSnapshotNow(_ turn: inout ServerStep) {
+    private mutating func restoreSnapshotNow(_ step: inout ServerStep) {
         guard let snapshot = applyState?.pendingSnapshot else { return }
-        finishRestoringSnapshot(snapshot.last, with: Machine(snapshot: snapshot.data), &turn)
+        finishRestoringSnapshot(snapshot.last, with: Machine(snapshot: snapshot.data), &step)
     }
 
     /// Installs a state machine that was decoded from the snapshot ending at `last`, unless a later
@@ -162,15 +162,15 @@ extension RaftServer {
     /// If the snapshot was unreadable, the argument is `nil`, and the server continues without a
     /// state machine.
     mutating func finishRestoringSnapshot(
-        _ last: LogPosition, with machine: Machine?, _ turn: inout ServerStep
+        _ last: LogPosition, with machine: Machine?, _ step: inout ServerStep
     ) {
         guard let snapshot = applyState?.pendingSnapshot, snapshot.last == last else { return }
-        turn.output.actions.installed = snapshot
-        turn.output.actions.applied = []
+        step.output.actions.installed = snapshot
+        step.output.actions.applied = []
         guard let machine else {
             applyState = nil
             stateMachines = []
-            return turn.log(.snapshotUnreadable)
+            return step.log(.snapshotUnreadable)
         }
         stateMachines = [machine]
         applyState?.cursor = ApplyCursor(after: last)

@@ -173,66 +173,66 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package mutating func beginStep(
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerStep {
-        var turn = ServerStep(at: now, seed: generator.next())
-        if authentication.hasKeys { turn.secrets.source = generator }
-        turn.log(diskHealth.advance(to: now))
+        var step = ServerStep(at: now, seed: generator.next())
+        if authentication.hasKeys { step.secrets.source = generator }
+        step.log(diskHealth.advance(to: now))
         membersPolicy.beginIteration(at: now)
-        return turn
+        return step
     }
 
     /// Handles one input of a step.
     ///
     /// Returns a client's query if the caller has to answer it, and otherwise `nil`.
-    package mutating func handle(_ input: ServerInput, _ turn: inout ServerStep) -> ClientQuery? {
+    package mutating func handle(_ input: ServerInput, _ step: inout ServerStep) -> ClientQuery? {
         switch input {
-        case .started(let startup): handleStartup(startup, &turn)
-        case .datagram(let datagram): return receive(datagram, &turn)
-        case .refused(let endpoint): handleConnectionRefused(by: endpoint, &turn)
+        case .started(let startup): handleStartup(startup, &step)
+        case .datagram(let datagram): return receive(datagram, &step)
+        case .refused(let endpoint): handleConnectionRefused(by: endpoint, &step)
         case .socketFamilyChanged(let family): peers.family = family
         case .undelivered(let failure): counters.unsent[failure, default: 0] += 1
         case .tick:
-            guard turn.now >= node.deadline, repair == nil else { break }
+            guard step.now >= node.deadline, repair == nil else { break }
             if node.isLeader {
-                turn.log(heartbeatDelay.recordHeartbeat(due: node.deadline, at: turn.now))
+                step.log(heartbeatDelay.recordHeartbeat(due: node.deadline, at: step.now))
             }
-            stepNode(.clockAdvanced, &turn)
+            stepNode(.clockAdvanced, &step)
         case .wallClock(let seconds):
-            wallClock = WallClockReading(seconds: seconds, readTime: turn.now)
-        case .event(.snapshotTaken(let snapshot)): handleTakenSnapshot(snapshot, &turn)
+            wallClock = WallClockReading(seconds: seconds, readTime: step.now)
+        case .event(.snapshotTaken(let snapshot)): handleTakenSnapshot(snapshot, &step)
         case .snapshotRestored(let last, let applier):
-            finishRestoringSnapshot(last, with: applier?.machine as? Machine, &turn)
-        case .event(let event): stepNode(event, &turn)
-        case .diskFull(let reason): turn.log(diskHealth.setFull(reason))
-        case .disk(let diskEvent): handleDiskEvent(diskEvent, &turn)
-        case .recordSaved(let failure): finishRecordSave(failure: failure, &turn)
-        case .configurationRead(let change): reload(change, &turn)
-        case .configurationRefused(let reason): refuseReload(because: reason, &turn)
+            finishRestoringSnapshot(last, with: applier?.machine as? Machine, &step)
+        case .event(let event): stepNode(event, &step)
+        case .diskFull(let reason): step.log(diskHealth.setFull(reason))
+        case .disk(let diskEvent): handleDiskEvent(diskEvent, &step)
+        case .recordSaved(let failure): finishRecordSave(failure: failure, &step)
+        case .configurationRead(let change): reload(change, &step)
+        case .configurationRefused(let reason): refuseReload(because: reason, &step)
         case .keysRead(let ring):
             reloadState.areKeysRefused = false
             if node.hasRecord {
                 membersPolicy.forgetForeignPeers()
                 recordExchange.foreignPeers = ForeignPeerTable()
             }
-            turn.log(authentication.replaceKeys(ring, using: &turn.secrets))
+            step.log(authentication.replaceKeys(ring, using: &step.secrets))
         case .keysRefused(let reason):
             reloadState.areKeysRefused = true
-            turn.log(.keysRefused(reason, authentication.signingKey))
+            step.log(.keysRefused(reason, authentication.signingKey))
         case .resolved(let id, let endpoints)
         where reloadState.peersOfRefusedFile?.ids.contains(id) == true:
             _ = reloadState.peersOfRefusedFile?.storeLookupResult(
-                id, endpoints: endpoints, at: turn.now)
+                id, endpoints: endpoints, at: step.now)
         case .lookupFailed(let id, _) where reloadState.peersOfRefusedFile?.ids.contains(id) == true:
-            _ = reloadState.peersOfRefusedFile?.recordLookupFailure(of: id, at: turn.now)
+            _ = reloadState.peersOfRefusedFile?.recordLookupFailure(of: id, at: step.now)
         case .resolved(let id, let endpoints):
-            if peers.storeLookupResult(id, endpoints: endpoints, at: turn.now),
+            if peers.storeLookupResult(id, endpoints: endpoints, at: step.now),
                 let name = peers.address(of: id),
                 name != "\(endpoints[0])"
             {
-                turn.log(.nameResolved(id, name, endpoints))
+                step.log(.nameResolved(id, name, endpoints))
             }
         case .lookupFailed(let id, let reason):
-            if peers.recordLookupFailure(of: id, at: turn.now) {
-                turn.log(.nameLookupFailed(id, peers.address(of: id) ?? "", reason))
+            if peers.recordLookupFailure(of: id, at: step.now) {
+                step.log(.nameLookupFailed(id, peers.address(of: id) ?? "", reason))
             }
         }
         return nil
@@ -242,18 +242,18 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// commands and planning a hand-over.
     ///
     /// Afterwards, ``wantsWork`` tells the caller whether the leader's work has to end.
-    package mutating func planStep(_ turn: inout ServerStep) {
-        flushAppendEntriesBatch(&turn)
-        advanceRepair(&turn)
-        finishHeldReloadIfDue(&turn)
-        runMembershipPolicy(&turn)
-        sendDueQueries(&turn)
-        proposeCommands(&turn)
-        planHandOver(&turn)
-        turn.log(dropSummary.takeSummaryIfDue(at: turn.now))
-        turn.log(authentication.takeReminder(at: turn.now))
-        peers.startLookups(hasLeader: node.leader != nil, &turn)
-        reloadState.peersOfRefusedFile?.startLookups(hasLeader: false, &turn)
+    package mutating func planStep(_ step: inout ServerStep) {
+        flushAppendEntriesBatch(&step)
+        advanceRepair(&step)
+        finishHeldReloadIfDue(&step)
+        runMembershipPolicy(&step)
+        sendDueQueries(&step)
+        proposeCommands(&step)
+        planHandOver(&step)
+        step.log(dropSummary.takeSummaryIfDue(at: step.now))
+        step.log(authentication.takeReminder(at: step.now))
+        peers.startLookups(hasLeader: node.leader != nil, &step)
+        reloadState.peersOfRefusedFile?.startLookups(hasLeader: false, &step)
     }
 
     /// Finishes a step by carrying out a planned hand-over if the leader's work has ended, and by
@@ -262,16 +262,16 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// `generator` must be the one that was passed to ``beginStep(at:using:)``. The step has used a
     /// copy of it, whose state is written back here.
     package mutating func finishStep<Generator: RandomNumberGenerator>(
-        _ turn: inout ServerStep, using generator: inout Generator
+        _ step: inout ServerStep, using generator: inout Generator
     ) {
-        if let lent = turn.secrets.source.take() { Self.restoreGenerator(&generator, from: lent) }
-        advanceLifecycle(&turn)
-        serveClients(&turn)
+        if let lent = step.secrets.source.take() { Self.restoreGenerator(&generator, from: lent) }
+        advanceLifecycle(&step)
+        serveClients(&step)
         updateCatchUp()
         guard repair == nil else { return }
-        updateClusterHealth(&turn)
-        if let change = savedPromise.changeToSave(for: node) { turn.save(change) }
-        turn.output.actions.memory = memoryKeeper.update(from: node, at: turn.now)
+        updateClusterHealth(&step)
+        if let change = savedPromise.changeToSave(for: node) { step.save(change) }
+        step.output.actions.memory = memoryKeeper.update(from: node, at: step.now)
     }
 
     /// Writes the state of the step's copy of the random number generator back to the caller's
@@ -290,29 +290,29 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ///
     /// If the event proposes a command, the result is the outcome of that proposal.
     @discardableResult
-    mutating func stepNode(_ event: Event, _ turn: inout ServerStep) -> ProposalOutcome? {
-        stepNode(for: event, &turn) { $0.handle(event, at: $1, using: &$2) }
+    mutating func stepNode(_ event: Event, _ step: inout ServerStep) -> ProposalOutcome? {
+        stepNode(for: event, &step) { $0.handle(event, at: $1, using: &$2) }
     }
 
     /// Passes a reconfiguration to the Raft node, and processes the node's output.
-    mutating func stepNode(_ order: Reconfiguration, _ turn: inout ServerStep) {
+    mutating func stepNode(_ order: Reconfiguration, _ step: inout ServerStep) {
         let wasWaiting = node.awaitsRecordSave
-        stepNode(for: nil, &turn) { $0.reconfigure(order, at: $1, using: &$2) }
+        stepNode(for: nil, &step) { $0.reconfigure(order, at: $1, using: &$2) }
         // This peer has just joined a cluster in which it has promised nothing yet, so what it
         // remembers about other peers no longer applies.
         guard wasWaiting, !node.awaitsRecordSave else { return }
         memoryKeeper = ClusterMemoryTracker(
-            ClusterMemory(), restoring: .empty, others: [], at: turn.now)
+            ClusterMemory(), restoring: .empty, others: [], at: step.now)
     }
 
     /// Passes a peer's message to the Raft node, and processes the node's output.
     mutating func stepNode(
         _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
-        _ turn: inout ServerStep
+        _ step: inout ServerStep
     ) {
         distantFollowers.measureRoundTrip(
-            message, from: peer, sequence: sequence, node, at: turn.now)
-        stepNode(for: .received(message, from: peer, sequence: sequence), &turn) {
+            message, from: peer, sequence: sequence, node, at: step.now)
+        stepNode(for: .received(message, from: peer, sequence: sequence), &step) {
             $0.receive(message, from: peer, standing, sequence: sequence, at: $1, using: &$2)
         }
     }
@@ -324,27 +324,27 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// AppendEntries requests so that the node sees its inputs in order.
     @discardableResult
     private mutating func stepNode(
-        for event: Event?, _ turn: inout ServerStep,
+        for event: Event?, _ step: inout ServerStep,
         _ body: (inout RaftNode, Instant, inout SplitMix64) -> Output
     ) -> ProposalOutcome? {
-        flushAppendEntriesBatch(&turn)
+        flushAppendEntriesBatch(&step)
         let old = settings.recordsNodeSteps ? node : nil
         node.leaseUse = workState == .stuck ? .unbounded : .until(reportedLeaseEnd)
-        let writeDuration = turn.now - (diskHealth.writeStartTime ?? turn.now)
+        let writeDuration = step.now - (diskHealth.writeStartTime ?? step.now)
         node.isFlushSlow = writeDuration > node.timing.heartbeatInterval
-        let output = body(&node, turn.now, &turn.generator)
+        let output = body(&node, step.now, &step.generator)
         if let old {
-            turn.output.steps.append(
+            step.output.steps.append(
                 NodeStep(
-                    inputIndex: turn.inputIndex, event: event, old: old, new: node, output: output))
+                    inputIndex: step.inputIndex, event: event, old: old, new: node, output: output))
         }
-        send(output.requests, &turn)
+        send(output.requests, &step)
         // This only adds the change to the step. `GroupCommit` holds the replies until it is saved.
-        let promises = output.release { turn.save($0) }
-        for reply in promises.replies { send(reply, &turn) }
-        applyCommitted(promises, &turn)
-        recordObservations(output.observations, after: event, &turn)
-        endPauseIfReplaced(&turn)
+        let promises = output.release { step.save($0) }
+        for reply in promises.replies { send(reply, &step) }
+        applyCommitted(promises, &step)
+        recordObservations(output.observations, after: event, &step)
+        endPauseIfReplaced(&step)
         return output.proposal
     }
 }
@@ -352,43 +352,43 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 extension RaftServer {
     /// Counts and logs the observations of the Raft node, and announces any change of leader.
     private mutating func recordObservations(
-        _ observations: [Observation], after event: Event?, _ turn: inout ServerStep
+        _ observations: [Observation], after event: Event?, _ step: inout ServerStep
     ) {
         for observation in observations {
             counters.countObservation(observation)
-            leaderHistory.record(observation, after: event, of: node, at: turn.now)
-            if clusterHealth.shouldLog(observation, at: turn.now) {
-                turn.log(LogLine(observation, of: node, isReconfiguration: event == nil))
+            leaderHistory.record(observation, after: event, of: node, at: step.now)
+            if clusterHealth.shouldLog(observation, at: step.now) {
+                step.log(LogLine(observation, of: node, isReconfiguration: event == nil))
             }
             if observation == .bootstrapped, settings.usesFencingTokens {
-                turn.log(.fencingTokenStartsAtOne)
+                step.log(.fencingTokenStartsAtOne)
             }
         }
         leaderHistory.update(from: node)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
         announceLeader(
-            node.leader, because: node.cause?.rawValue ?? leaderHistory.leaderLossCause, &turn)
+            node.leader, because: node.cause?.rawValue ?? leaderHistory.leaderLossCause, &step)
     }
 
     /// Logs changes in the cluster's health, and announces when the leader is lost or comes back.
     ///
     /// The Raft node does not report these two events if the term stays the same.
-    private mutating func updateClusterHealth(_ turn: inout ServerStep) {
-        if clusterHealth.update(node, peers, &turn), clusterHealth.hasNamedLeader {
+    private mutating func updateClusterHealth(_ step: inout ServerStep) {
+        if clusterHealth.update(node, peers, &step), clusterHealth.hasNamedLeader {
             announceLeader(
-                nil, because: leaderHistory.leaderLossCause ?? ElectionCause.timeout.rawValue, &turn
+                nil, because: leaderHistory.leaderLossCause ?? ElectionCause.timeout.rawValue, &step
             )
-        } else if !clusterHealth.hasNamedLeader, node.hearsLeader(at: turn.now) {
-            announceLeader(node.leader, because: node.cause?.rawValue, &turn)
+        } else if !clusterHealth.hasNamedLeader, node.hearsLeader(at: step.now) {
+            announceLeader(node.leader, because: node.cause?.rawValue, &step)
         }
     }
 
     private mutating func announceLeader(
-        _ leader: NodeID?, because reason: String?, _ turn: inout ServerStep
+        _ leader: NodeID?, because reason: String?, _ step: inout ServerStep
     ) {
         clusterHealth.hasNamedLeader = leader != nil
         let address = leader.flatMap { settings.address(of: $0) ?? node.record?[$0]?.address }
-        turn.leaderChanges.append(
+        step.leaderChanges.append(
             LeaderChangeEvent(
                 term: node.durable.term, leader: leader, address: address, reason: reason ?? ""))
     }

@@ -36,29 +36,29 @@ struct StateMachineHealth: Hashable, Sendable {
     ///
     /// `activity` is `nil` if the thread is idle.
     mutating func recordSample(
-        _ activity: StateMachineActivity?, committed: LogIndex, _ turn: inout ServerStep
+        _ activity: StateMachineActivity?, committed: LogIndex, _ step: inout ServerStep
     ) {
         if activity?.callNumber != currentCall {
             currentCall = activity?.callNumber
-            callStartTime = turn.now
+            callStartTime = step.now
         }
-        let isCallOverdue = currentCall != nil && turn.now >= callStartTime + .seconds(10)
+        let isCallOverdue = currentCall != nil && step.now >= callStartTime + .seconds(10)
         if isBlocked != isCallOverdue {
             isBlocked.toggle()
-            turn.log(isBlocked ? .stateMachineBlocked : .stateMachineResumed)
+            step.log(isBlocked ? .stateMachineBlocked : .stateMachineResumed)
         }
         guard let applied = activity?.lastApplied, applied < committed else {
             targetIndex = nil
             isLagging = false
             return
         }
-        let isLate = targetIndex != nil && turn.now >= targetSetTime + .seconds(1)
+        let isLate = targetIndex != nil && step.now >= targetSetTime + .seconds(1)
         if let target = targetIndex, applied < target {
             isLagging = isLagging || isLate
             return
         }
         isLagging = isLate
         targetIndex = committed
-        targetSetTime = turn.now
+        targetSetTime = step.now
     }
 }

@@ -18,13 +18,13 @@ struct WorkAttempts: Hashable, Sendable {
     /// Records that the work has ended without being cancelled.
     ///
     /// `error` is `nil` if the work succeeded.
-    mutating func finish(in term: Term, error: String?, _ turn: inout ServerStep) {
+    mutating func finish(in term: Term, error: String?, _ step: inout ServerStep) {
         guard let error else { return finishedTerm = term }
-        enter(.backingOff, at: turn.now)
-        failures.beginBackoff(after: .init(.run, in: term), handsOver: true, at: turn.now)
+        enter(.backingOff, at: step.now)
+        failures.beginBackoff(after: .init(.run, in: term), handsOver: true, at: step.now)
         report.exits += 1
         report.reason = "with the error \(error.truncated(toBytes: 80))"
-        turn.log(.workFailed(error, in: term, backoff: failures.backoffEnd - turn.now))
+        step.log(.workFailed(error, in: term, backoff: failures.backoffEnd - step.now))
     }
 
     mutating func update(_ work: LeaderWorkController, _ node: RaftNode, at now: Instant) {

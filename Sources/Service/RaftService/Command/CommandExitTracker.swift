@@ -73,14 +73,14 @@ struct CommandExitTracker: Hashable, Sendable {
     /// the stop, or if the lease was renewed too late for the first time.
     mutating func recordEnd(
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
-        _ turn: inout ServiceStep
+        _ step: inout ServiceStep
     ) -> Consequence? {
-        let length = turn.now - run.startOrderTime
+        let length = step.now - run.startOrderTime
         let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
-        if isChecked { failures.resetIfHealthy(afterRunOf: uptime(of: run, at: turn.now)) }
+        if isChecked { failures.resetIfHealthy(afterRunOf: uptime(of: run, at: step.now)) }
         lastCrashTime = nil
         let exitsBefore = exits
-        let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
+        let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: step.now)
         failures.recordRun(lasting: length, hasFailed: exits > exitsBefore)
         wasLastRunStandby = run.isStandby
         if wasLastRunStandby { standbyExits += exits - exitsBefore }
@@ -94,7 +94,7 @@ struct CommandExitTracker: Hashable, Sendable {
         // If there is only a floating address and no service, the log already says that the address
         // was removed.
         guard settings.plan.service != .nothing || end.reason != .ordered else { return next }
-        turn.log(.commandEnded(settings, end, then: next))
+        step.log(.commandEnded(settings, end, then: next))
         return next
     }
 
@@ -107,13 +107,13 @@ struct CommandExitTracker: Hashable, Sendable {
     ///
     /// The service stays on this peer, but after two such crashes in a row it is reported as one
     /// that "keeps failing".
-    mutating func countCrash(_ end: CommandEnd, in run: CommandRun, _ turn: inout ServiceStep) {
-        failures.countCrash(after: uptime(of: run, at: turn.now), at: turn.now)
-        lastCrashTime = turn.now
+    mutating func countCrash(_ end: CommandEnd, in run: CommandRun, _ step: inout ServiceStep) {
+        failures.countCrash(after: uptime(of: run, at: step.now), at: step.now)
+        lastCrashTime = step.now
         exits += 1
         lastStatus = end.exit?.shellExitStatus
         hasFailedCheck = false
-        turn.log(.commandEnded(settings, end, then: nil))
+        step.log(.commandEnded(settings, end, then: nil))
     }
 
     /// Decides how the peer reacts to an end that `raftd` did not order, and starts the backoff if
@@ -143,12 +143,12 @@ struct CommandExitTracker: Hashable, Sendable {
     /// A failed start is handled like an exit with status 127. Returns `nil` if `raftd` had already
     /// ordered the run to stop.
     mutating func recordStartFailure(
-        _ failure: StartFailure, in term: Term, wasStopping: Bool, _ turn: inout ServiceStep
+        _ failure: StartFailure, in term: Term, wasStopping: Bool, _ step: inout ServiceStep
     ) -> Consequence? {
-        if failure != loggedFailure { turn.log(.commandCannotStart(settings.name, failure)) }
+        if failure != loggedFailure { step.log(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure
         let policy = settings.isStandby ? .restart : settings.exitPolicy
-        let next = beginBackoff(policy, after: .init(.start, in: term), status: 127, at: turn.now)
+        let next = beginBackoff(policy, after: .init(.start, in: term), status: 127, at: step.now)
         return wasStopping ? nil : next
     }
 

@@ -120,31 +120,31 @@ extension LeaderCommand {
     /// Records a failed clean-up, and schedules a retry unless one is already scheduled.
     ///
     /// A problem is logged only when it changes, because the retries may go on for days.
-    mutating func recordCleanupFailure(_ problem: String, _ turn: inout ServiceStep) {
-        if problem != failedCleanup?.problem { turn.log(.cleanupFailed(problem)) }
+    mutating func recordCleanupFailure(_ problem: String, _ step: inout ServiceStep) {
+        if problem != failedCleanup?.problem { step.log(.cleanupFailed(problem)) }
         failedCleanup =
-            failedCleanup ?? FailedCleanup(after: run?.term ?? .zero, problem, at: turn.now)
+            failedCleanup ?? FailedCleanup(after: run?.term ?? .zero, problem, at: step.now)
         failedCleanup?.problem = problem
     }
 
     /// Records the end of a retry of the clean-up, and forgets the failure if the retry succeeded.
-    mutating func finishCleanupRetry(hasSucceeded: Bool, _ turn: inout ServiceStep) {
-        failedCleanup?.endAttempt(at: turn.now)
-        if hasSucceeded, failedCleanup.take() != nil { turn.log(.cleanupSucceeded) }
+    mutating func finishCleanupRetry(hasSucceeded: Bool, _ step: inout ServiceStep) {
+        failedCleanup?.endAttempt(at: step.now)
+        if hasSucceeded, failedCleanup.take() != nil { step.log(.cleanupSucceeded) }
     }
 
     /// Orders the guard process to repeat a failed clean-up if a retry is due.
     ///
     /// `term` is the term in which this peer wants to start the service, or `nil` if it does not
     /// want to.
-    mutating func retryCleanupIfDue(before term: Term?, _ turn: inout ServiceStep) {
+    mutating func retryCleanupIfDue(before term: Term?, _ step: inout ServiceStep) {
         guard canRetryCleanup, var failed = failedCleanup else { return }
         let trigger: FailedCleanup.RetryTrigger? =
             exitUrgency == nil ? term.map { .serviceStart($0) } : .exit
         if failed.beginAttemptIfDue(
-            on: trigger, timeout: settings.plan.longestTimeAfterKill, at: turn.now)
+            on: trigger, timeout: settings.plan.longestTimeAfterKill, at: step.now)
         {
-            turn.actions.guardOrders.append(.cleanUp(after: failed.term))
+            step.actions.guardOrders.append(.cleanUp(after: failed.term))
         }
         failedCleanup = failed
     }

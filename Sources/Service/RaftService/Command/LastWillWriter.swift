@@ -70,9 +70,9 @@ struct LastWillWriter: Hashable, Sendable {
     /// Sends the guard process a new last will if the previous one is out of date.
     ///
     /// The last will is empty if this peer does not lead.
-    mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ turn: inout ServiceStep) {
+    mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ step: inout ServiceStep) {
         guard peer.node.isLeader || writtenInputs.term != nil else { return }
-        let inputs = currentInputs(of: peer, peer.node, at: turn.now)
+        let inputs = currentInputs(of: peer, peer.node, at: step.now)
         guard inputs != writtenInputs else { return }
         writtenInputs = inputs
         var messages: [LastWill.Message] = []
@@ -81,9 +81,9 @@ struct LastWillWriter: Hashable, Sendable {
             messages.append(
                 LastWill.Message(
                     to: Array("\(address)".utf8), after: delays(of: successor, inputs),
-                    versions: signVersions(for: successor, inputs, by: &peer, at: turn.now)))
+                    versions: signVersions(for: successor, inputs, by: &peer, at: step.now)))
         }
-        turn.actions.guardOrders.append(.lastWill(LastWill(messages)))
+        step.actions.guardOrders.append(.lastWill(LastWill(messages)))
     }
 
     /// Collects the current values that the last will depends on.

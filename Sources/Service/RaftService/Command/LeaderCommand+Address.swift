@@ -23,27 +23,27 @@ extension LeaderCommand {
     ///
     /// `problem` is `nil` if they do. While this machine holds the addresses, a problem takes
     /// effect only if it persists, because a link may lose its carrier for just a moment.
-    mutating func updateNetworkStatus(problem: String?, _ turn: inout ServiceStep) {
+    mutating func updateNetworkStatus(problem: String?, _ step: inout ServiceStep) {
         let until =
-            pendingNetworkProblem.take()?.until ?? turn.now + settings.plan.networkLossTimeout
-        if let problem, holdsAddress, networkProblem == nil, turn.now < until {
+            pendingNetworkProblem.take()?.until ?? step.now + settings.plan.networkLossTimeout
+        if let problem, holdsAddress, networkProblem == nil, step.now < until {
             pendingNetworkProblem = PendingNetworkProblem(problem: problem, until: until)
             return
         }
         guard problem != networkProblem else { return }
         networkProblem = problem
-        turn.log(problem.map { .addressUnusable($0) } ?? .addressUsable)
+        step.log(problem.map { .addressUnusable($0) } ?? .addressUsable)
     }
 
     /// Records whether the guard process holds the floating addresses, and logs any change.
     ///
     /// The guard also reports each renewal of the addresses, which is ignored.
-    mutating func updateAddressStatus(isHeld: Bool, _ turn: inout ServiceStep) {
+    mutating func updateAddressStatus(isHeld: Bool, _ step: inout ServiceStep) {
         guard isHeld != holdsAddress else { return }
         holdsAddress = isHeld
-        if addressPresentSince != nil { addressPresentSince = turn.now }
+        if addressPresentSince != nil { addressPresentSince = step.now }
         let addresses = settings.addresses.joined(separator: ", ")
-        turn.log(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
+        step.log(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
     }
 
     /// Adds the state of the floating addresses and of their network to a report for clients.

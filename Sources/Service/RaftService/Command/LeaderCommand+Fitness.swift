@@ -62,7 +62,7 @@ extension LeaderCommand {
     /// The check runs on every peer that may lead. A witness (a peer with priority 0) runs it only
     /// while it is the leader.
     mutating func startOrStopMachineCheck<Machine>(
-        on peer: RaftServer<Machine>, _ turn: inout ServiceStep
+        on peer: RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         guard settings.checkScope == .all, guardState == .ready else { return }
         if machineCheck?.result == .passing {
@@ -71,16 +71,16 @@ extension LeaderCommand {
         let isWanted = !peer.isWitness || peer.node.isLeader
         guard isWanted != (machineCheck != nil) else { return }
         machineCheck = isWanted ? MachineCheck() : nil
-        turn.actions.guardOrders.append(.checkMachine(isWanted))
+        step.actions.guardOrders.append(.checkMachine(isWanted))
     }
 
     /// Records and logs a result of the health check that runs under `--check-on all`.
-    mutating func handleMachineCheckResult(_ result: HealthCheckResult, _ turn: inout ServiceStep) {
+    mutating func handleMachineCheckResult(_ result: HealthCheckResult, _ step: inout ServiceStep) {
         machineCheck?.result = result
-        applyCheckResult(result, at: turn.now)
+        applyCheckResult(result, at: step.now)
         // The checked server may be down for days, and its failures must not fill the log.
         if case .failing(let count, _, _) = result, count > failureLimit { return }
-        turn.log(.commandChecked(settings.name, result))
+        step.log(.commandChecked(settings.name, result))
     }
 
     /// Adds the result of the `--check-on all` health check to a report, if the service is not

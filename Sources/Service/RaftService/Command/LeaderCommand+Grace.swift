@@ -11,7 +11,7 @@ extension LeaderCommand {
     /// the grace period on the next leader too, the server would never finish loading anywhere. So
     /// the grace period lasts its full time whenever the service has failed on this peer or on a
     /// follower.
-    mutating func updateGracePolicy(_ node: RaftNode, _ turn: inout ServiceStep) {
+    mutating func updateGracePolicy(_ node: RaftNode, _ step: inout ServiceStep) {
         guard settings.plan.check != nil, settings.checkScope == .leader, guardState == .ready
         else {
             return
@@ -24,7 +24,7 @@ extension LeaderCommand {
             exitTracker.failures.last != nil || node.hasFailingFollower || mayHaveMissedFailure
         guard keepsGrace != doesGuardKeepGrace else { return }
         doesGuardKeepGrace = keepsGrace
-        turn.actions.guardOrders.append(.keepGrace(keepsGrace))
+        step.actions.guardOrders.append(.keepGrace(keepsGrace))
     }
 }
 

@@ -23,31 +23,31 @@ extension LeaderCommand {
     /// An ordinary hand-over never triggers this rule, because the next term begins only after the
     /// run has ended or is stuck.
     mutating func abandonLeaseIfReplaced<Machine>(
-        on peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+        on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         guard let run, !run.isStandby, !run.isLeaseAbandoned, !run.isStuck else { return }
         // A later term alone proves nothing, because a failed candidate can cause one, and this
         // peer may then be elected again. However, waiting for the new leader's heartbeat can take
         // a second, if the new leader's kernel has given up on this machine and has to look up its
         // Ethernet address again.
-        guard peer.node.durable.term > run.term, !peer.node.mayLeadSoon(at: turn.now) else {
+        guard peer.node.durable.term > run.term, !peer.node.mayLeadSoon(at: step.now) else {
             return
         }
-        let leaseLeft = run.leaseUntil - turn.now
+        let leaseLeft = run.leaseUntil - step.now
         // Even with working clocks, followers replace a silent leader shortly before its lease
         // ends.
         guard leaseLeft > max(Timing.electionHeadStart, settings.plan.noticeBeforeEnd) else {
             return
         }
         self.run?.isLeaseAbandoned = true
-        turn.log(.leaseAbandoned(settings.name, in: run.term, leaseLeft: leaseLeft))
+        step.log(.leaseAbandoned(settings.name, in: run.term, leaseLeft: leaseLeft))
         if settings.plan.holdsAddress {
-            turn.actions.guardOrders.append(.releaseAddress)
+            step.actions.guardOrders.append(.releaseAddress)
             // The new leader announces the addresses again when it hears from this peer. Without
             // the probe, a peer that is shutting down might exit before it has sent anything.
-            peer.probeOthers(&turn.peer)
+            peer.probeOthers(&step.peer)
         }
-        stop(by: turn.now + settings.plan.stopTimeAtLeaseEnd, &turn)
+        stop(by: step.now + settings.plan.stopTimeAtLeaseEnd, &step)
     }
 
     /// Orders the guard process to announce the floating addresses again when the leader hears from
@@ -57,16 +57,16 @@ extension LeaderCommand {
     /// later term, its guard may have announced the addresses, or its kernel may have answered a
     /// client that looked them up.
     mutating func announceIfPeerReturned<Machine>(
-        to peer: RaftServer<Machine>, _ turn: inout ServiceStep
+        to peer: RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         guard holdsAddress, peer.node.isLeader else {
             silentPeers = []
             return
         }
         let wereSilent = silentPeers
-        silentPeers = peer.silentMembers(at: turn.now)
+        silentPeers = peer.silentMembers(at: step.now)
         if wereSilent.contains(where: { !silentPeers.contains($0) }) {
-            turn.actions.guardOrders.append(.announceAddress)
+            step.actions.guardOrders.append(.announceAddress)
         }
     }
 }

@@ -8,7 +8,7 @@ extension LeaderCommand {
     /// peer should do next.
     ///
     /// Returns `nil` if the peer does not have to react.
-    mutating func handleGuardReport(_ report: GuardReport, _ turn: inout ServiceStep)
+    mutating func handleGuardReport(_ report: GuardReport, _ step: inout ServiceStep)
         -> CommandExitTracker
         .Consequence?
     {
@@ -16,41 +16,41 @@ extension LeaderCommand {
         switch report {
         case .ready:
             if case .cannotStart = guardState { exitTracker.failures.cancelBackoff() }
-            if case .cannotStart(.unguarded) = phase { enterPhase(.idle, at: turn.now) }
+            if case .cannotStart(.unguarded) = phase { enterPhase(.idle, at: step.now) }
             guardState = .ready
-            return finishRunAfterGuardExit(&turn)
+            return finishRunAfterGuardExit(&step)
         case .activating(run?.term):
-            if run?.isStopping == false { enterRunStage(.starting, at: turn.now) }
+            if run?.isStopping == false { enterRunStage(.starting, at: step.now) }
             run?.markActivating()
         case .crashed(run?.term, let end):
-            if let run { exitTracker.countCrash(end, in: run, &turn) }
-        case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &turn)
-        case .started(run?.term, let process): handleServiceStarted(process, &turn)
+            if let run { exitTracker.countCrash(end, in: run, &step) }
+        case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &step)
+        case .started(run?.term, let process): handleServiceStarted(process, &step)
         case .cannotStart(run?.term, let number, let reason):
             return handleStartFailure(
-                .refused(errno: number, because: reason), in: run?.term ?? .zero, &turn)
+                .refused(errno: number, because: reason), in: run?.term ?? .zero, &step)
         case .cleaning(run?.term), .deactivating: run?.markCleaningUp()
         case .ended(run?.term, let end):
             // While the peer is paused, a stopped unit or a failed check must not move the service.
             // The guard may have begun to stop the service just before the pause.
             let isExcusedByPause = settings.plan.service == .units || end.reason == .check
             let staysOnThisPeer = isPaused && isExcusedByPause
-            return finishRun(end, staysOnThisPeer ? .restart : settings.exitPolicy, &turn)
-        case .lingers(run?.term, let reason): markStuck(because: reason, &turn)
-        case .suspended(let process): updateSuspendedProcess(process, &turn)
+            return finishRun(end, staysOnThisPeer ? .restart : settings.exitPolicy, &step)
+        case .lingers(run?.term, let reason): markStuck(because: reason, &step)
+        case .suspended(let process): updateSuspendedProcess(process, &step)
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .cannotEnd(let process, let number):
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             unkillableProcess = "process \(process) cannot be ended: \(reason)"
-            turn.log(.commandCannotEnd(settings.name, process, reason))
+            step.log(.commandCannotEnd(settings.name, process, reason))
         case .checked where isPaused: break
         case .checked(let result) where settings.checkScope == .all:
-            handleMachineCheckResult(result, &turn)
-        case .checked(let result): handleCheckResult(result, &turn)
-        case .cleanupFailed(let failure): recordCleanupFailure(LogLine.describe(failure), &turn)
+            handleMachineCheckResult(result, &step)
+        case .checked(let result): handleCheckResult(result, &step)
+        case .cleanupFailed(let failure): recordCleanupFailure(LogLine.describe(failure), &step)
         case .cleanupRetryEnded(let hasSucceeded):
-            finishCleanupRetry(hasSucceeded: hasSucceeded, &turn)
+            finishCleanupRetry(hasSucceeded: hasSucceeded, &step)
         }
         return nil
     }
@@ -59,18 +59,18 @@ extension LeaderCommand {
     ///
     /// If a clean-up is configured, the run counts as ended only when the next guard is ready,
     /// because that guard runs the clean-up first.
-    mutating func handleGuardExit(_ turn: inout ServiceStep) -> CommandExitTracker.Consequence? {
+    mutating func handleGuardExit(_ step: inout ServiceStep) -> CommandExitTracker.Consequence? {
         guardState = .starting
         machineCheck = nil
         isGuardPaused = false
         doesGuardKeepGrace = false
-        failedCleanup?.endAttempt(at: turn.now)
-        turn.log(.guardLost(running: run == nil ? nil : settings.name))
-        updateAddressStatus(isHeld: false, &turn)
+        failedCleanup?.endAttempt(at: step.now)
+        step.log(.guardLost(running: run == nil ? nil : settings.name))
+        updateAddressStatus(isHeld: false, &step)
         guard settings.plan.hasCleanup, run?.isStandby != true else {
-            return finishRunAfterGuardExit(&turn)
+            return finishRunAfterGuardExit(&step)
         }
-        let limit = turn.now + settings.plan.longestTimeAfterKill
+        let limit = step.now + settings.plan.longestTimeAfterKill
         run?.markCleaningUp()
         run?.expectEnd(by: limit)
         return nil
@@ -78,45 +78,45 @@ extension LeaderCommand {
 
     /// Records that no new guard process can be started, and ends the current run without waiting
     /// for its clean-up.
-    mutating func handleGuardStartFailure(_ reason: String, _ turn: inout ServiceStep)
+    mutating func handleGuardStartFailure(_ reason: String, _ step: inout ServiceStep)
         -> CommandExitTracker
         .Consequence?
     {
         guardState = .cannotStart(.unguarded(reason))
         if settings.plan.hasCleanup, run != nil {
-            recordCleanupFailure("has no guard to start it", &turn)
+            recordCleanupFailure("has no guard to start it", &step)
         }
-        return finishRunAfterGuardExit(&turn)
+        return finishRunAfterGuardExit(&step)
     }
 
     /// Records and logs the state of the socket through which the service reaches the store.
     ///
     /// `problem` says why the socket cannot be created, and is `nil` if the socket has been
     /// restored.
-    mutating func updateSocketStatus(problem: String?, _ turn: inout ServiceStep) {
+    mutating func updateSocketStatus(problem: String?, _ step: inout ServiceStep) {
         socketProblem = problem
-        turn.log(problem.map { .socketFailed($0) } ?? .socketRestored)
+        step.log(problem.map { .socketFailed($0) } ?? .socketRestored)
     }
 
     /// Ends the current run, if there is one, after its guard process has died.
     ///
     /// The service is not at fault, so it is restarted regardless of the exit policy.
-    private mutating func finishRunAfterGuardExit(_ turn: inout ServiceStep) -> CommandExitTracker
+    private mutating func finishRunAfterGuardExit(_ step: inout ServiceStep) -> CommandExitTracker
         .Consequence?
     {
-        finishRun(CommandEnd(.signal(9), because: .itself), .restart, &turn)
+        finishRun(CommandEnd(.signal(9), because: .itself), .restart, &step)
     }
 
     /// Handles the guard's report that the service is running.
     ///
     /// `process` is the id of its main process, or 0 if it has none.
-    private mutating func handleServiceStarted(_ process: UInt32, _ turn: inout ServiceStep) {
+    private mutating func handleServiceStarted(_ process: UInt32, _ step: inout ServiceStep) {
         guard let run else { return }
         switch run.stage {
         case .starting:
-            enterRunStage(.running(isFailingCheck: false), at: turn.now)
+            enterRunStage(.running(isFailingCheck: false), at: step.now)
             unkillableProcess = nil
-            if let result = machineCheck?.result { applyCheckResult(result, at: turn.now) }
+            if let result = machineCheck?.result { applyCheckResult(result, at: step.now) }
         case .running:
             // A unit may replace its main process, as nginx does in an upgrade.
             self.run?.process = process == 0 ? nil : process
@@ -124,22 +124,22 @@ extension LeaderCommand {
         case .stopping: break
         }
         self.run?.process = process == 0 ? nil : process
-        guard !run.isStandby else { return turn.log(.standbyStarted(settings.name, process)) }
+        guard !run.isStandby else { return step.log(.standbyStarted(settings.name, process)) }
         self.run?.isLeaseConfirmed = true
         // The service runs on this machine again, so the earlier clean-up is obsolete. The end of
         // this run has its own clean-up.
         failedCleanup = nil
         guard settings.plan.service != .nothing else { return }
-        turn.log(.commandStarted(settings.name, process, run.term))
+        step.log(.commandStarted(settings.name, process, run.term))
     }
 
     /// Records and logs that a signal has suspended a process of the service.
     ///
     /// `process` is `nil` if no process is suspended any longer.
-    private mutating func updateSuspendedProcess(_ process: UInt32?, _ turn: inout ServiceStep) {
+    private mutating func updateSuspendedProcess(_ process: UInt32?, _ step: inout ServiceStep) {
         guard let run, run.suspendedProcess != process else { return }
         self.run?.suspendedProcess = process
-        turn.log(
+        step.log(
             process.map { .commandStopped(settings.name, $0) } ?? .commandResumed(settings.name))
     }
 
@@ -147,14 +147,14 @@ extension LeaderCommand {
     ///
     /// When the failures reach the limit, the guard process stops the service by itself, so this
     /// method only marks the run.
-    private mutating func handleCheckResult(_ result: HealthCheckResult, _ turn: inout ServiceStep)
+    private mutating func handleCheckResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
     {
         guard case .running = run?.stage else { return }
-        applyCheckResult(result, at: turn.now)
+        applyCheckResult(result, at: step.now)
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
             run?.hasFailedCheck = true
         }
-        turn.log(.commandChecked(settings.name, result))
+        step.log(.commandChecked(settings.name, result))
     }
 
     /// Marks the running service as healthy or failing, according to the result of a health check.
@@ -173,26 +173,26 @@ extension LeaderCommand {
     /// Ends the current run, if any, because the service could not be started, and returns what the
     /// peer should do next.
     mutating func handleStartFailure(
-        _ failure: StartFailure, in term: Term, _ turn: inout ServiceStep
+        _ failure: StartFailure, in term: Term, _ step: inout ServiceStep
     )
         -> CommandExitTracker
         .Consequence?
     {
         let wasStopping = run?.isStopping == true
-        enterPhase(wasStopping ? .idle : .cannotStart(failure), at: turn.now)
-        return exitTracker.recordStartFailure(failure, in: term, wasStopping: wasStopping, &turn)
+        enterPhase(wasStopping ? .idle : .cannotStart(failure), at: step.now)
+        return exitTracker.recordStartFailure(failure, in: term, wasStopping: wasStopping, &step)
     }
 
     /// Ends the current run, and returns what the peer should do next under the given exit policy.
     ///
     /// A standby that ends is always restarted.
     private mutating func finishRun(
-        _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceStep
+        _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ step: inout ServiceStep
     ) -> CommandExitTracker.Consequence? {
         guard let run else { return nil }
-        if isLeaseInterruption(end, at: turn.now) { interruptions.record(run) }
-        let next = exitTracker.recordEnd(run, end, run.isStandby ? .restart : policy, &turn)
-        enterPhase(next == nil ? .idle : .backingOff, at: turn.now)
+        if isLeaseInterruption(end, at: step.now) { interruptions.record(run) }
+        let next = exitTracker.recordEnd(run, end, run.isStandby ? .restart : policy, &step)
+        enterPhase(next == nil ? .idle : .backingOff, at: step.now)
         return next
     }
 

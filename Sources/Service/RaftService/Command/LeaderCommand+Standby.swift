@@ -27,37 +27,37 @@ extension LeaderCommand {
     ///
     /// Returns `false`, and does nothing, if `--standby` is off or the service already has a lease.
     /// The caller must then call `followLease` instead.
-    mutating func manageStandby<Machine>(on peer: RaftServer<Machine>, _ turn: inout ServiceStep)
+    mutating func manageStandby<Machine>(on peer: RaftServer<Machine>, _ step: inout ServiceStep)
         -> Bool
     {
         guard settings.isStandby, run?.isStandby != false else { return false }
-        lastStartCheck = turn.now
+        lastStartCheck = step.now
         let node = peer.node
         let isWanted = !peer.isStopping && !peer.isWitness && !peer.isDismissed
         if let run, !run.isStopping {
-            if !isWanted { stop(&turn) } else if peer.wantsWork { promoteStandby(run, node, &turn) }
-            warnIfWarmUpIsSlow(&turn)
+            if !isWanted { stop(&step) } else if peer.wantsWork { promoteStandby(run, node, &step) }
+            warnIfWarmUpIsSlow(&step)
         } else if run == nil, isWanted {
-            startStandby(&turn)
+            startStandby(&step)
         }
         let isLeading = peer.wantsWork && node.isLeader && run?.hasPendingLeadRequest == true
-        retryCleanupIfDue(before: isLeading ? node.durable.term : nil, &turn)
+        retryCleanupIfDue(before: isLeading ? node.durable.term : nil, &step)
         return true
     }
 
     /// Orders the guard process to start the service without a lease, unless a backoff or a
     /// clean-up is still in progress.
-    private mutating func startStandby(_ turn: inout ServiceStep) {
-        guard turn.now >= exitTracker.failures.backoffEnd, failedCleanup?.isUnderWay != true else {
+    private mutating func startStandby(_ step: inout ServiceStep) {
+        guard step.now >= exitTracker.failures.backoffEnd, failedCleanup?.isUnderWay != true else {
             return
         }
         switch guardState {
         case .starting: break
-        case .cannotStart(let failure): _ = handleStartFailure(failure, in: .zero, &turn)
+        case .cannotStart(let failure): _ = handleStartFailure(failure, in: .zero, &step)
         case .ready:
-            let run = CommandRun(in: .zero, at: turn.now, leaseUntil: .zero)
-            enterPhase(.ordered(run), at: turn.now)
-            turn.actions.guardOrders.append(.standBy(run: run.number))
+            let run = CommandRun(in: .zero, at: step.now, leaseUntil: .zero)
+            enterPhase(.ordered(run), at: step.now)
+            step.actions.guardOrders.append(.standBy(run: run.number))
         }
     }
 
@@ -66,45 +66,45 @@ extension LeaderCommand {
     ///
     /// The standby gets its response only after the guard has confirmed the lease.
     private mutating func promoteStandby(
-        _ run: CommandRun, _ node: RaftNode, _ turn: inout ServiceStep
+        _ run: CommandRun, _ node: RaftNode, _ step: inout ServiceStep
     ) {
         let term = node.durable.term
-        guard run.isReadyToLead, let lease = leaseForStart(of: node, at: turn.now),
+        guard run.isReadyToLead, let lease = leaseForStart(of: node, at: step.now),
             failedCleanup?.hasFinishedAttempt(for: .serviceStart(term)) != false
         else { return }
         self.run?.term = term
-        self.run?.leaseUntil = turn.now + lease
-        enterRunStage(.starting, at: turn.now)
-        turn.actions.guardOrders.append(.lead(term, leaseUntil: turn.now + lease))
+        self.run?.leaseUntil = step.now + lease
+        enterRunStage(.starting, at: step.now)
+        step.actions.guardOrders.append(.lead(term, leaseUntil: step.now + lease))
     }
 
     /// Logs a warning, once per run, if the standby has not asked to lead within
     /// `slowWarmUpThreshold`.
-    private mutating func warnIfWarmUpIsSlow(_ turn: inout ServiceStep) {
+    private mutating func warnIfWarmUpIsSlow(_ step: inout ServiceStep) {
         guard let run, !run.hasRequestedLead, !run.hasLoggedSlowWarmUp,
-            turn.now >= run.startOrderTime + Self.slowWarmUpThreshold
+            step.now >= run.startOrderTime + Self.slowWarmUpThreshold
         else { return }
         self.run?.hasLoggedSlowWarmUp = true
-        turn.log(.standbySlow(settings.name, Self.slowWarmUpThreshold))
+        step.log(.standbySlow(settings.name, Self.slowWarmUpThreshold))
     }
 
     /// Records whether the standby with this run number has a request to lead that is waiting for
     /// its response.
-    mutating func updateLeadRequest(isPending: Bool, run number: UInt64, _ turn: inout ServiceStep)
+    mutating func updateLeadRequest(isPending: Bool, run number: UInt64, _ step: inout ServiceStep)
     {
         guard let run, run.number == number else { return }
         guard run.isStandby else {
             // The request was withdrawn after the lease went to the guard. The service would hold
             // the lease without ever learning of it, so it is stopped.
-            if !isPending, !run.isStopping { stop(&turn) }
+            if !isPending, !run.isStopping { stop(&step) }
             return
         }
         self.run?.hasPendingLeadRequest = isPending
-        enterRunStage(run.stage, at: turn.now)
+        enterRunStage(run.stage, at: step.now)
         // A standby may ask and withdraw in a tight loop, so only its first request is logged.
         guard isPending, !run.hasRequestedLead else { return }
         self.run?.hasRequestedLead = true
-        turn.log(.standbyReady(settings.name, after: turn.now - run.startOrderTime))
+        step.log(.standbyReady(settings.name, after: step.now - run.startOrderTime))
     }
 
     /// Turns the run back into a standby if the report shows that it ended before the guard process

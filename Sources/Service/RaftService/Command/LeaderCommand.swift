@@ -222,30 +222,30 @@ extension LeaderCommand {
     /// The service starts only if `isWanted` is true. The result says what the peer should do if
     /// the service cannot be started, and is `nil` otherwise.
     mutating func followLease(
-        of node: RaftNode, isWanted: Bool, _ turn: inout ServiceStep
+        of node: RaftNode, isWanted: Bool, _ step: inout ServiceStep
     ) -> CommandExitTracker.Consequence? {
-        lastStartCheck = turn.now
+        lastStartCheck = step.now
         guard let run else {
-            let consequence = isWanted ? startIfPossible(node, &turn) : nil
-            retryCleanupIfDue(before: isWanted && node.isLeader ? node.durable.term : nil, &turn)
+            let consequence = isWanted ? startIfPossible(node, &step) : nil
+            retryCleanupIfDue(before: isWanted && node.isLeader ? node.durable.term : nil, &step)
             return consequence
         }
         if run.state == .running {
-            exitTracker.clearFailureIfHealthy(run, runningFor: turn.now - phaseStartTime)
+            exitTracker.clearFailureIfHealthy(run, runningFor: step.now - phaseStartTime)
         }
         if !node.isLeader || node.durable.term != run.term {
-            if !run.isStopping { stop(by: run.leaseUntil, &turn) }
-        } else if let lease = node.lease(at: turn.now), !run.isStuck,
-            turn.now + lease >= run.leaseUntil + Self.minimumLeaseExtension,
+            if !run.isStopping { stop(by: run.leaseUntil, &step) }
+        } else if let lease = node.lease(at: step.now), !run.isStuck,
+            step.now + lease >= run.leaseUntil + Self.minimumLeaseExtension,
             // Any later, the guard has already asked the service to stop, and ignores extensions.
-            turn.now < run.leaseUntil - settings.plan.noticeBeforeEnd
+            step.now < run.leaseUntil - settings.plan.noticeBeforeEnd
         {
-            self.run?.leaseUntil = turn.now + lease
-            turn.actions.guardOrders.append(.extend(until: turn.now + lease))
-        } else if turn.now >= run.leaseUntil, settings.plan.service == .units {
+            self.run?.leaseUntil = step.now + lease
+            step.actions.guardOrders.append(.extend(until: step.now + lease))
+        } else if step.now >= run.leaseUntil, settings.plan.service == .units {
             // A long `ExecStop=` outlasts the guard, so no report would say that the unit is still
             // stopping.
-            let limit = turn.now + settings.plan.longestTimeAfterKill
+            let limit = step.now + settings.plan.longestTimeAfterKill
             self.run?.expectEnd(by: limit)
         }
         return nil
@@ -257,50 +257,50 @@ extension LeaderCommand {
     /// If no guard can be started, the start fails, and the result says what the peer should do.
     /// The result is `nil` otherwise.
     private mutating func startIfPossible(
-        _ node: RaftNode, _ turn: inout ServiceStep
+        _ node: RaftNode, _ step: inout ServiceStep
     ) -> CommandExitTracker.Consequence? {
-        guard turn.now >= exitTracker.failures.backoffEnd,
-            let lease = leaseForStart(of: node, at: turn.now)
+        guard step.now >= exitTracker.failures.backoffEnd,
+            let lease = leaseForStart(of: node, at: step.now)
         else { return nil }
         switch guardState {
         case .starting: return nil
         case .cannotStart(let failure):
-            return handleStartFailure(failure, in: node.durable.term, &turn)
+            return handleStartFailure(failure, in: node.durable.term, &step)
         case .ready:
             guard failedCleanup?.hasFinishedAttempt(for: .serviceStart(node.durable.term)) != false
             else {
                 return nil
             }
-            let run = CommandRun(in: node.durable.term, at: turn.now, leaseUntil: turn.now + lease)
-            enterPhase(.ordered(run), at: turn.now)
-            turn.actions.guardOrders.append(.start(run.term, leaseUntil: run.leaseUntil))
+            let run = CommandRun(in: node.durable.term, at: step.now, leaseUntil: step.now + lease)
+            enterPhase(.ordered(run), at: step.now)
+            step.actions.guardOrders.append(.start(run.term, leaseUntil: run.leaseUntil))
             return nil
         }
     }
 
     /// Orders the guard process to stop the service, allowing the full grace period of a planned
     /// stop.
-    mutating func stop(_ turn: inout ServiceStep) {
-        stop(by: turn.now + settings.plan.plannedGrace, &turn)
+    mutating func stop(_ step: inout ServiceStep) {
+        stop(by: step.now + settings.plan.plannedGrace, &step)
     }
 
     /// Orders the guard process to stop the service, and to kill it if it is still running at
     /// `limit`.
-    mutating func stop(by limit: Instant, _ turn: inout ServiceStep) {
+    mutating func stop(by limit: Instant, _ step: inout ServiceStep) {
         guard let run else { return }
-        if !run.isStopping { enterRunStage(.stopping, at: turn.now) }
-        let end = max(turn.now, limit) + settings.plan.longestTimeAfterKill
+        if !run.isStopping { enterRunStage(.stopping, at: step.now) }
+        let end = max(step.now, limit) + settings.plan.longestTimeAfterKill
         self.run?.expectEnd(by: end)
-        turn.actions.guardOrders.append(.stop(by: limit))
+        step.actions.guardOrders.append(.stop(by: limit))
     }
 
     /// Tells the guard process when `raftctl pause` begins or ends, and discards the earlier
     /// results of the health check.
-    mutating func setPaused(_ isPaused: Bool, _ turn: inout ServiceStep) {
+    mutating func setPaused(_ isPaused: Bool, _ step: inout ServiceStep) {
         if isPaused != self.isPaused {
             self.isPaused = isPaused
             if run?.state == .failingCheck {
-                enterRunStage(.running(isFailingCheck: false), at: turn.now)
+                enterRunStage(.running(isFailingCheck: false), at: step.now)
             }
             run?.checkFailure = nil
             run?.hasCurrentCheckPass = false
@@ -308,44 +308,44 @@ extension LeaderCommand {
         }
         guard guardState == .ready, isPaused != isGuardPaused else { return }
         isGuardPaused = isPaused
-        turn.actions.guardOrders.append(.pause(isPaused))
+        step.actions.guardOrders.append(.pause(isPaused))
     }
 
     /// Stops the service and returns `.resign` if the service has no socket to reach the store.
     ///
     /// Returns `nil` if the socket works, if no service runs under a lease, or if this peer has
     /// recently resigned for the same reason.
-    mutating func resignIfSocketIsMissing(_ turn: inout ServiceStep) -> CommandExitTracker
+    mutating func resignIfSocketIsMissing(_ step: inout ServiceStep) -> CommandExitTracker
         .Consequence?
     {
-        guard socketProblem != nil, let run, !run.isStandby, turn.now >= nextSocketResignation
+        guard socketProblem != nil, let run, !run.isStandby, step.now >= nextSocketResignation
         else {
             return nil
         }
-        nextSocketResignation = turn.now + Self.socketResignationInterval
-        stop(&turn)
+        nextSocketResignation = step.now + Self.socketResignationInterval
+        stop(&step)
         exitTracker.failures.recordFailure(
             .init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
         return .resign
     }
 
     /// Marks the run or the retry of the clean-up as stuck if it has not ended by its deadline.
-    mutating func markStuckIfOverdue(_ turn: inout ServiceStep) {
-        if let endDeadline = run?.endDeadline, turn.now >= endDeadline {
+    mutating func markStuckIfOverdue(_ step: inout ServiceStep) {
+        if let endDeadline = run?.endDeadline, step.now >= endDeadline {
             markStuck(
                 because: settings.plan.service == .units ? "systemd has not stopped it yet" : "",
-                &turn)
+                &step)
         }
-        if failedCleanup?.markStuckIfOverdue(at: turn.now) == true {
-            turn.log(.commandLingers("the clean-up", ""))
+        if failedCleanup?.markStuckIfOverdue(at: step.now) == true {
+            step.log(.commandLingers("the clean-up", ""))
         }
     }
 
     /// Marks the run as stuck and logs that, so that a hand-over no longer waits for it.
-    mutating func markStuck(because reason: String, _ turn: inout ServiceStep) {
+    mutating func markStuck(because reason: String, _ step: inout ServiceStep) {
         guard !isStuck else { return }
         run?.markStuck(because: reason)
-        turn.log(.commandLingers(settings.name, reason))
+        step.log(.commandLingers(settings.name, reason))
     }
 }
 

@@ -48,18 +48,18 @@ extension LeaderCommand {
 
     /// Stores the findings of a new inspection, and logs when a reason that blocks the service's
     /// start appears or disappears.
-    mutating func updateInspection(_ new: ServiceInspection, _ turn: inout ServiceStep) {
+    mutating func updateInspection(_ new: ServiceInspection, _ step: inout ServiceStep) {
         let hasChanged = new.startBlocker != inspection.startBlocker
         inspection = new
         guard hasChanged else { return }
         if let blocker = new.startBlocker {
-            return turn.log(.commandMissing(settings.name, blocker))
+            return step.log(.commandMissing(settings.name, blocker))
         }
-        turn.log(.commandFound(settings.name))
+        step.log(.commandFound(settings.name))
         // The blocker was the cause of the failed start, so this peer is fit to run the service
         // again.
         if case .cannotStart(.refused) = phase {
-            enterPhase(.idle, at: turn.now)
+            enterPhase(.idle, at: step.now)
             exitTracker.failures.last = nil
         }
     }

@@ -90,98 +90,98 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// Runs the first half of a step, which handles the inputs and then starts, extends or stops
     /// the service as needed.
     @_specialize(where Machine == Store)
-    private mutating func beginStep(with inputs: [ServiceInput], _ turn: inout ServiceStep) {
+    private mutating func beginStep(with inputs: [ServiceInput], _ step: inout ServiceStep) {
         for input in inputs {
-            handleInput(input, &turn)
-            syncPeerAndCommand(&turn)
-            turn.peer.inputIndex += 1
+            handleInput(input, &step)
+            syncPeerAndCommand(&step)
+            step.peer.inputIndex += 1
         }
         if let pending = command?.pendingNetworkProblem {
-            handleInput(.networkChanged(problem: pending.problem), &turn)
+            handleInput(.networkChanged(problem: pending.problem), &step)
         }
-        command?.interruptions.measureOutageIfOver(peer.node, at: turn.now)
-        command?.exitTracker.failures.forgetIfOutdated(peer.node, at: turn.now)
-        command?.markStuckIfOverdue(&turn)
-        syncPeerAndCommand(&turn)
+        command?.interruptions.measureOutageIfOver(peer.node, at: step.now)
+        command?.exitTracker.failures.forgetIfOutdated(peer.node, at: step.now)
+        command?.markStuckIfOverdue(&step)
+        syncPeerAndCommand(&step)
         if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,
-            peer.canHandOver(at: turn.now)
+            peer.canHandOver(at: step.now)
         {
-            applyConsequence(command?.resignIfSocketIsMissing(&turn), &turn)
+            applyConsequence(command?.resignIfSocketIsMissing(&step), &step)
         }
-        peer.planStep(&turn.peer)
-        shutdown?.wait?.queryLeaderIfDue(of: &peer, &turn)
-        syncPeerAndCommand(&turn)
-        command?.startOrStopMachineCheck(on: peer, &turn)
-        command?.announceIfPeerReturned(to: peer, &turn)
-        command?.updateGracePolicy(peer.node, &turn)
-        if command?.manageStandby(on: peer, &turn) != true {
-            command?.abandonLeaseIfReplaced(on: &peer, &turn)
+        peer.planStep(&step.peer)
+        shutdown?.wait?.queryLeaderIfDue(of: &peer, &step)
+        syncPeerAndCommand(&step)
+        command?.startOrStopMachineCheck(on: peer, &step)
+        command?.announceIfPeerReturned(to: peer, &step)
+        command?.updateGracePolicy(peer.node, &step)
+        if command?.manageStandby(on: peer, &step) != true {
+            command?.abandonLeaseIfReplaced(on: &peer, &step)
             applyConsequence(
-                command?.followLease(of: peer.node, isWanted: peer.wantsWork, &turn), &turn)
+                command?.followLease(of: peer.node, isWanted: peer.wantsWork, &step), &step)
         }
-        syncPeerAndCommand(&turn)
+        syncPeerAndCommand(&step)
     }
 
     /// Runs the second half of a step, which advances the shutdown, replies to the store's clients
     /// and updates the last will.
     @_specialize(where Machine == Store)
-    private mutating func finishStep(_ turn: inout ServiceStep) -> ServiceOutput {
-        syncPeerAndCommand(&turn)
-        advanceShutdown(&turn)
-        storeHandler.deliverResults(from: &peer, &turn)
-        if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
-        lastWillWriter.update(for: &peer, &turn)
-        return turn.peer.end(adding: turn.actions)
+    private mutating func finishStep(_ step: inout ServiceStep) -> ServiceOutput {
+        syncPeerAndCommand(&step)
+        advanceShutdown(&step)
+        storeHandler.deliverResults(from: &peer, &step)
+        if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
+        lastWillWriter.update(for: &peer, &step)
+        return step.peer.end(adding: step.actions)
     }
 
     /// Passes one input to the part of the server that is responsible for it.
-    private mutating func handleInput(_ input: ServiceInput, _ turn: inout ServiceStep) {
+    private mutating func handleInput(_ input: ServiceInput, _ step: inout ServiceStep) {
         switch input {
         case .peer(let input):
             if case .started = input {
-                turn.actions.notifications += [.ready, .status("no leader is known yet")]
+                step.actions.notifications += [.ready, .status("no leader is known yet")]
             }
-            if let query = peer.handle(input, &turn.peer) { handleQuery(query, &turn) }
-        case .signal(let signal): handleSignal(signal, &turn)
+            if let query = peer.handle(input, &step.peer) { handleQuery(query, &step) }
+        case .signal(let signal): handleSignal(signal, &step)
         case .prepared(let commandProblem, let cleanupProblem):
-            command?.updateInspection(ServiceInspection(startBlocker: commandProblem), &turn)
+            command?.updateInspection(ServiceInspection(startBlocker: commandProblem), &step)
             guard let cleanupProblem else { return }
-            if command == nil { turn.log(.cleanupFailed(cleanupProblem)) }
-            command?.recordCleanupFailure(cleanupProblem, &turn)
+            if command == nil { step.log(.cleanupFailed(cleanupProblem)) }
+            command?.recordCleanupFailure(cleanupProblem, &step)
         case .command(let command, let ticket):
             peer.propose(
-                command, ticket: storeHandler.waitingClients.addWriter(.socket(ticket)), &turn.peer)
+                command, ticket: storeHandler.waitingClients.addWriter(.socket(ticket)), &step.peer)
         case .read(let ticket):
-            peer.read(ticket: storeHandler.waitingClients.addReader(.socket(ticket)), &turn.peer)
+            peer.read(ticket: storeHandler.waitingClients.addReader(.socket(ticket)), &step.peer)
         case .readStale(let ticket):
-            turn.actions.responses.append(
+            step.actions.responses.append(
                 ClientResponse(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
         case .asksToLead(let isAsking, let run):
-            command?.updateLeadRequest(isPending: isAsking, run: run, &turn)
+            command?.updateLeadRequest(isPending: isAsking, run: run, &step)
         case .list(let request): storeHandler.waitingClients.enqueueListing(.socket(request))
         case .withdrawn(let request): storeHandler.waitingClients.cancelListing(.socket(request))
-        case .listed(let listing): storeHandler.deliverListing(listing, from: &peer, &turn)
+        case .listed(let listing): storeHandler.deliverListing(listing, from: &peer, &step)
         case .guardReport(let report):
-            recordInHistory(report, at: turn.now)
-            applyConsequence(command?.handleGuardReport(report, &turn), &turn)
+            recordInHistory(report, at: step.now)
+            applyConsequence(command?.handleGuardReport(report, &step), &step)
         case .guardGone:
-            recordEndInHistory(.failed, at: turn.now)
-            if command == nil { turn.log(.guardLost(running: nil)) }
-            applyConsequence(command?.handleGuardExit(&turn), &turn)
+            recordEndInHistory(.failed, at: step.now)
+            if command == nil { step.log(.guardLost(running: nil)) }
+            applyConsequence(command?.handleGuardExit(&step), &step)
         case .guardFailed(let reason):
-            turn.log(.guardFailed(reason))
-            applyConsequence(command?.handleGuardStartFailure(reason, &turn), &turn)
-        case .socketFailed(let reason): command?.updateSocketStatus(problem: reason, &turn)
-        case .socketRestored: command?.updateSocketStatus(problem: nil, &turn)
-        case .networkChanged(let problem): command?.updateNetworkStatus(problem: problem, &turn)
+            step.log(.guardFailed(reason))
+            applyConsequence(command?.handleGuardStartFailure(reason, &step), &step)
+        case .socketFailed(let reason): command?.updateSocketStatus(problem: reason, &step)
+        case .socketRestored: command?.updateSocketStatus(problem: nil, &step)
+        case .networkChanged(let problem): command?.updateNetworkStatus(problem: problem, &step)
         case .addressChanged(let isPresent):
-            command?.addressPresentSince = isPresent ? turn.now : nil
-        case .inspected(let inspection): command?.updateInspection(inspection, &turn)
+            command?.addressPresentSince = isPresent ? step.now : nil
+        case .inspected(let inspection): command?.updateInspection(inspection, &step)
         case .systemStateChanged(let state): systemState = state
         case .hookEnded: notifier?.markHookEnded()
         case .hookFailed(let reason):
             notifier?.markHookEnded()
-            turn.log(.hookFailed(reason))
+            step.log(.hookFailed(reason))
         }
     }
 
@@ -190,19 +190,19 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// This stops the service if the peer is about to hand over, and tells the peer whether the
     /// service is still running and how fit this machine is to lead. It also passes changes of
     /// leader on to systemd and to the `--on-change` hook.
-    private mutating func syncPeerAndCommand(_ turn: inout ServiceStep) {
+    private mutating func syncPeerAndCommand(_ step: inout ServiceStep) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
-            command?.stop(&turn)
+            command?.stop(&step)
         }
-        command?.setPaused(peer.isPaused, &turn)
+        command?.setPaused(peer.isPaused, &step)
         peer.workState = command?.work ?? .ended
-        peer.fitness = fitness(at: turn.now)
-        guard !turn.peer.leaderChanges.isEmpty else { return }
-        for change in turn.peer.leaderChanges {
-            turn.actions.notifications.append(.status(change.statusText(for: peer.node.id)))
+        peer.fitness = fitness(at: step.now)
+        guard !step.peer.leaderChanges.isEmpty else { return }
+        for change in step.peer.leaderChanges {
+            step.actions.notifications.append(.status(change.statusText(for: peer.node.id)))
             notifier?.enqueue(change)
         }
-        turn.peer.leaderChanges = []
+        step.peer.leaderChanges = []
     }
 
     /// Returns how suitable this peer is as a leader, given the state of its service and whether
@@ -221,13 +221,13 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     ///
     /// Does nothing if the peer is already handing over or stopping.
     private mutating func applyConsequence(
-        _ consequence: CommandExitTracker.Consequence?, _ turn: inout ServiceStep
+        _ consequence: CommandExitTracker.Consequence?, _ step: inout ServiceStep
     ) {
         guard peer.wantsWork else { return }
         switch consequence {
         case nil, .restart: break
         case .resign: peer.resign()
-        case .exit(let status): beginShutdown(status: status, &turn)
+        case .exit(let status): beginShutdown(status: status, &step)
         }
     }
 }
@@ -265,14 +265,14 @@ extension ServiceServer {
 // Queries that clients such as `raftctl` send in datagrams.
 extension ServiceServer {
     /// Handles a client's query for the peer's state, its metrics or its store.
-    private mutating func handleQuery(_ query: ClientQuery, _ turn: inout ServiceStep) {
+    private mutating func handleQuery(_ query: ClientQuery, _ step: inout ServiceStep) {
         switch query {
         case .state(let asksForLease, let client):
-            peer.reply(state(at: turn.now), withLease: asksForLease, to: client, &turn.peer)
+            peer.reply(state(at: step.now), withLease: asksForLease, to: client, &step.peer)
         case .metrics(let line, let client):
-            peer.reply(metrics(at: turn.now), afterLine: line, to: client, &turn.peer)
+            peer.reply(metrics(at: step.now), afterLine: line, to: client, &step.peer)
         case .store(let datagram, let client):
-            storeHandler.handleDatagram(datagram, from: client, on: &peer, &turn)
+            storeHandler.handleDatagram(datagram, from: client, on: &peer, &step)
         }
     }
 

@@ -28,11 +28,11 @@ struct Shutdown: Hashable, Sendable {
 
 extension ServiceServer {
     /// Logs a signal, and shuts down or reloads the configuration if the signal asks for that.
-    mutating func handleSignal(_ signal: ServerSignal, _ turn: inout ServiceStep) {
-        turn.log(.signalReceived(signal, hasKeys: peer.settings.keys != nil))
+    mutating func handleSignal(_ signal: ServerSignal, _ step: inout ServiceStep) {
+        step.log(.signalReceived(signal, hasKeys: peer.settings.keys != nil))
         switch signal {
-        case .terminate, .interrupt: beginOrEscalateShutdown(&turn)
-        case .hangUp: turn.actions.readsFiles = true
+        case .terminate, .interrupt: beginOrEscalateShutdown(&step)
+        case .hangUp: step.actions.readsFiles = true
         case .user1, .user2: break
         }
     }
@@ -40,13 +40,13 @@ extension ServiceServer {
     /// Begins an orderly shutdown, or speeds up a shutdown that has already begun.
     ///
     /// A second signal kills the service, and one more ends all remaining waits.
-    private mutating func beginOrEscalateShutdown(_ turn: inout ServiceStep) {
-        if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: turn.now, &turn) }
+    private mutating func beginOrEscalateShutdown(_ step: inout ServiceStep) {
+        if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: step.now, &step) }
         switch shutdown?.stage {
-        case nil: beginShutdown(status: 0, &turn)
-        case .handingOver: if command?.work == .running { command?.stop(by: turn.now, &turn) }
+        case nil: beginShutdown(status: 0, &step)
+        case .handingOver: if command?.work == .running { command?.stop(by: step.now, &step) }
         case .finalTasks:
-            notifier?.cancel(at: turn.now)
+            notifier?.cancel(at: step.now)
             command?.exitUrgency = .hurried
             shutdown?.wait = nil
         case .done: break
@@ -54,19 +54,19 @@ extension ServiceServer {
     }
 
     /// Begins an orderly shutdown, at the end of which `raftd` exits with the given status.
-    mutating func beginShutdown(status: Int32, _ turn: inout ServiceStep) {
+    mutating func beginShutdown(status: Int32, _ step: inout ServiceStep) {
         shutdown = Shutdown(status: status)
-        turn.actions.notifications.append(.stopping)
+        step.actions.notifications.append(.stopping)
         if let plan = command?.settings.plan, plan.service == .units {
-            turn.actions.notifications.append(.extendTimeout(plan.plannedGrace))
+            step.actions.notifications.append(.extendTimeout(plan.plannedGrace))
         }
-        peer.beginShutdown(&turn.peer)
+        peer.beginShutdown(&step.peer)
         command?.exitUrgency = .orderly
     }
 
     /// Moves the shutdown on to its next stages once the peer has handed over, and sets the exit
     /// status when nothing is left to wait for.
-    mutating func advanceShutdown(_ turn: inout ServiceStep) {
+    mutating func advanceShutdown(_ step: inout ServiceStep) {
         guard peer.isReadyToExit else { return }
         if shutdown?.stage == .handingOver {
             shutdown?.stage = .finalTasks
@@ -78,20 +78,20 @@ extension ServiceServer {
                     LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
             } else if systemState == .stopping {
                 shutdown?.wait = ShutdownWait(
-                    in: term, longestStop: command?.longestStop, at: turn.now)
+                    in: term, longestStop: command?.longestStop, at: step.now)
             }
         }
         if shutdown?.stage == .finalTasks {
-            if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
+            if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
             if var wait = shutdown?.wait {
-                let keepsWaiting = wait.updateFromLeaderReply(on: &peer, &turn)
+                let keepsWaiting = wait.updateFromLeaderReply(on: &peer, &step)
                 shutdown?.wait = keepsWaiting ? wait : nil
                 if keepsWaiting { return }
             }
             guard notifier?.isDone ?? true, command?.delaysExit != true else { return }
-            turn.log(.stopped)
+            step.log(.stopped)
             shutdown?.stage = .done
         }
-        turn.actions.exitStatus = shutdown?.status
+        step.actions.exitStatus = shutdown?.status
     }
 }

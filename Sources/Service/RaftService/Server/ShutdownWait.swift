@@ -58,38 +58,38 @@ struct ShutdownWait: Hashable, Sendable {
     /// This must happen before the peer finishes its step, because signing the query needs random
     /// numbers.
     mutating func queryLeaderIfDue<Machine>(
-        of peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+        of peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
-        guard turn.now >= nextQuery else { return }
-        nextQuery = turn.now + Self.queryInterval
-        peer.queryLeaderService(&turn.peer)
+        guard step.now >= nextQuery else { return }
+        nextQuery = step.now + Self.queryInterval
+        peer.queryLeaderService(&step.peer)
     }
 
     /// Handles the leader's latest reply, and returns whether the follower must keep waiting.
     mutating func updateFromLeaderReply<Machine>(
-        on peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+        on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     )
         -> Bool
     {
         // A new leader may have started the service just before its own machine shuts down.
         if peer.node.leader != nil, peer.node.durable.term != term {
             term = peer.node.durable.term
-            initialWaitEnd = turn.now + Self.initialWait
+            initialWaitEnd = step.now + Self.initialWait
         }
         switch peer.takeLeaderServiceReply() {
         case nil: break
         case .absent?: return false
-        case .notStopping?: if stopReportExpiry != nil { stopReportExpiry = turn.now }
+        case .notStopping?: if stopReportExpiry != nil { stopReportExpiry = step.now }
         case .stopping?:
-            if stopReportExpiry == nil { turn.log(.shutdownDelayed) }
+            if stopReportExpiry == nil { step.log(.shutdownDelayed) }
             // A few replies may get lost. After an election timeout of silence, the leader's lease
             // is over.
             let silence = peer.node.timing.electionTimeout.lowerBound
-            stopReportExpiry = turn.now + silence + Self.queryInterval * 4
+            stopReportExpiry = step.now + silence + Self.queryInterval * 4
             // This keeps systemd from killing `raftd` at the `TimeoutStopSec=` of its own unit.
-            turn.actions.notifications.append(.extendTimeout(silence))
+            step.actions.notifications.append(.extendTimeout(silence))
         }
-        return turn.now < end
+        return step.now < end
     }
 }
 

@@ -46,7 +46,7 @@ struct StoreRequestHandler: Hashable, Sendable {
     /// completed request to the Raft peer.
     mutating func handleDatagram<Machine: StoreProvider>(
         _ datagram: StoreDatagram, from client: ReplyRecipient, on peer: inout RaftServer<Machine>,
-        _ turn: inout ServiceStep
+        _ step: inout ServiceStep
     ) {
         let refusal: StoreReply? =
             if peer.stateMachine?.store == nil {
@@ -56,42 +56,42 @@ struct StoreRequestHandler: Hashable, Sendable {
             } else {
                 .notLeader(peer.node.leader)
             }
-        switch datagramHandler.handleDatagram(datagram, from: client, unless: refusal, at: turn.now)
+        switch datagramHandler.handleDatagram(datagram, from: client, unless: refusal, at: step.now)
         {
-        case .reply(let report): peer.reply(report, to: client, &turn.peer)
+        case .reply(let report): peer.reply(report, to: client, &step.peer)
         case .execute(.change(let request), let ticket):
             peer.propose(
-                request.encoded, ticket: waitingClients.addWriter(.datagram(ticket)), &turn.peer)
+                request.encoded, ticket: waitingClients.addWriter(.datagram(ticket)), &step.peer)
         // Even a request for the log position is a linearizable read. With an outdated position,
         // the store might reject the client's transaction as too old.
         case .execute(_, let ticket):
-            peer.read(ticket: waitingClients.addReader(.datagram(ticket)), &turn.peer)
+            peer.read(ticket: waitingClients.addReader(.datagram(ticket)), &step.peer)
         }
     }
 
     /// Delivers the results of this step's proposals and reads to their clients, and starts the
     /// next key listing.
     mutating func deliverResults<Machine: StoreProvider>(
-        from peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+        from peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
-        if healthMonitor.shouldLogFullStore(given: turn.peer.responses, at: turn.now),
+        if healthMonitor.shouldLogFullStore(given: step.peer.responses, at: step.now),
             let store = peer.stateMachine?.store
         {
-            turn.log(.storeFull(keys: store.entries.count, bytes: store.size))
+            step.log(.storeFull(keys: store.entries.count, bytes: store.size))
         }
         if peer.stateMachine != nil {
-            turn.log(healthMonitor.checkCommitProgress(peer.node, at: turn.now))
+            step.log(healthMonitor.checkCommitProgress(peer.node, at: step.now))
         }
-        datagramHandler.removeExpiredRequests(at: turn.now)
-        for answer in turn.peer.responses {
+        datagramHandler.removeExpiredRequests(at: step.now)
+        for answer in step.peer.responses {
             switch waitingClients.removeClient(waitingFor: answer) {
             case .socket(let ticket):
-                turn.actions.responses.append(
+                step.actions.responses.append(
                     ClientResponse(ticket: ticket, outcome: answer.outcome))
             case .datagram(let ticket):
                 let reply = makeReply(
-                    to: ticket, answer.outcome, peer.stateMachine?.store, at: turn.now)
-                if let reply { peer.reply(reply.report, to: reply.client, &turn.peer) }
+                    to: ticket, answer.outcome, peer.stateMachine?.store, at: step.now)
+                if let reply { peer.reply(reply.report, to: reply.client, &step.peer) }
             case nil: break
             }
         }
@@ -104,20 +104,20 @@ struct StoreRequestHandler: Hashable, Sendable {
             case .datagram(let ticket, _): handler.request(withTicket: ticket) != nil
             }
         }
-        turn.actions.listingJob = listing.map { ListingJob(listing: $0, store: store) }
+        step.actions.listingJob = listing.map { ListingJob(listing: $0, store: store) }
     }
 
     /// Delivers a finished key listing to the client that requested it.
     mutating func deliverListing<Machine>(
-        _ listing: [UInt8], from peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+        _ listing: [UInt8], from peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         switch waitingClients.endListing() {
         case .socket(let request):
-            turn.actions.listings.append(FinishedListing(request: request, json: listing))
+            step.actions.listings.append(FinishedListing(request: request, json: listing))
         case .datagram(let ticket, _):
-            guard let reply = datagramHandler.complete(with: listing, ticket: ticket, at: turn.now)
+            guard let reply = datagramHandler.complete(with: listing, ticket: ticket, at: step.now)
             else { return }
-            peer.reply(reply.report, to: reply.client, &turn.peer)
+            peer.reply(reply.report, to: reply.client, &step.peer)
         case nil: break
         }
     }
