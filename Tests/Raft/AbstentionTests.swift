@@ -14,8 +14,8 @@ struct AbstentionTests {
         case .forgottenPromises: peer.step(.promisesForgotten)
         case .outdatedClusterFile:
             peer = Scenario()
-            peer.doubtMembers()
-        case .earlierPromise: peer.keepEarlierPromises(of: .seconds(60))
+            peer.suspendVoting()
+        case .earlierPromise: peer.restoreEarlierPromise(savedTimeout: .seconds(60))
         }
         return peer
     }
@@ -23,14 +23,14 @@ struct AbstentionTests {
     @Test(
         "an abstaining peer reports its reason, and neither grants nor requests votes",
         arguments: Abstention.allCases)
-    func neitherVotesNorStands(_ reason: Abstention) {
+    func neitherVotesNorCampaigns(_ reason: Abstention) {
         var peer = peer(that: reason)
         #expect(peer.node.abstention == reason)
         let asked = peer.wait(.seconds(1)).messages.filter {
             if case .requestVote = $0.message { true } else { false }
         }
         #expect(asked == [])
-        let replies = peer.hear(.vote(9, for: 2), from: 2).messages(to: 2)
+        let replies = peer.receiveWithHeader(.vote(9, for: 2), from: 2).messages(to: 2)
         #expect(!replies.contains(.voted(true, 9)))
         #expect(peer.disk.vote == nil)
     }
@@ -41,6 +41,6 @@ struct AbstentionTests {
     func savesNothing(_ reason: Abstention) {
         var peer = peer(that: reason)
         peer.now = peer.now + .seconds(1)
-        #expect(peer.hear(.vote(9, for: 2), from: 2) == .nothing)
+        #expect(peer.receiveWithHeader(.vote(9, for: 2), from: 2) == .nothing)
     }
 }

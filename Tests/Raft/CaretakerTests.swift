@@ -6,11 +6,11 @@ struct CaretakerTests {
     private let log = Log(terms: [1, 2])
 
     @Test("a peer that refuses a candidate with an outdated log soon requests pre-votes itself")
-    func standsInstead() {
+    func campaignsInstead() {
         for message in [Message.vote(6, for: 2), .preVote(6, for: 2)] {
             var voter = Scenario.waiting(log: log)
             voter.receive(message, from: 2)
-            #expect(voter.patience <= .milliseconds(13))
+            #expect(voter.timeUntilDeadline <= .milliseconds(13))
             let next = voter.node.durable.term.next
             #expect(
                 voter.waitForDeadline().messages.map(\.message.brief).contains("preVote\(next)"))
@@ -23,7 +23,7 @@ struct CaretakerTests {
     func leaderIsAlive() {
         var voter = Scenario.following(1, log: log)
         voter.receive(.preVote(6, for: 2), from: 2)
-        #expect(voter.patience > .milliseconds(13))
+        #expect(voter.timeUntilDeadline > .milliseconds(13))
     }
 
     @Test(
@@ -66,12 +66,12 @@ struct CaretakerTests {
     @Test(
         "a voter trusts the remaining lease time that a candidate passes on in a leadership transfer"
     )
-    func toldLease() {
+    func relayedLease() {
         var voter = Scenario.following(1)
         let request = RequestVote(
             term: 6, candidate: 2, lastLog: .zero, isLeadershipTransfer: true, lease: .zero)
         voter.receive(.requestVote(request), from: 2)
-        #expect(voter.toldLease == .zero)
+        #expect(voter.reportedLease == .zero)
     }
 }
 

@@ -86,7 +86,7 @@ struct CatchUpTests {
     @Test(
         "a leader sends only heartbeats to a follower that is down, and catches the follower up when it returns"
     )
-    mutating func paused() {
+    mutating func followerDown() {
         cluster.unplug(slow)
         propose(200)
         cluster.run(for: .milliseconds(100))

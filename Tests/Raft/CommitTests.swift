@@ -119,7 +119,7 @@ struct CommitTests {
     @Test("a non-leader rejects a command and names the leader")
     func notLeader() {
         for (var scenario, leader) in [
-            (Scenario.following(1), 1 as NodeID?), (.standing(), nil), (.waiting(), nil),
+            (Scenario.following(1), 1 as NodeID?), (.campaigning(), nil), (.waiting(), nil),
         ] {
             let outcome = scenario.step(.proposed(command: [7]))
             #expect(outcome == Outcome(proposal: .refused(.notLeader(leader))))

@@ -59,7 +59,7 @@ struct DeafnessTests {
         // The leader would not hear the first successor campaign, and two could split the vote.
         let end = node.now + .milliseconds(200)
         while node.now < end {
-            let others = Set(node.waitForDeadline().messages.filter(isOrder).map(\.to))
+            let others = Set(node.waitForDeadline().messages.filter(isTimeoutNow).map(\.to))
             #expect(others.isSubset(of: [2]))
         }
     }
@@ -88,7 +88,7 @@ struct DeafnessTests {
         #expect(succession(node)?.successor == 3)
     }
 
-    private func isOrder(_ envelope: Envelope) -> Bool {
+    private func isTimeoutNow(_ envelope: Envelope) -> Bool {
         if case .timeoutNow = envelope.message { true } else { false }
     }
 
@@ -108,7 +108,8 @@ struct DeafnessTests {
         "any incoming message or connection-refused error shows a leader that it can still receive")
     func hears() {
         let signs: [Event] = [
-            .received(.told(5), from: 1, sequence: 0), .received(.probe(5), from: 1, sequence: 0),
+            .received(.probeReply(5), from: 1, sequence: 0),
+            .received(.probe(5), from: 1, sequence: 0),
             .received(.preVote(6, for: 1), from: 1, sequence: 0), .connectionRefused(by: 1),
         ]
         for sign in signs {

@@ -7,12 +7,12 @@ struct DeposedLeaderTests {
     func leader() {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
-        let outcome = leader.receive(.told(8), from: 2)
+        let outcome = leader.receive(.probeReply(8), from: 2)
         #expect(
             outcome.observations == [
                 .leadershipLost(5, .higherTerm(8, 2)), .termAdvanced(8, by: 2),
             ])
-        #expect(leader.patience <= .microseconds(2_500))
+        #expect(leader.timeUntilDeadline <= .microseconds(2_500))
         #expect(leader.waitForDeadline().observations == [.preVoteStarted(9, .deposed)])
     }
 
@@ -23,8 +23,8 @@ struct DeposedLeaderTests {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
         leader.now = leader.now + .milliseconds(300)
-        leader.receive(.told(8), from: 2)
-        #expect(leader.patience >= .milliseconds(300))
+        leader.receive(.probeReply(8), from: 2)
+        #expect(leader.timeUntilDeadline >= .milliseconds(300))
     }
 
     @Test("a leader deposed by a candidate or by another leader does not campaign at once")
@@ -36,7 +36,7 @@ struct DeposedLeaderTests {
             leader.receive(.appended(true, 5), from: 1)
             leader.receive(message, from: 2)
             #expect(leader.node.durable.term == 8)
-            #expect(leader.patience > .milliseconds(100))
+            #expect(leader.timeUntilDeadline > .milliseconds(100))
         }
     }
 
@@ -56,8 +56,8 @@ struct DeposedLeaderTests {
     )
     func follower() {
         var follower = Scenario.following(1, timing: Timing())
-        follower.receive(.told(8), from: 1)
-        #expect(Duration.milliseconds(10)...Duration.milliseconds(33) ~= follower.patience)
+        follower.receive(.probeReply(8), from: 1)
+        #expect(Duration.milliseconds(10)...Duration.milliseconds(33) ~= follower.timeUntilDeadline)
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(9, .deposed)])
     }
 
@@ -67,8 +67,9 @@ struct DeposedLeaderTests {
     func handedOver() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(80)), from: 1)
-        follower.receive(.told(8), from: 1)
-        #expect(Duration.milliseconds(90)...Duration.milliseconds(113) ~= follower.patience)
+        follower.receive(.probeReply(8), from: 1)
+        #expect(
+            Duration.milliseconds(90)...Duration.milliseconds(113) ~= follower.timeUntilDeadline)
     }
 
     @Test("a follower that already knows the later term campaigns when its deposed leader replies")
@@ -77,10 +78,10 @@ struct DeposedLeaderTests {
             var follower = Scenario.following(1, timing: Timing())
             let asked = follower.now
             follower.receive(.probe(8), from: 2)
-            #expect(follower.patience > .milliseconds(200))
-            follower.receive(.told(8, isLeader: isLeader), from: peer, asked: asked)
+            #expect(follower.timeUntilDeadline > .milliseconds(200))
+            follower.receive(.probeReply(8, isLeader: isLeader), from: peer, asked: asked)
             let isDeposed = peer == 1 && !isLeader
-            #expect((follower.patience <= .milliseconds(33)) == isDeposed)
+            #expect((follower.timeUntilDeadline <= .milliseconds(33)) == isDeposed)
             guard isDeposed else { continue }
             #expect(follower.waitForDeadline().observations == [.preVoteStarted(9, .deposed)])
         }
@@ -94,8 +95,8 @@ struct DeposedLeaderTests {
         let asked = follower.now
         follower.receive(.vote(8, for: 2, isLeadershipTransfer: true), from: 2)
         #expect(follower.node.durable.vote == 2)
-        follower.receive(.told(8), from: 1, asked: asked)
-        #expect(follower.patience > .milliseconds(200))
+        follower.receive(.probeReply(8), from: 1, asked: asked)
+        #expect(follower.timeUntilDeadline > .milliseconds(200))
     }
 
     @Test(
@@ -105,9 +106,9 @@ struct DeposedLeaderTests {
         var follower = Scenario.following(1, timing: Timing())
         let asked = follower.now
         follower.receive(.append(8, by: 2), from: 2)
-        follower.receive(.told(8), from: 1, asked: asked)
+        follower.receive(.probeReply(8), from: 1, asked: asked)
         #expect(follower.node.leader == 2)
-        #expect(follower.patience > .milliseconds(100))
+        #expect(follower.timeUntilDeadline > .milliseconds(100))
     }
 
     @Test(

@@ -19,7 +19,7 @@ struct ElectionCooldownTests {
     }
 
     @Test("a shorter cooldown does not cancel a longer cooldown, but a TimeoutNow overrides it")
-    func wishes() {
+    func overridingCooldown() {
         var node = Scenario.following(0, 1)
         let start = node.now
         node.step(.electionCooldown(for: .seconds(5)))

@@ -8,13 +8,13 @@ struct ElectionTests {
     /// Lists of five peers with the candidate first.
     ///
     /// The candidate is peer 0 in only one list.
-    static let casts: [[NodeID]] = [[0, 1, 2, 3, 4], [3, 0, 1, 2, 4]]
+    static let peerLists: [[NodeID]] = [[0, 1, 2, 3, 4], [3, 0, 1, 2, 4]]
 
     @Test(
         "a new candidate increments its term, saves a vote for itself, and requests votes from all peers",
-        arguments: casts)
+        arguments: peerLists)
     func start(_ peers: [NodeID]) {
-        var node = Scenario.asking(peers[0], peers: peers)
+        var node = Scenario.requestingPreVotes(peers[0], peers: peers)
         #expect(node.receive(.preVoted(true, 4), from: peers[1]) == .nothing)
         let outcome = node.receive(.preVoted(true, 4), from: peers[2])
         #expect(outcome.messages == node.requests(.vote(5, for: peers[0]), to: node.node.others))
@@ -26,9 +26,9 @@ struct ElectionTests {
 
     @Test(
         "\"a candidate wins an election if it receives votes from a majority\"",
-        arguments: casts)
+        arguments: peerLists)
     func win(_ peers: [NodeID]) {
-        var node = Scenario.standing(peers[0], peers: peers)
+        var node = Scenario.campaigning(peers[0], peers: peers)
         #expect(node.receive(.voted(true, 5), from: peers[1]) == .nothing)
         let outcome = node.receive(.voted(true, 5), from: peers[4])
         #expect(outcome.observations == [.leadershipWon(5, votes: 3, of: 5, .timeout)])
@@ -40,16 +40,16 @@ struct ElectionTests {
 
     @Test(
         "pitfall 5: a candidate counts a vote once even if the reply arrives three times",
-        arguments: casts)
+        arguments: peerLists)
     func duplicates(_ peers: [NodeID]) {
-        var node = Scenario.standing(peers[0], peers: peers)
+        var node = Scenario.campaigning(peers[0], peers: peers)
         for _ in 1...3 { #expect(node.receive(.voted(true, 5), from: peers[1]) == .nothing) }
         #expect(node.node.state == .candidate)
     }
 
-    @Test("pitfall 6: a candidate does not count a vote from an earlier term", arguments: casts)
+    @Test("pitfall 6: a candidate does not count a vote from an earlier term", arguments: peerLists)
     func lateGrant(_ peers: [NodeID]) {
-        var node = Scenario.standing(peers[0], peers: peers)
+        var node = Scenario.campaigning(peers[0], peers: peers)
         node.receive(.voted(true, 5), from: peers[1])
         let asked = node.now
         node.campaignAgain()
@@ -62,9 +62,9 @@ struct ElectionTests {
         #expect(node.node.state == .candidate)
     }
 
-    @Test("a pre-vote does not count as a vote", arguments: casts)
+    @Test("a pre-vote does not count as a vote", arguments: peerLists)
     func preVotesDoNotElect(_ peers: [NodeID]) {
-        var node = Scenario.standing(peers[0], peers: peers)
+        var node = Scenario.campaigning(peers[0], peers: peers)
         for peer in peers.dropFirst() {
             #expect(node.receive(.preVoted(true, 5), from: peer) == .nothing)
             #expect(node.receive(.preVoted(true, 4), from: peer) == .nothing)
@@ -74,9 +74,9 @@ struct ElectionTests {
 
     @Test(
         "pitfall 8: winning takes a majority of all configured peers, reachable or not",
-        arguments: casts)
+        arguments: peerLists)
     func configuredMajority(_ peers: [NodeID]) {
-        var node = Scenario.standing(peers[0], peers: peers)
+        var node = Scenario.campaigning(peers[0], peers: peers)
         node.receive(.voted(true, 5), from: peers[1])
         for _ in 0..<1_000 {
             node.waitForDeadline()
@@ -89,9 +89,9 @@ struct ElectionTests {
 
     @Test(
         "\"If AppendEntries RPC received from new leader: convert to follower\"",
-        arguments: casts)
+        arguments: peerLists)
     func yields(_ peers: [NodeID]) {
-        var node = Scenario.standing(peers[0], peers: peers)
+        var node = Scenario.campaigning(peers[0], peers: peers)
         let outcome = node.receive(.append(5, by: peers[1], cause: .silent), from: peers[1])
         #expect(outcome.messages == node.reply(.appended(true, 5), to: peers[1]))
         #expect(outcome.observations == [.following(peers[1], 5, .silent)])
@@ -102,9 +102,9 @@ struct ElectionTests {
         #expect(node.node.leader == peers[1])
     }
 
-    @Test("a candidate does not yield to a leader of an earlier term", arguments: casts)
+    @Test("a candidate does not yield to a leader of an earlier term", arguments: peerLists)
     func doesNotYield(_ peers: [NodeID]) {
-        var node = Scenario.standing(peers[0], peers: peers)
+        var node = Scenario.campaigning(peers[0], peers: peers)
         let outcome = node.receive(.append(4, by: peers[1]), from: peers[1])
         #expect(outcome.messages == node.reply(.appended(false, 5), to: peers[1]))
         #expect(outcome.observations.isEmpty)
@@ -113,7 +113,7 @@ struct ElectionTests {
 
     @Test("a candidate whose election times out requests pre-votes, and then starts a new election")
     func again() {
-        var node = Scenario.standing()
+        var node = Scenario.campaigning()
         node.now = node.now + .seconds(5)
         let outcome = node.step(.clockAdvanced)
         #expect(outcome.observations == [.electionLost(5), .preVoteStarted(6, .timeout)])

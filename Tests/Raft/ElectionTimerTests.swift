@@ -41,16 +41,16 @@ struct ElectionTimerTests {
 
     @Test("starting a pre-vote or an election resets the timer")
     func ownElection() {
-        var candidate = Scenario.asking()
+        var candidate = Scenario.requestingPreVotes()
         expectElectionDeadline(candidate, in: 300...600)
-        candidate = .standing()
+        candidate = .campaigning()
         expectElectionDeadline(candidate, in: 5_000...5_000)
     }
 
     /// A message that must not reset the timer of a follower of leader 1 in term 5.
     ///
     /// Includes the sender and the time since the last heartbeat.
-    struct Idle: Sendable {
+    struct NonResettingMessage: Sendable {
         let name: String
         let message: Message
         var from: NodeID = 2
@@ -58,35 +58,36 @@ struct ElectionTimerTests {
         var vote: NodeID?
     }
 
-    static let idle = [
-        Idle(
+    static let nonResettingMessages = [
+        NonResettingMessage(
             name: "a vote denied: the leader is alive",
             message: .vote(6, for: 2, log: .at(2, term: 4))),
-        Idle(
+        NonResettingMessage(
             name: "a vote denied: another has it",
             message: .vote(5, for: 2, log: .at(2, term: 4)), after: .milliseconds(300), vote: 1),
-        Idle(
+        NonResettingMessage(
             name: "a vote of a stale term", message: .vote(4, for: 2, log: .at(9, term: 4)),
             after: .milliseconds(300)),
-        Idle(name: "an AppendEntries of a stale term", message: .append(4, by: 2)),
-        Idle(
+        NonResettingMessage(name: "an AppendEntries of a stale term", message: .append(4, by: 2)),
+        NonResettingMessage(
             name: "a pre-vote granted", message: .preVote(6, for: 2, log: .at(2, term: 4)),
             after: .milliseconds(300)),
-        Idle(
+        NonResettingMessage(
             name: "a pre-vote refused: the leader is alive",
             message: .preVote(6, for: 2, log: .at(2, term: 4))),
-        Idle(name: "a pre-vote of a stale term", message: .preVote(5, for: 2)),
-        Idle(name: "a higher term in a reply", message: .appended(false, 9)),
-        Idle(name: "a higher term in a probe", message: .probe(9)),
-        Idle(name: "a late grant", message: .voted(true, 5)),
-        Idle(name: "a probe", message: .probe(5)),
-        Idle(name: "a probe's answer by a peer that does not lead", message: .told(5)),
+        NonResettingMessage(name: "a pre-vote of a stale term", message: .preVote(5, for: 2)),
+        NonResettingMessage(name: "a higher term in a reply", message: .appended(false, 9)),
+        NonResettingMessage(name: "a higher term in a probe", message: .probe(9)),
+        NonResettingMessage(name: "a late grant", message: .voted(true, 5)),
+        NonResettingMessage(name: "a probe", message: .probe(5)),
+        NonResettingMessage(
+            name: "a probe's answer by a peer that does not lead", message: .probeReply(5)),
     ]
 
     @Test(
         "pitfall 12: refused votes, pre-votes, probes, replies and stale requests do not reset the election timer",
-        arguments: idle)
-    func notReset(_ row: Idle) {
+        arguments: nonResettingMessages)
+    func notReset(_ row: NonResettingMessage) {
         var follower = Scenario.following(1, vote: row.vote, log: Self.log)
         let before = follower.node.deadline
         follower.now = min(follower.now + row.after, before - .milliseconds(1))

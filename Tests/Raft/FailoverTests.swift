@@ -117,7 +117,7 @@ struct FailoverTests {
             var cluster = Cluster(5, seed: 9)
             cluster.kill(try cluster.elect().leader)
             cluster.run(for: .seconds(3))
-            traces.append(cluster.story(since: .zero))
+            traces.append(cluster.formattedTrace(since: .zero))
         }
         #expect(traces[0] == traces[1])
     }

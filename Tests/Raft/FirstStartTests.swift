@@ -13,6 +13,6 @@ struct FirstStartTests {
         cluster.run(for: .milliseconds(milliseconds))
         cluster.start(isLowestFirst ? 1 : 0)
         cluster.run(for: .seconds(1))
-        #expect(cluster.leader != nil, "\(cluster.story(since: .zero))")
+        #expect(cluster.leader != nil, "\(cluster.formattedTrace(since: .zero))")
     }
 }

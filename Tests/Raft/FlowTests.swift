@@ -144,7 +144,7 @@ struct AcknowledgementTests {
         return .append(5, by: 1, after: previous, entries)
     }
 
-    private func hear(_ message: Message, _ follower: inout Scenario) -> Outcome {
+    private func receiveWithoutSaving(_ message: Message, _ follower: inout Scenario) -> Outcome {
         follower.stepWithoutDisk(
             .received(message, from: 1, sequence: follower.node.sequence(at: follower.now)))
     }
@@ -152,26 +152,26 @@ struct AcknowledgementTests {
     @Test("a follower acknowledges each batch of new entries once the batch is on its disk")
     func groups() throws {
         var follower = Scenario.following(1)
-        let first = try #require(hear(entries(1...2), &follower).saved)
-        let second = hear(entries(3...4, after: .at(2, term: 5)), &follower)
+        let first = try #require(receiveWithoutSaving(entries(1...2), &follower).saved)
+        let second = receiveWithoutSaving(entries(3...4, after: .at(2, term: 5)), &follower)
         #expect(second.messages.isEmpty)
         #expect(follower.stepWithoutDisk(.persisted(first)).messages.count == 1)
-        #expect(follower.toldMatch == 2)
+        #expect(follower.reportedMatch == 2)
         follower.stepWithoutDisk(.persisted(try #require(second.saved)))
-        #expect(follower.toldMatch == 4)
+        #expect(follower.reportedMatch == 4)
     }
 
     @Test("a follower buffers entries that arrive out of order until the preceding entries arrive")
     func early() {
         var follower = Scenario.following(1)
-        _ = hear(entries(1...1), &follower)
+        _ = receiveWithoutSaving(entries(1...1), &follower)
         for index in [4, 3] as [UInt64] {
-            let early = hear(
+            let early = receiveWithoutSaving(
                 entries(index...index, after: .at(LogIndex(index - 1), term: 5)), &follower)
             #expect(early.messages.isEmpty)
             #expect(early.saved == nil)
         }
-        let saved = hear(entries(2...2, after: .at(1, term: 5)), &follower).saved
+        let saved = receiveWithoutSaving(entries(2...2, after: .at(1, term: 5)), &follower).saved
         #expect(saved?.log?.entries.map(\.index) == [2, 3, 4])
     }
 
@@ -180,25 +180,27 @@ struct AcknowledgementTests {
     )
     func lost() {
         var follower = Scenario.following(1)
-        _ = hear(entries(1...1), &follower)
+        _ = receiveWithoutSaving(entries(1...1), &follower)
         for index in [3, 3, 4, 5, 6] as [UInt64] {
             let early = entries(index...index, after: .at(LogIndex(index - 1), term: 5))
-            #expect(hear(early, &follower).messages.isEmpty)
+            #expect(receiveWithoutSaving(early, &follower).messages.isEmpty)
         }
-        #expect(follower.patience == .milliseconds(2))
+        #expect(follower.timeUntilDeadline == .milliseconds(2))
         let refusal = AppendEntries.Reply(term: 5, isSuccess: false, conflict: 2)
         #expect(
             follower.waitForDeadline().messages.map(\.message) == [.appendEntriesReply(refusal)])
-        #expect(follower.patience > .milliseconds(50))
+        #expect(follower.timeUntilDeadline > .milliseconds(50))
     }
 
     @Test("a follower does not reject a heartbeat that overtakes earlier entries")
     func earlyHeartbeat() {
         var follower = Scenario.following(1)
-        _ = hear(entries(1...1), &follower)
-        #expect(hear(.append(5, by: 1, after: .at(2, term: 5)), &follower).messages.isEmpty)
-        _ = hear(entries(2...2, after: .at(1, term: 5)), &follower)
-        #expect(follower.patience > .milliseconds(50))
+        _ = receiveWithoutSaving(entries(1...1), &follower)
+        #expect(
+            receiveWithoutSaving(.append(5, by: 1, after: .at(2, term: 5)), &follower).messages
+                .isEmpty)
+        _ = receiveWithoutSaving(entries(2...2, after: .at(1, term: 5)), &follower)
+        #expect(follower.timeUntilDeadline > .milliseconds(50))
     }
 
     @Test(
@@ -206,12 +208,12 @@ struct AcknowledgementTests {
     )
     func stall() {
         var follower = Scenario.following(1)
-        _ = hear(entries(1...2), &follower)
-        let heartbeat = hear(entries(1...2), &follower)
+        _ = receiveWithoutSaving(entries(1...2), &follower)
+        let heartbeat = receiveWithoutSaving(entries(1...2), &follower)
         #expect(heartbeat.messages.map(\.message) == [.appended(false, 5, conflict: 1)])
-        #expect(follower.toldMatch == 0)
+        #expect(follower.reportedMatch == 0)
         follower.now = follower.now + .milliseconds(50)
-        let late = hear(entries(3...3, after: .at(2, term: 5)), &follower)
+        let late = receiveWithoutSaving(entries(3...3, after: .at(2, term: 5)), &follower)
         #expect(late.messages.count == 1)
     }
 
@@ -220,15 +222,15 @@ struct AcknowledgementTests {
     )
     func comesBack() throws {
         var follower = Scenario.following(1)
-        let first = try #require(hear(entries(1...1, term: 3), &follower).saved)
-        let second = try #require(hear(entries(1...1, term: 4), &follower).saved)
+        let first = try #require(receiveWithoutSaving(entries(1...1, term: 3), &follower).saved)
+        let second = try #require(receiveWithoutSaving(entries(1...1, term: 4), &follower).saved)
         // In practice only a later leader could restore the entry, but the disk writes are the
         // same.
-        let third = try #require(hear(entries(1...1, term: 3), &follower).saved)
+        let third = try #require(receiveWithoutSaving(entries(1...1, term: 3), &follower).saved)
         for (change, match) in [(first, 0), (second, 0), (third, 1)] as [(DurableChange, LogIndex)]
         {
             follower.stepWithoutDisk(.persisted(change))
-            #expect(follower.toldMatch == match)
+            #expect(follower.reportedMatch == match)
         }
     }
 }

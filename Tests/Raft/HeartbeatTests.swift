@@ -10,13 +10,13 @@ struct HeartbeatTests {
         "a leader sends its first heartbeat when it wins, and then one every 102 ms",
         arguments: [NodeID(0), 3])
     func rounds(_ id: NodeID) {
-        var leader = Scenario.standing(id, peers: [id, 1, 2, 4, 5])
+        var leader = Scenario.campaigning(id, peers: [id, 1, 2, 4, 5])
         leader.receive(.voted(true, 5), from: 1)
         let won = leader.receive(.voted(true, 5), from: 2)
         let heartbeat = Message.append(5, by: id, cause: .timeout)
         #expect(won.messages == leader.requests(heartbeat, to: [1, 2, 4, 5]))
         for _ in 0..<5 {
-            #expect(leader.patience == .milliseconds(102))
+            #expect(leader.timeUntilDeadline == .milliseconds(102))
             let outcome = leader.waitForDeadline()
             #expect(outcome == Outcome(messages: leader.requests(heartbeat, to: [1, 2, 4, 5])))
         }
@@ -38,7 +38,7 @@ struct HeartbeatTests {
     }
 
     @Test("with probing on, heartbeats alternate between two halves of the followers")
-    func inTurn() {
+    func alternatingHalves() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], timing: Timing())
         var rounds: [(at: Instant, to: [NodeID])] = []
         while rounds.count < 60 {
@@ -63,7 +63,7 @@ struct HeartbeatTests {
     @Test(
         "heartbeats to the two halves of the followers stay staggered even if one half is always sent late"
     )
-    func turnsKept() {
+    func staysStaggered() {
         for isFirstHalf in [true, false] {
             var leader = Scenario.leading(timing: Timing())
             var times: [NodeID: Instant] = [:]
@@ -85,7 +85,7 @@ struct HeartbeatTests {
     @Test(
         "no follower gets more than ten heartbeats in any second when heartbeats are staggered",
         .long)
-    func tenASecondInTurn() {
+    func tenASecondWhenStaggered() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], timing: Timing())
         var sent: [NodeID: [Instant]] = [:]
         for _ in 0..<20_000 {
@@ -111,7 +111,7 @@ struct HeartbeatTests {
         let outcome = leader.wait(.milliseconds(450))
         #expect(outcome.messages.map(\.to) == [1, 2])
         #expect(leader.wait(.milliseconds(101)) == .nothing)
-        #expect(leader.patience == .milliseconds(1))
+        #expect(leader.timeUntilDeadline == .milliseconds(1))
     }
 
     @Test("a leader that is quickly re-elected keeps to the heartbeat rate limit across both terms")
@@ -123,7 +123,7 @@ struct HeartbeatTests {
         let won = leader.receive(.voted(true, 7), from: 2)
         #expect(
             won == Outcome(observations: [.leadershipWon(7, votes: 2, of: 3, .leadershipTransfer)]))
-        #expect(leader.patience == .milliseconds(82))
+        #expect(leader.timeUntilDeadline == .milliseconds(82))
         let outcome = leader.waitForDeadline()
         let heartbeat = Message.append(7, by: 0, cause: .leadershipTransfer)
         #expect(outcome == Outcome(messages: leader.requests(heartbeat, to: [1, 2])))
@@ -134,7 +134,7 @@ struct HeartbeatTests {
         var leader = Scenario.leading()
         for isSuccess in [true, false] {
             #expect(leader.receive(.appended(isSuccess, 5), from: 1) == .nothing)
-            #expect(leader.patience == .milliseconds(102))
+            #expect(leader.timeUntilDeadline == .milliseconds(102))
         }
     }
 }

@@ -25,20 +25,21 @@ struct IncarnationTests {
     @Test("a reply to a probe sent before a restart does not give a peer voting rights")
     func recovery() {
         var wiped = Scenario(restoring: .empty)
-        #expect(replay(.told(0, isEmpty: true), to: &wiped) == .nothing)
-        #expect(wiped.receive(.told(0, isEmpty: true), from: 1).observations == [.bootstrapped])
+        #expect(replay(.probeReply(0, isEmpty: true), to: &wiped) == .nothing)
+        #expect(
+            wiped.receive(.probeReply(0, isEmpty: true), from: 1).observations == [.bootstrapped])
     }
 
     @Test("a vote that was requested before a restart does not win an election")
     func vote() {
-        var candidate = Scenario.standing()
+        var candidate = Scenario.campaigning()
         #expect(replay(.voted(true, 5), to: &candidate) == .nothing)
         #expect(candidate.node.state == .candidate)
     }
 
     @Test("a pre-vote that was requested before a restart does not start an election")
     func preVote() {
-        var follower = Scenario.asking()
+        var follower = Scenario.requestingPreVotes()
         #expect(replay(.preVoted(true, 4), to: &follower) == .nothing)
         #expect(follower.node.state == .follower)
     }
@@ -56,7 +57,7 @@ struct IncarnationTests {
     @Test("a leader's reply to a probe sent before a restart does not count as a heartbeat")
     func probe() {
         var follower = Scenario.waiting()
-        #expect(replay(.told(5, isLeader: true), to: &follower) == .nothing)
+        #expect(replay(.probeReply(5, isLeader: true), to: &follower) == .nothing)
         #expect(follower.node.leader == nil)
     }
 
@@ -92,7 +93,7 @@ struct IncarnationTests {
     func age() {
         var wiped = Scenario(restoring: .empty)
         wiped.now = wiped.now + .milliseconds(601)
-        let answer = Message.told(0, isEmpty: true)
+        let answer = Message.probeReply(0, isEmpty: true)
         #expect(wiped.receive(answer, from: 1, asked: Scenario.start) == .nothing)
         wiped.now = Scenario.start + .milliseconds(600)
         let outcome = wiped.receive(answer, from: 1, asked: Scenario.start)
@@ -103,7 +104,7 @@ struct IncarnationTests {
     func lateLeader() {
         var follower = Scenario.waiting()
         let before = follower.now - .milliseconds(300)
-        let answer = Message.told(5, isLeader: true)
+        let answer = Message.probeReply(5, isLeader: true)
         #expect(follower.receive(answer, from: 1, asked: before) == .nothing)
         follower.receive(answer, from: 1, asked: before + .microseconds(1))
         #expect(follower.node.leader == 1)

@@ -9,14 +9,14 @@ struct JoiningTests {
         var peer = Scenario(peers: peers, restoring: .empty)
         peer.reconfigure(.bootstrap(false))
         peer.step(.clockAdvanced)
-        for other in peers.dropFirst() { peer.receive(.told(0, isEmpty: true), from: other) }
+        for other in peers.dropFirst() { peer.receive(.probeReply(0, isEmpty: true), from: other) }
         return peer
     }
 
     @Test(
         "a peer that may not bootstrap gains no voting rights, even if all peers have empty disks",
         arguments: [[0], [0, 1], [0, 1, 2]])
-    func foundsNothing(_ peers: [NodeID]) {
+    func doesNotBootstrap(_ peers: [NodeID]) {
         var peer = joining(among: peers)
         for _ in 1...20 { peer.waitForDeadline() }
         #expect(!peer.node.mayVote)
@@ -24,7 +24,7 @@ struct JoiningTests {
     }
 
     @Test("a peer that may not bootstrap refuses a pre-vote from a peer that is bootstrapping")
-    func refusesFounder() {
+    func refusesBootstrappingPeer() {
         var peer = joining(among: [0, 1, 2])
         let outcome = peer.receive(.preVote(1, for: 1), from: 1)
         #expect(outcome.observations == [.preVoteRefused(1, 1, .noVotingRights)])
@@ -36,7 +36,7 @@ struct JoiningTests {
     func joinsLater() {
         var peer = joining(among: [0, 1, 2])
         #expect(peer.waitForDeadline().messages == peer.requests(.probe(0), to: [1, 2]))
-        let outcome = peer.receive(.told(1), from: 1)
+        let outcome = peer.receive(.probeReply(1), from: 1)
         #expect(outcome.observations.contains(.votingRightsRecovered(above: 1)))
     }
 
@@ -50,7 +50,7 @@ struct JoiningTests {
     @Test("a bootstrapping peer loses its voting rights when bootstrapping is disabled")
     func forbiddenLater() {
         var peer = Scenario.recovering()
-        peer.receive(.told(0, isEmpty: true), from: 1)
+        peer.receive(.probeReply(0, isEmpty: true), from: 1)
         #expect(peer.node.mayVote)
         peer.reconfigure(.bootstrap(false))
         #expect(!peer.node.mayVote)

@@ -26,7 +26,7 @@ struct LateWriteTests {
         #expect(follower.stepWithoutDisk(.persisted(late)) == .nothing)
         #expect(follower.node.persistedIndex == 1)
         follower.stepWithoutDisk(.persisted(try #require(own)))
-        #expect(follower.toldMatch == 2)
+        #expect(follower.reportedMatch == 2)
     }
 
     @Test(

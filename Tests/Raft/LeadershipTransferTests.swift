@@ -15,7 +15,7 @@ struct LeadershipTransferTests {
     @Test(
         "the leader gives up its lease and tells the named follower to take over",
         arguments: [NodeID(0), 3])
-    func order(_ id: NodeID) {
+    func sendsTimeoutNow(_ id: NodeID) {
         var node = leader(id, peers: [id, 1, 2])
         let outcome = node.step(.transferRequested(to: 2))
         #expect(outcome.messages == node.requests(.timeoutNow(5, from: id, lease: 303), to: [2]))
@@ -86,7 +86,7 @@ struct LeadershipTransferTests {
         var node = Scenario.leading(timing: Timing())
         for peer: NodeID in [1, 2] { node.receive(.appended(true, 5), from: peer) }
         node.step(.transferRequested(to: 2))
-        #expect(node.patience == .milliseconds(10))
+        #expect(node.timeUntilDeadline == .milliseconds(10))
     }
 
     @Test("a leader steps down and stops sending TimeoutNow if the transfer times out")
@@ -104,7 +104,7 @@ struct LeadershipTransferTests {
     @Test(
         "after a failed transfer, the former leader campaigns again without waiting for an election timeout"
     )
-    func standsAgain() {
+    func campaignsAgain() {
         var node = leader(answeredBy: [2])
         node.step(.transferRequested(to: 2))
         for _ in 0..<100 where node.node.isLeader { node.waitForDeadline() }
@@ -116,7 +116,7 @@ struct LeadershipTransferTests {
     @Test(
         "after a failed transfer, the former leader does not campaign if it is in an election cooldown"
     )
-    func staysAway() {
+    func cooldownAfterFailure() {
         var node = leader(answeredBy: [2])
         node.step(.electionCooldown(for: .seconds(10)))
         node.step(.transferRequested(to: 2))
@@ -137,7 +137,7 @@ struct LeadershipTransferTests {
     }
 
     @Test("a leader tries the next successor at once if TimeoutNow fails with connection refused")
-    func refusedOrder() {
+    func connectionRefused() {
         var node = leader()
         node.step(.transferRequested(to: 2))
         #expect(node.step(.connectionRefused(by: 1)) == .nothing, "peer 1 is not the target")
@@ -275,7 +275,8 @@ struct LeadershipTransferTests {
             ])
         #expect(outcome.messages.isEmpty)
         #expect(node.node.state == .follower)
-        #expect(node.patience >= .milliseconds(300), "it does not run against its successor")
+        #expect(
+            node.timeUntilDeadline >= .milliseconds(300), "it does not run against its successor")
     }
 
     @Test(
@@ -284,7 +285,7 @@ struct LeadershipTransferTests {
         var peer = Scenario.leading()
         peer.now = peer.now + .seconds(1)
         peer.receive(.appended(true, 5), from: 1)
-        peer.useLease(.until(peer.now + .milliseconds(70)))
+        peer.setLeaseUse(.until(peer.now + .milliseconds(70)))
         let request = TimeoutNow(term: 5, leader: 0, lease: .milliseconds(70))
         #expect(peer.step(.transferRequested(to: 1)).messages(to: 1) == [.timeoutNow(request)])
     }

@@ -76,7 +76,7 @@ struct LeaseTests {
     func noAnswer() {
         var node = leader(answeredBy: [])
         node.receive(.appended(true, 4), from: 1)
-        node.receive(.told(5), from: 1)
+        node.receive(.probeReply(5), from: 1)
         #expect(node.node.lease(at: node.now) == nil)
     }
 
@@ -119,7 +119,7 @@ struct LeaseTests {
 
     /// Returns the leader's observations over `rounds` rounds of heartbeats, if a majority takes
     /// `roundTrip` to reply.
-    private func saying(
+    private func leaderObservations(
         roundTrip: Duration, rounds: Int = 20, notice: Duration = .zero
     ) -> [Observation] {
         var timing = Timing.withoutProbes
@@ -145,31 +145,31 @@ struct LeaseTests {
         "a leader reports once that its followers reply too slowly for it to hold a continuous lease"
     )
     func outOfReach() {
-        #expect(saying(roundTrip: .milliseconds(190)) == [])
+        #expect(leaderObservations(roundTrip: .milliseconds(190)) == [])
         #expect(
-            saying(roundTrip: .milliseconds(250))
+            leaderObservations(roundTrip: .milliseconds(250))
                 == [
                     .leaseOutOfReach(
                         roundTrip: .milliseconds(250),
                         timeoutToConfigure: .milliseconds(1_050) ... .milliseconds(2_100))
                 ])
-        #expect(saying(roundTrip: .milliseconds(400)).count == 1)
+        #expect(leaderObservations(roundTrip: .milliseconds(400)).count == 1)
         #expect(
-            saying(roundTrip: .milliseconds(400), rounds: 9) == [],
+            leaderObservations(roundTrip: .milliseconds(400), rounds: 9) == [],
             "a few late rounds are not reported")
-        let late = saying(roundTrip: .milliseconds(190), notice: .milliseconds(60))
+        let late = leaderObservations(roundTrip: .milliseconds(190), notice: .milliseconds(60))
         #expect(late.count == 1, "too late for a service that needs time to stop")
     }
 
     @Test("only a leader has a lease")
     func others() {
-        for scenario in [Scenario.following(1), .standing(), .asking(), .waiting()] {
+        for scenario in [Scenario.following(1), .campaigning(), .requestingPreVotes(), .waiting()] {
             #expect(scenario.node.lease(at: scenario.now) == nil)
         }
     }
 
     @Test("a successor waits out the remaining lease time that TimeoutNow reports")
-    func told() {
+    func waitsOutReportedLease() {
         for (reported, wait) in [(100, 102), (0, 0), (9_000, 303)] as [(Int64, UInt64)] {
             var node = Scenario.following(1)
             let request = TimeoutNow(

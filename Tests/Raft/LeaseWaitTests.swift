@@ -7,10 +7,10 @@ import Testing
 struct LeaseWaitTests {
     /// Requests a vote from `voter`, and returns the remaining lease time that it reports with the
     /// vote.
-    private func told(by voter: inout Scenario, in term: Term = 6) -> Duration? {
+    private func leaseReported(by voter: inout Scenario, in term: Term = 6) -> Duration? {
         let outcome = voter.receive(.vote(term, for: 2, isLeadershipTransfer: true), from: 2)
         #expect(outcome.messages.last?.message == .voted(true, term))
-        return voter.toldLease
+        return voter.reportedLease
     }
 
     @Test(
@@ -23,7 +23,7 @@ struct LeaseWaitTests {
             let previous = isFitting ? LogPosition.zero : .at(3, term: 3)
             voter.receive(.append(5, by: 1, after: previous), from: 1)
             voter.now = voter.now + .milliseconds(80)
-            #expect(told(by: &voter) == .milliseconds(220))
+            #expect(leaseReported(by: &voter) == .milliseconds(220))
         }
     }
 
@@ -31,33 +31,33 @@ struct LeaseWaitTests {
     func silent() {
         var voter = Scenario.following(1)
         voter.now = voter.now + .milliseconds(299)
-        #expect(told(by: &voter) == .milliseconds(1))
+        #expect(leaseReported(by: &voter) == .milliseconds(1))
         voter.now = voter.now + .milliseconds(1)
-        #expect(told(by: &voter) == .zero)
+        #expect(leaseReported(by: &voter) == .zero)
     }
 
     @Test("a restarted voter assumes that it renewed a lease just before it started")
     func restarted() {
         var voter = Scenario(restoring: .remembering(5))
         voter.now = voter.now + .milliseconds(120)
-        #expect(told(by: &voter) == .milliseconds(180))
+        #expect(leaseReported(by: &voter) == .milliseconds(180))
     }
 
     @Test("a voter in a new cluster reports no remaining lease until it has acknowledged a leader")
     func bootstrapping() {
         var voter = Scenario(restoring: .empty)
-        voter.receive(.told(0, isEmpty: true), from: 1)
-        #expect(told(by: &voter, in: 1) == .zero)
+        voter.receive(.probeReply(0, isEmpty: true), from: 1)
+        #expect(leaseReported(by: &voter, in: 1) == .zero)
         voter.receive(.append(1, by: 2), from: 2)
-        #expect(told(by: &voter, in: 2) == .milliseconds(300))
+        #expect(leaseReported(by: &voter, in: 2) == .milliseconds(300))
     }
 
     @Test("a voter with a new disk assumes that it renewed a lease before it lost its old disk")
     func newDisk() {
         var voter = Scenario(restoring: .empty)
-        for peer: NodeID in [1, 2] { voter.receive(.told(5), from: peer) }
+        for peer: NodeID in [1, 2] { voter.receive(.probeReply(5), from: peer) }
         voter.now = voter.now + .milliseconds(100)
-        #expect(told(by: &voter) == .milliseconds(200))
+        #expect(leaseReported(by: &voter) == .milliseconds(200))
     }
 
     @Test("a leader that steps down to vote reports a full 300 ms of remaining lease")
@@ -65,7 +65,7 @@ struct LeaseWaitTests {
         var voter = Scenario.leading()
         voter.receive(.appended(true, 5), from: 1)
         voter.now = voter.now + .milliseconds(90)
-        #expect(told(by: &voter) == .milliseconds(300))
+        #expect(leaseReported(by: &voter) == .milliseconds(300))
     }
 
     @Test("a voter reports no lease time when it refuses a vote or grants a pre-vote")
@@ -73,17 +73,17 @@ struct LeaseWaitTests {
         var voter = Scenario.waiting(vote: 1)
         let no = voter.receive(.vote(5, for: 2), from: 2)
         #expect(no.messages == voter.reply(.voted(false, 5), to: 2))
-        #expect(voter.toldLease == nil)
+        #expect(voter.reportedLease == nil)
         let perhaps = voter.receive(.preVote(6, for: 2), from: 2)
         #expect(perhaps.messages == voter.reply(.preVoted(true, 5), to: 2))
-        #expect(voter.toldLease == nil)
+        #expect(voter.reportedLease == nil)
     }
 
     /// Returns a candidate in term 5 among five peers, 300 ms after its last possible
     /// acknowledgement.
-    private func candidate() -> Scenario { .standing(peers: [0, 1, 2, 3, 4]) }
+    private func candidate() -> Scenario { .campaigning(peers: [0, 1, 2, 3, 4]) }
 
-    private func freeFrom(_ votes: [(NodeID, Duration?)]) -> Duration? {
+    private func leaseWait(_ votes: [(NodeID, Duration?)]) -> Duration? {
         var node = candidate()
         for (voter, lease) in votes { node.receive(.voted(true, 5, lease: lease), from: voter) }
         #expect(node.node.isLeader)
@@ -92,17 +92,17 @@ struct LeaseWaitTests {
 
     @Test("a new leader waits for the longest reported lease, plus 2 % for clock drift")
     func longest() {
-        #expect(freeFrom([(1, .milliseconds(200)), (2, .milliseconds(50))]) == .milliseconds(204))
-        #expect(freeFrom([(1, .milliseconds(50)), (2, .milliseconds(200))]) == .milliseconds(204))
-        #expect(freeFrom([(1, .zero), (2, .zero)]) == .zero)
+        #expect(leaseWait([(1, .milliseconds(200)), (2, .milliseconds(50))]) == .milliseconds(204))
+        #expect(leaseWait([(1, .milliseconds(50)), (2, .milliseconds(200))]) == .milliseconds(204))
+        #expect(leaseWait([(1, .zero), (2, .zero)]) == .zero)
     }
 
     @Test(
         "a new leader waits for the longest possible lease if a vote reports no lease time or an excessive one"
     )
-    func untold() {
-        #expect(freeFrom([(1, .zero), (2, nil)]) == .milliseconds(303))
-        #expect(freeFrom([(1, .seconds(9)), (2, .zero)]) == .milliseconds(303))
+    func missingOrExcessive() {
+        #expect(leaseWait([(1, .zero), (2, nil)]) == .milliseconds(303))
+        #expect(leaseWait([(1, .seconds(9)), (2, .zero)]) == .milliseconds(303))
     }
 
     @Test("a candidate measures a reported lease time from the arrival of the vote")
@@ -138,14 +138,14 @@ struct LeaseWaitTests {
     func failedSuccessor() {
         var voter = Scenario.following(1)
         voter.receive(.timeoutNow(5, from: 1, isLeaseFree: true), from: 1)
-        #expect(told(by: &voter, in: 7) == .zero)
+        #expect(leaseReported(by: &voter, in: 7) == .zero)
     }
 
     @Test(
         "the first leader of a new cluster has a lease as soon as a majority answers its heartbeat")
     func firstLeader() {
         var node = Scenario(restoring: .empty)
-        for peer: NodeID in [1, 2] { node.receive(.told(0, isEmpty: true), from: peer) }
+        for peer: NodeID in [1, 2] { node.receive(.probeReply(0, isEmpty: true), from: peer) }
         while node.node.state == .follower {
             node.waitForDeadline()
             node.receive(.preVoted(true, 0), from: 1)

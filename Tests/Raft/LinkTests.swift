@@ -78,7 +78,7 @@ struct LinkTests {
         // A short queue drops pieces, and the pieces behind a dropped one are sent again too.
         let copies = network.longestQueue < 30_000 ? 3 : 2
         #expect(catchUp(bytes: 430 * 400, &cluster, over: network) < datagram * 400 * copies)
-        #expect(cluster.leastLease > .zero)
+        #expect(cluster.minimumLeaseMargin > .zero)
     }
 
     @Test("a leader keeps its lease if a fast link becomes slow while it is idle")
@@ -88,14 +88,14 @@ struct LinkTests {
         cluster.network.kilobitsPerSecond = 2_000
         cluster.run(for: .seconds(2))
         cluster.commit(153)
-        #expect(cluster.leastLease > .zero)
+        #expect(cluster.minimumLeaseMargin > .zero)
     }
 
     @Test("a leader keeps its lease during a long burst of writes over a slow link")
     func longLoad() {
         var cluster = LinkedCluster(3, Network(kilobitsPerSecond: 600))
         cluster.commit(500)
-        #expect(cluster.leastLease > .zero)
+        #expect(cluster.minimumLeaseMargin > .zero)
     }
 
     @Test("flow control does not permanently mistake a longer route for congestion")
@@ -132,7 +132,7 @@ struct LinkTests {
     @Test(
         "a follower reports that it is catching up once it has lacked an entry for the minimum election timeout"
     )
-    func arrears() {
+    func missingCommittedEntries() {
         var peer = Scenario(restoring: .remembering(1))
         func progress(entries: UInt64, commit: UInt64, after duration: Duration) -> CatchUpProgress?
         {

@@ -23,7 +23,7 @@ extension Probe.Reply {
 struct LogRepairTests {
     /// The situation of peer 0, whose log is damaged and which probes the other peers before it
     /// discards that log.
-    private struct Damage {
+    private struct DamagedPeer {
         var record: MembershipRecord?
         var state = DurableState.remembering(4, vote: 2)
         var members: [NodeID] = [0, 1, 2]
@@ -50,7 +50,8 @@ struct LogRepairTests {
             for probe in repair.beginRound(of: node, at: peer.now) {
                 guard let reply = replies[probe.to] else { continue }
                 let header =
-                    (probe.to == 2 ? membershipHeader : nil) ?? record?.standing(of: probe.to)
+                    (probe.to == 2 ? membershipHeader : nil)
+                    ?? record?.membershipHeader(of: probe.to)
                 repair.recordReply(reply, from: probe.to, header, probe.sequence)
             }
             let memory = ClusterMemory(members: members, lastReplies: [.init(1, in: 4)])
@@ -67,30 +68,30 @@ struct LogRepairTests {
     private func recorded(
         _ ids: [NodeID] = [0, 1, 2], _ phase: MembershipRecord.Phase = .settled,
         _ statuses: [Int: MembershipRecord.Member.Status] = [:]
-    ) -> Damage {
+    ) -> DamagedPeer {
         var record = MembershipRecord.of(ids)
         record.phase = phase
         for (id, status) in statuses { record.members[id].status = status }
-        return Damage(record: record)
+        return DamagedPeer(record: record)
     }
 
-    private let newDisk = Damage(
+    private let newDisk = DamagedPeer(
         record: .of(),
         membershipHeader: MembershipHeader(disk: 999, clusterID: 7, version: .init(4, 1)))
     private let whole = Probe.Reply.upTo(9)
-    private let stranger = Probe.Reply.upTo(9, remembers: false)
+    private let unacquainted = Probe.Reply.upTo(9, remembers: false)
 
     @Test(
         "a peer that has never entered a term discards its damaged log without waiting for other peers"
     )
-    func neverInTerm() { Damage(state: .empty).expect([:]) }
+    func neverInTerm() { DamagedPeer(state: .empty).expect([:]) }
 
     @Test(
         "with a membership record, a damaged log is discarded even if the peers do not remember each other"
     )
     func withoutMemory() {
-        recorded().expect([1: stranger, 2: stranger])
-        Damage(record: .of([0, 1]), members: [0]).expect([1: whole])
+        recorded().expect([1: unacquainted, 2: unacquainted])
+        DamagedPeer(record: .of([0, 1]), members: [0]).expect([1: whole])
     }
 
     @Test(
@@ -110,7 +111,7 @@ struct LogRepairTests {
         "one member's reply lets a peer discard its damaged log if that member has an entry from a later term"
     )
     func laterEntry() {
-        Damage(record: .of(term: 3), state: .remembering(3)).expect([1: whole])
+        DamagedPeer(record: .of(term: 3), state: .remembering(3)).expect([1: whole])
         recorded().expect([1: whole], waits: [2: .silent])
     }
 
@@ -150,8 +151,10 @@ struct LogRepairTests {
         "a peer with a damaged log waits for a member that has an incomplete log or another membership record"
     )
     func sameRecord() {
-        Damage(record: .of(), membershipHeader: MembershipRecord.of(number: 2).standing(of: 2))
-            .expect([1: whole, 2: whole], waits: [2: .changing])
+        DamagedPeer(
+            record: .of(), membershipHeader: MembershipRecord.of(number: 2).membershipHeader(of: 2)
+        )
+        .expect([1: whole, 2: whole], waits: [2: .changing])
         recorded().expect([1: whole, 2: .upTo(9, isWhole: false)], waits: [2: .incomplete])
     }
 
@@ -160,10 +163,10 @@ struct LogRepairTests {
     )
     func fixed() {
         let leader = Probe.Reply.upTo(9, leads: 4)
-        Damage().expect([1: leader], waits: [2: .silent])
-        Damage().expect(
+        DamagedPeer().expect([1: leader], waits: [2: .silent])
+        DamagedPeer().expect(
             [1: leader, 2: .upTo(0, isWhole: false, isEmpty: true)], waits: [2: .empty])
-        Damage().expect([1: leader, 2: .upTo(9, isWhole: false)], waits: [2: .incomplete])
+        DamagedPeer().expect([1: leader, 2: .upTo(9, isWhole: false)], waits: [2: .incomplete])
     }
 
     @Test(
@@ -172,32 +175,33 @@ struct LogRepairTests {
     func earlierVersion() {
         let old = Probe.Reply.upTo(9, isWhole: nil)
         let leader = Probe.Reply.upTo(9, leads: 4)
-        Damage().expect([1: whole, 2: old], waits: [2: .leaderless])
-        Damage().expect([1: .upTo(9, leads: 3), 2: old], waits: [2: .leaderless])
-        Damage().expect([1: leader, 2: .upTo(8, isWhole: nil)], waits: [2: .incomplete])
-        Damage().expect([1: leader, 2: old])
+        DamagedPeer().expect([1: whole, 2: old], waits: [2: .leaderless])
+        DamagedPeer().expect([1: .upTo(9, leads: 3), 2: old], waits: [2: .leaderless])
+        DamagedPeer().expect([1: leader, 2: .upTo(8, isWhole: nil)], waits: [2: .incomplete])
+        DamagedPeer().expect([1: leader, 2: old])
     }
 
     @Test(
         "a peer keeps its damaged log if the members changed and there is no leader, or if no peer remembers it"
     )
     func otherCluster() {
-        Damage(members: [0, 1, 2, 3])
+        DamagedPeer(members: [0, 1, 2, 3])
             .expect([1: whole, 2: whole], waits: [1: .leaderless, 2: .leaderless])
-        Damage().expect([1: stranger, 2: stranger], waits: [1: .unacquainted, 2: .unacquainted])
+        DamagedPeer().expect(
+            [1: unacquainted, 2: unacquainted], waits: [1: .unacquainted, 2: .unacquainted])
     }
 
     @Test(
         "a peer that never had voting rights discards its damaged log even if no other peer remembers it"
     )
     func neverHeard() {
-        Damage(state: DurableState(term: 4, vote: nil, votingRights: nil))
-            .expect([1: stranger, 2: stranger])
+        DamagedPeer(state: DurableState(term: 4, vote: nil, votingRights: nil))
+            .expect([1: unacquainted, 2: unacquainted])
     }
 
     @Test("a peer with a damaged log ignores a reply from a cluster with another cluster id")
-    func otherHistory() {
-        Damage(
+    func otherClusterID() {
+        DamagedPeer(
             record: .of(),
             membershipHeader: MembershipHeader(disk: 102, clusterID: 8, version: .init(4, 1))
         )
@@ -214,7 +218,7 @@ struct LogRepairTests {
         #expect(repair.waitReasons(for: peer.node, ClusterMemory()) == [1: .silent])
     }
 
-    private var question: Message {
+    private var damagedLogProbe: Message {
         var probe = Probe(term: 4)
         probe.isLogDamaged = true
         return .probe(probe)
@@ -223,11 +227,11 @@ struct LogRepairTests {
     @Test(
         "a probe from a peer with a damaged log stops another peer from bootstrapping a new cluster"
     )
-    func noFounding() {
+    func stopsBootstrap() {
         var peer = Scenario.recovering()
-        peer.receive(.told(0, isEmpty: true), from: 1)
+        peer.receive(.probeReply(0, isEmpty: true), from: 1)
         #expect(peer.node.abstention == nil)
-        peer.receive(question, from: 2)
+        peer.receive(damagedLogProbe, from: 2)
         #expect(peer.node.abstention == .forgottenPromises)
     }
 
@@ -238,7 +242,7 @@ struct LogRepairTests {
     func wholeLog(_ rights: VotingRights?, _ storage: RaftNode.StorageState) {
         var peer = Scenario(restoring: DurableState(term: 4, vote: nil, votingRights: rights))
         peer.reconfigure(.storage(storage))
-        let reported = peer.receive(question, from: 2).messages(to: 2).compactMap {
+        let reported = peer.receive(damagedLogProbe, from: 2).messages(to: 2).compactMap {
             if case .probeReply(let reply) = $0 { reply.hasWholeLog } else { nil }
         }
         #expect(reported == [rights == .unlimited && storage == .writable])

@@ -79,7 +79,7 @@ struct LongTimeoutTests {
     }
 
     @Test("a leader promises a client at most 300 ms of its lease plus one round trip")
-    func toldLease() throws {
+    func leaseForClient() throws {
         let (cluster, leader) = try settled()
         #expect(cluster[leader].node?.leaseForClient(at: cluster.now) == .milliseconds(301))
     }
@@ -87,7 +87,7 @@ struct LongTimeoutTests {
     @Test(
         "a reply that a suspended follower delayed does not lengthen the lease that clients are promised"
     )
-    func toldAfterPause() {
+    func leaseAfterSuspension() {
         var leader = Scenario.leading(timing: timing)
         leader.wait(.seconds(4))
         leader.receive(.appended(true, 5), from: 1, asked: leader.now - .seconds(2))
@@ -98,7 +98,7 @@ struct LongTimeoutTests {
     @Test(
         "followers that have fallen silent remain the successors to notify if the leader's process dies"
     )
-    func pausedFollowers() throws {
+    func silentFollowers() throws {
         var (cluster, leader) = try settled()
         let others = cluster.others(than: leader)
         cluster.cut(leader, others)

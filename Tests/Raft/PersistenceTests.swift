@@ -44,7 +44,7 @@ struct PersistenceTests {
             #expect(voter.stepWithoutDisk(.clockAdvanced) == .nothing)
         }
         voter.stepWithoutDisk(.persisted(change))
-        #expect(voter.patience >= .milliseconds(300))
+        #expect(voter.timeUntilDeadline >= .milliseconds(300))
     }
 
     @Test(
@@ -55,7 +55,7 @@ struct PersistenceTests {
         let change = try #require(
             peer.stepWithoutDisk(request(.appended(false, 6), of: peer)).saved)
         let campaign = [Observation.preVoteStarted(7, .timeout)]
-        peer.noteFlush(isSlow: isSlow)
+        peer.setFlush(isSlow: isSlow)
         #expect(peer.wait(.seconds(1)).observations == (isSlow ? [] : campaign))
         peer.stepWithoutDisk(.persisted(change))
         #expect(peer.wait(.seconds(1)).observations == campaign)
@@ -65,9 +65,9 @@ struct PersistenceTests {
         "a candidate does not mistake a completed write from an earlier term for its current vote being saved"
     )
     func earlierTerm() throws {
-        var node = Scenario.standing()
-        let earlier = try #require(standAgain(&node).saved)
-        let saved = try #require(standAgain(&node).saved)
+        var node = Scenario.campaigning()
+        let earlier = try #require(startNextElection(&node).saved)
+        let saved = try #require(startNextElection(&node).saved)
         node.stepWithoutDisk(vote(of: 1, for: node))
         #expect(node.stepWithoutDisk(.persisted(earlier)) == .nothing)
         #expect(node.stepWithoutDisk(.persisted(saved)).observations.count == 1)
@@ -168,7 +168,7 @@ struct PersistenceTests {
             let reply = Message.appended(isLast, 7, conflict: isLast ? nil : 1)
             let outcome = follower.stepWithoutDisk(.persisted(write))
             #expect(outcome.messages == [Envelope(to: 3, sequence: 3, message: reply)])
-            #expect(follower.toldMatch == (isLast ? 1 : 0))
+            #expect(follower.reportedMatch == (isLast ? 1 : 0))
         }
         #expect(follower.node.log.terms == [7])
     }
@@ -231,7 +231,7 @@ struct PersistenceTests {
     }
 
     /// Starts an election in the next term without completing the save.
-    private func standAgain(_ node: inout Scenario) -> Outcome {
+    private func startNextElection(_ node: inout Scenario) -> Outcome {
         let term = node.node.durable.term
         while true {
             node.now = max(node.now, node.node.deadline)

@@ -6,9 +6,9 @@ struct PreVoteTests {
     @Test(
         "a peer backs off from requesting pre-votes if it gets no replies, but not if it gets refusals"
     )
-    func patience() {
+    func backoff() {
         for isAnswered in [false, true] {
-            var node = Scenario.asking()
+            var node = Scenario.requestingPreVotes()
             var requests: [Instant] = []
             let began = node.now
             while node.now < began + .seconds(20) {
@@ -21,14 +21,14 @@ struct PreVoteTests {
         }
     }
 
-    static let casts: [[NodeID]] = [[0, 1, 2], [1, 0, 2], [2, 1, 0]]
+    static let peerLists: [[NodeID]] = [[0, 1, 2], [1, 0, 2], [2, 1, 0]]
 
     @Test(
         "pitfall 22: granting a pre-vote does not change the voter's term, vote or election timer",
-        arguments: casts)
+        arguments: peerLists)
     func grantChangesNothing(_ peers: [NodeID]) {
         for var voter in [
-            Scenario.waiting(peers[0]), .waiting(peers[0], vote: peers[2]), .standing(peers[0]),
+            Scenario.waiting(peers[0]), .waiting(peers[0], vote: peers[2]), .campaigning(peers[0]),
         ] {
             let before = voter.node
             let outcome = voter.receive(.preVote(9, for: peers[1]), from: peers[1])
@@ -39,7 +39,7 @@ struct PreVoteTests {
 
     @Test(
         "refusing a pre-vote does not change the voter's state, and the reply carries the voter's term",
-        arguments: casts)
+        arguments: peerLists)
     func refusalChangesNothing(_ peers: [NodeID]) {
         for (scenario, term, refusal) in [
             (Scenario.following(peers[2], peers[0]), Term(6), VoteRefusal.leaderIsAlive(peers[2])),
@@ -58,7 +58,7 @@ struct PreVoteTests {
 
     @Test("a peer that requests pre-votes stays a follower and keeps its term and vote")
     func asking() {
-        let asker = Scenario.asking()
+        let asker = Scenario.requestingPreVotes()
         #expect(asker.node.state == .follower)
         #expect(asker.node.durable == .remembering(4))
         #expect(asker.disk == .remembering(4))
@@ -67,7 +67,7 @@ struct PreVoteTests {
     @Test(
         "a peer starts an election only when a majority of distinct peers has granted its pre-vote")
     func majority() {
-        var asker = Scenario.asking(peers: [0, 1, 2, 3, 4])
+        var asker = Scenario.requestingPreVotes(peers: [0, 1, 2, 3, 4])
         for _ in 1...3 { #expect(asker.receive(.preVoted(true, 4), from: 3) == .nothing) }
         #expect(asker.receive(.preVoted(false, 4), from: 1) == .nothing)
         let outcome = asker.receive(.preVoted(true, 4), from: 4)
@@ -76,14 +76,14 @@ struct PreVoteTests {
 
     @Test("without a majority, pre-votes never advance the term")
     func noMajority() {
-        var asker = Scenario.asking()
+        var asker = Scenario.requestingPreVotes()
         for _ in 0..<1_000 { #expect(asker.waitForDeadline().saved == nil) }
         #expect(asker.node.durable == .remembering(4))
     }
 
     @Test("a peer does not count a pre-vote that answers an earlier round of requests")
     func lateGrant() {
-        var asker = Scenario.asking()
+        var asker = Scenario.requestingPreVotes()
         let asked = asker.now
         while asker.waitForDeadline().observations.isEmpty {}
         let outcome = asker.receive(.preVoted(true, 4), from: 1, asked: asked)
@@ -96,7 +96,7 @@ struct PreVoteTests {
     )
     func grantsOfOtherTerms() {
         for term in [Term(1), 4, 5] {
-            var asker = Scenario.asking()
+            var asker = Scenario.requestingPreVotes()
             let outcome = asker.receive(.preVoted(true, term), from: 1)
             #expect(outcome.observations == [.electionStarted(5, .timeout)])
             #expect(asker.node.durable == .remembering(5, vote: 0))
@@ -110,7 +110,7 @@ struct PreVoteTests {
         var voter = Scenario.waiting(1, term: 5)
         let answer = voter.receive(.preVote(2, for: 0), from: 0)
         #expect(answer.messages == voter.reply(.preVoted(false, 5), to: 0))
-        var asker = Scenario.asking(term: 2)
+        var asker = Scenario.requestingPreVotes(term: 2)
         let learned = asker.receive(.preVoted(false, 5), from: 1)
         #expect(learned.observations == [.termAdvanced(5, by: 1)])
         #expect(learned.saved == DurableChange(state: .remembering(5), log: nil))
@@ -120,9 +120,9 @@ struct PreVoteTests {
 
     @Test(
         "pitfall 24: if two peers request pre-votes at once, both grant them but only the lower id proceeds",
-        arguments: casts)
+        arguments: peerLists)
     func bothAsk(_ peers: [NodeID]) {
-        var asker = Scenario.asking(peers[0])
+        var asker = Scenario.requestingPreVotes(peers[0])
         let before = asker.node
         let outcome = asker.receive(.preVote(5, for: peers[1]), from: peers[1])
         #expect(outcome == Outcome(messages: asker.reply(.preVoted(true, 4), to: peers[1])))
@@ -133,16 +133,16 @@ struct PreVoteTests {
 
     @Test("a follower abandons its pre-vote when it receives a heartbeat from the leader")
     func leaderIsHeard() {
-        var asker = Scenario.asking()
+        var asker = Scenario.requestingPreVotes()
         asker.receive(.append(4, by: 2), from: 2)
         #expect(asker.receive(.preVoted(true, 4), from: 1) == .nothing)
         #expect(asker.node.leader == 2)
-        #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= asker.patience)
+        #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= asker.timeUntilDeadline)
     }
 
     @Test("a follower abandons its pre-vote when it grants a vote to another peer")
     func votedMeanwhile() {
-        var asker = Scenario.asking()
+        var asker = Scenario.requestingPreVotes()
         asker.receive(.vote(5, for: 2), from: 2)
         #expect(asker.receive(.preVoted(true, 4), from: 1) == .nothing)
         #expect(asker.node.durable == .remembering(5, vote: 2))

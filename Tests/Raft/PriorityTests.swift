@@ -23,7 +23,7 @@ struct PriorityTests {
         for peer in live { node.receive(.appended(true, 5), from: peer) }
     }
 
-    private func preempted(_ node: Scenario) -> NodeID? {
+    private func preemptingPeer(_ node: Scenario) -> NodeID? {
         node.node.preferredSuccession(at: node.now, isPreempting: true)?.successor
     }
 
@@ -36,7 +36,9 @@ struct PriorityTests {
 
     /// Returns the peer's election slot, which is the delay from suspecting the leader to
     /// requesting pre-votes, in units of 10 ms.
-    private func turn(_ id: NodeID, _ priorities: [NodeID: Int], leader: NodeID = 0) -> Int64 {
+    private func electionSlot(_ id: NodeID, _ priorities: [NodeID: Int], leader: NodeID = 0)
+        -> Int64
+    {
         var node = Scenario.following(
             leader, id, peers: [0, 1, 2, 3], priorities: priorities, timing: Timing())
         node.step(.connectionRefused(by: leader))
@@ -52,11 +54,12 @@ struct PriorityTests {
         "among the peers that suspect the leader, the peer with the highest priority campaigns first"
     )
     func order() {
-        #expect([1, 2, 3].map { turn($0, [:]) } == [0, 1, 2])
-        #expect([1, 2, 3].map { turn($0, [3: 9]) } == [1, 2, 0])
-        #expect([1, 2, 3].map { turn($0, [2: 5, 3: 9]) } == [2, 1, 0])
-        #expect([1, 2, 3].map { turn($0, [0: 9]) } == [0, 1, 2], "nobody waits for the leader")
-        #expect([2, 3].map { turn($0, [1: 0]) } == [0, 1], "nor for a witness")
+        #expect([1, 2, 3].map { electionSlot($0, [:]) } == [0, 1, 2])
+        #expect([1, 2, 3].map { electionSlot($0, [3: 9]) } == [1, 2, 0])
+        #expect([1, 2, 3].map { electionSlot($0, [2: 5, 3: 9]) } == [2, 1, 0])
+        #expect(
+            [1, 2, 3].map { electionSlot($0, [0: 9]) } == [0, 1, 2], "nobody waits for the leader")
+        #expect([2, 3].map { electionSlot($0, [1: 0]) } == [0, 1], "nor for a witness")
     }
 
     @Test(
@@ -135,31 +138,31 @@ struct PriorityTests {
     @Test("a peer with higher priority preempts the leader after 30 s of contact")
     func preempts() {
         var node = leading([2: 5], for: .seconds(29))
-        #expect(preempted(node) == nil)
+        #expect(preemptingPeer(node) == nil)
         lead(&node, for: .seconds(1), [1, 2])
-        #expect(preempted(node) == 2)
+        #expect(preemptingPeer(node) == 2)
         #expect(node.node.preferredSuccession(at: node.now, isPreempting: false) == nil)
     }
 
     @Test("a witness or a peer with equal or lower priority never preempts the leader")
     func noReason() {
         for priorities: [NodeID: Int] in [[:], [0: 5, 1: 4], [1: 0, 2: 0]] {
-            #expect(preempted(leading(priorities, for: .seconds(31))) == nil)
+            #expect(preemptingPeer(leading(priorities, for: .seconds(31))) == nil)
         }
     }
 
     @Test(
         "a higher-priority follower that falls silent for an election timeout must wait another 30 s to preempt"
     )
-    func pause() {
+    func silenceRestartsWait() {
         var node = leading([2: 5], for: .seconds(20))
         lead(&node, for: .milliseconds(400), [1])
         lead(&node, for: .seconds(20), [1, 2])
-        #expect(preempted(node) == nil)
+        #expect(preemptingPeer(node) == nil)
         lead(&node, for: .seconds(11), [1, 2])
-        #expect(preempted(node) == 2)
+        #expect(preemptingPeer(node) == 2)
         lead(&node, for: .milliseconds(400), [1])
-        #expect(preempted(node) == nil, "it is not heard now")
+        #expect(preemptingPeer(node) == nil, "it is not heard now")
     }
 
     @Test(
@@ -169,7 +172,7 @@ struct PriorityTests {
         var node = leading([2: 5], for: .seconds(20))
         lead(&node, for: .milliseconds(100), [1])
         lead(&node, for: .seconds(11), [1, 2])
-        #expect(preempted(node) == 2)
+        #expect(preemptingPeer(node) == 2)
     }
 
     @Test(
@@ -179,9 +182,9 @@ struct PriorityTests {
         var node = leading([2: 5], for: .seconds(29))
         node.receive(.appended(true, 5, isWilling: false), from: 2)
         lead(&node, for: .seconds(29), [1, 2])
-        #expect(preempted(node) == nil)
+        #expect(preemptingPeer(node) == nil)
         lead(&node, for: .seconds(2), [1, 2])
-        #expect(preempted(node) == 2)
+        #expect(preemptingPeer(node) == 2)
     }
 
     @Test("a higher-priority follower that lacks an entry does not preempt the leader")
@@ -194,6 +197,6 @@ struct PriorityTests {
         }
         node.receive(.appended(false, 5), from: 2)
         #expect(node.node.successors(at: node.now) == [1, 2])
-        #expect(preempted(node) == nil)
+        #expect(preemptingPeer(node) == nil)
     }
 }

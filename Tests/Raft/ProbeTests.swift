@@ -4,7 +4,7 @@ import Testing
 @Suite("Probing: a follower probes a late leader before suspecting it")
 struct ProbeTests {
     /// Returns a follower with probing enabled that has just received a heartbeat from leader 1.
-    private func watcher(_ id: NodeID = 0, peers: [NodeID] = [0, 1, 2]) -> Scenario {
+    private func probingFollower(_ id: NodeID = 0, peers: [NodeID] = [0, 1, 2]) -> Scenario {
         .following(1, id, peers: peers, timing: Timing())
     }
 
@@ -12,7 +12,7 @@ struct ProbeTests {
         "a follower probes when a heartbeat is 8 ms late, then every 20 ms, four times in all",
         arguments: [NodeID(0), 3])
     func silent(_ id: NodeID) {
-        var follower = watcher(id, peers: [id, 1, 2])
+        var follower = probingFollower(id, peers: [id, 1, 2])
         let lastContact = follower.now
         for (count, milliseconds) in [110, 130, 150, 170].enumerated() {
             let outcome = follower.waitForDeadline()
@@ -31,11 +31,11 @@ struct ProbeTests {
 
     @Test("a follower treats the leader's reply to a probe as a heartbeat")
     func answered() {
-        var follower = watcher()
+        var follower = probingFollower()
         follower.waitForDeadline()
-        let outcome = follower.receive(.told(5, isLeader: true), from: 1)
+        let outcome = follower.receive(.probeReply(5, isLeader: true), from: 1)
         #expect(outcome == .nothing)
-        #expect(follower.patience >= .milliseconds(110))
+        #expect(follower.timeUntilDeadline >= .milliseconds(110))
         follower.now = follower.now + .milliseconds(299)
         let refused = follower.receive(.preVote(6, for: 2), from: 2)
         #expect(refused.observations.first == .preVoteRefused(2, 6, .leaderIsAlive(1)))
@@ -43,26 +43,26 @@ struct ProbeTests {
 
     @Test("a follower suspects a leader that replies that it no longer leads")
     func deposed() {
-        var follower = watcher()
+        var follower = probingFollower()
         follower.waitForDeadline()
-        let outcome = follower.receive(.told(5, isLeader: false), from: 1)
+        let outcome = follower.receive(.probeReply(5, isLeader: false), from: 1)
         #expect(outcome == Outcome(observations: [.leaderSuspected(1, .deposed)]))
     }
 
     @Test("a reply to a probe from before the last heartbeat is ignored")
     func lateAnswer() {
-        var follower = watcher()
+        var follower = probingFollower()
         let before = follower.node
         let asked = follower.now - .microseconds(1)
-        #expect(follower.receive(.told(5), from: 1, asked: asked) == .nothing)
-        #expect(follower.receive(.told(4, isLeader: true), from: 1) == .nothing)
-        #expect(follower.receive(.told(5, isLeader: true), from: 2) == .nothing)
+        #expect(follower.receive(.probeReply(5), from: 1, asked: asked) == .nothing)
+        #expect(follower.receive(.probeReply(4, isLeader: true), from: 1) == .nothing)
+        #expect(follower.receive(.probeReply(5, isLeader: true), from: 2) == .nothing)
         #expect(follower.node == before)
     }
 
     @Test("pitfall 28: a follower suspects the leader as soon as its host refuses a datagram")
     func refused() {
-        var follower = watcher()
+        var follower = probingFollower()
         let outcome = follower.step(.connectionRefused(by: 1))
         let request = follower.requests(.probe(5), to: [1])
         #expect(
@@ -74,10 +74,10 @@ struct ProbeTests {
         "after a connection-refused error, the leader has a round trip plus 1 ms to show that it is alive"
     )
     func forgedRefusal() {
-        var follower = watcher()
+        var follower = probingFollower()
         follower.step(.connectionRefused(by: 1))
-        #expect(follower.patience == .milliseconds(1))
-        let outcome = follower.receive(.told(5, isLeader: true), from: 1)
+        #expect(follower.timeUntilDeadline == .milliseconds(1))
+        let outcome = follower.receive(.probeReply(5, isLeader: true), from: 1)
         #expect(outcome == Outcome(observations: [.suspicionLifted(leader: 1)]))
     }
 
@@ -85,12 +85,12 @@ struct ProbeTests {
         "a connection-refused error has no effect unless a probing follower gets it from its own leader"
     )
     func otherRefusals() {
-        var follower = watcher()
+        var follower = probingFollower()
         let before = follower.node
         #expect(follower.step(.connectionRefused(by: 2)) == .nothing)
         #expect(follower.node == before)
         for var scenario in [
-            Scenario.following(1), .waiting(timing: Timing()), .standing(timing: Timing()),
+            Scenario.following(1), .waiting(timing: Timing()), .campaigning(timing: Timing()),
             .leading(timing: Timing()),
         ] {
             let unmoved = scenario.node
@@ -101,35 +101,35 @@ struct ProbeTests {
 
     @Test("a follower stops suspecting its leader when a heartbeat arrives")
     func lifted() {
-        var follower = watcher()
+        var follower = probingFollower()
         follower.step(.connectionRefused(by: 1))
         let outcome = follower.receive(.append(5, by: 1), from: 1)
         #expect(outcome.messages == follower.reply(.appended(true, 5), to: 1))
         #expect(outcome.observations == [.suspicionLifted(leader: 1)])
-        #expect(follower.patience == .milliseconds(110))
+        #expect(follower.timeUntilDeadline == .milliseconds(110))
     }
 
     @Test("a follower allows for recent jitter, but a lost heartbeat does not count as jitter")
     func jitter() {
-        var follower = watcher()
+        var follower = probingFollower()
         follower.now = follower.now + .milliseconds(107)
         follower.receive(.append(5, by: 1), from: 1)
-        #expect(follower.patience == .milliseconds(102 + 5 + 4))
-        follower = watcher()
+        #expect(follower.timeUntilDeadline == .milliseconds(102 + 5 + 4))
+        follower = probingFollower()
         follower.now = follower.now + .milliseconds(204)
         follower.receive(.append(5, by: 1), from: 1)
-        #expect(follower.patience == .milliseconds(110))
+        #expect(follower.timeUntilDeadline == .milliseconds(110))
     }
 
     @Test("a follower that is warned of a late leader probes at once and can suspect it early")
     func warned() {
         for asker: NodeID in [0, 2] {
-            var follower = watcher(3, peers: [0, 1, 2, 3])
+            var follower = probingFollower(3, peers: [0, 1, 2, 3])
             let heard = follower.now
             follower.now = follower.now + .milliseconds(20)
             let outcome = follower.receive(.probe(5, isLeaderLate: true), from: asker)
             #expect(outcome.messages(to: 1) == [.probe(5)])
-            #expect(outcome.messages(to: asker) == [.told(5, isLeader: false)])
+            #expect(outcome.messages(to: asker) == [.probeReply(5, isLeader: false)])
             #expect(outcome.messages.count == 2)
             #expect(outcome.observations.isEmpty)
             for _ in 1...3 { #expect(follower.waitForDeadline().messages(to: 1) == [.probe(5)]) }
@@ -156,7 +156,7 @@ struct ProbeTests {
         "a follower does not probe its leader in response to a plain probe or a warning from an earlier term"
     )
     func notWarned() {
-        var follower = watcher()
+        var follower = probingFollower()
         for probe in [Message.probe(4, isLeaderLate: true), .probe(5)] {
             #expect(follower.receive(probe, from: 2).messages(to: 1) == [])
         }
@@ -168,10 +168,10 @@ struct ProbeTests {
 
     @Test("a follower that was warned of a late leader stops probing once the leader replies")
     func contradicted() {
-        var follower = watcher()
+        var follower = probingFollower()
         follower.receive(.probe(5, isLeaderLate: true), from: 2)
-        #expect(follower.receive(.told(5, isLeader: true), from: 1) == .nothing)
-        #expect(follower.patience == .milliseconds(110))
+        #expect(follower.receive(.probeReply(5, isLeader: true), from: 1) == .nothing)
+        #expect(follower.timeUntilDeadline == .milliseconds(110))
     }
 
     @Test("the jitter allowance is at most 50 ms, even with slow heartbeats")
@@ -181,25 +181,25 @@ struct ProbeTests {
         var follower = Scenario.following(1, timing: timing)
         follower.now = follower.now + .milliseconds(1_020 + 400)
         follower.receive(.append(5, by: 1, roundTrip: .zero), from: 1)
-        #expect(follower.patience == .milliseconds(1_020 + 50 + 4))
+        #expect(follower.timeUntilDeadline == .milliseconds(1_020 + 50 + 4))
     }
 
     @Test("a follower's allowance for jitter returns to normal after 200 punctual heartbeats")
     func fading() {
-        var follower = watcher()
+        var follower = probingFollower()
         follower.now = follower.now + .milliseconds(102 + 40)
         follower.receive(.append(5, by: 1), from: 1)
-        #expect(follower.patience == .milliseconds(102 + 40 + 4))
+        #expect(follower.timeUntilDeadline == .milliseconds(102 + 40 + 4))
         for _ in 1...200 {
             follower.now = follower.now + .milliseconds(102)
             follower.receive(.append(5, by: 1), from: 1)
         }
-        #expect(follower.patience < .milliseconds(111))
+        #expect(follower.timeUntilDeadline < .milliseconds(111))
     }
 
     @Test("a follower waits for a probe reply for twice the recent jitter, once for each direction")
-    func patientProbes() {
-        var follower = watcher()
+    func probesAllowForJitter() {
+        var follower = probingFollower()
         follower.now = follower.now + .milliseconds(102 + 20)
         follower.receive(.append(5, by: 1), from: 1)
         let lastContact = follower.now
@@ -212,14 +212,14 @@ struct ProbeTests {
     @Test(
         "a probe reply reports the peer's term, its last log entry, and whether it leads or has no leader"
     )
-    func told() {
+    func replyContents() {
         for (scenario, isLeader) in [
             (Scenario.leading(log: Log(terms: [1, 3])), true),
             (.waiting(log: Log(terms: [1, 3])), false),
-            (.standing(log: Log(terms: [1, 3])), false),
+            (.campaigning(log: Log(terms: [1, 3])), false),
         ] {
             var peer = scenario
-            let answer = Message.told(
+            let answer = Message.probeReply(
                 5, isLeader: isLeader, log: .at(2, term: 3), isLeaderless: !isLeader)
             let outcome = peer.receive(.probe(5), from: 2)
             #expect(outcome == Outcome(messages: peer.reply(answer, to: 2)))

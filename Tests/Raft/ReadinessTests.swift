@@ -30,10 +30,10 @@ struct ReadinessTests {
     }
 
     /// Returns a follower of peer 2 that has just learned that peer 2 no longer leads.
-    private func orphan(_ id: NodeID, _ readiness: Fitness.Readiness) -> Scenario {
+    private func leaderlessFollower(_ id: NodeID, _ readiness: Fitness.Readiness) -> Scenario {
         var peer = Scenario.following(2, id, timing: Timing())
-        peer.become(readiness)
-        peer.receive(.told(5), from: 2)
+        peer.setReadiness(readiness)
+        peer.receive(.probeReply(5), from: 2)
         return peer
     }
 
@@ -65,9 +65,9 @@ struct ReadinessTests {
         "a healthy peer campaigns itself instead of granting a pre-vote to a peer whose service has failed"
     )
     func coldGoesFirst() {
-        var failing = orphan(0, .cold)
-        var cold = orphan(1, .cold)
-        failing.fail(.init(.start))
+        var failing = leaderlessFollower(0, .cold)
+        var cold = leaderlessFollower(1, .cold)
+        failing.setFailure(.init(.start))
         let request = failing.waitForDeadline().messages(to: 1)[0]
         #expect(cold.receive(request, from: 0).messages(to: 0) == [preVote(of: 1, isReady: false)])
     }
@@ -79,7 +79,7 @@ struct ReadinessTests {
         var leader = Scenario.leading()
         answer(&leader, [.cold, .ready])
         #expect(leader.node.warmSuccessor(at: leader.now) == nil)
-        leader.become(.warming)
+        leader.setReadiness(.warming)
         #expect(leader.node.warmSuccessor(at: leader.now) == 2)
         lead(&leader, rounds: 1, [.cold, .warming])
         #expect(leader.node.warmSuccessor(at: leader.now) == nil)
@@ -88,9 +88,9 @@ struct ReadinessTests {
     @Test(
         "a peer that took over while its service is warming up waits a second before it hands over again"
     )
-    func pause() {
+    func minimumInterval() {
         var peer = Scenario.following(1)
-        peer.become(.warming)
+        peer.setReadiness(.warming)
         peer.receive(.timeoutNow(5, from: 1), from: 1)
         peer.receive(.voted(true, 6), from: 2)
         lead(&peer, rounds: 9, [.ready, .ready])
@@ -113,8 +113,8 @@ struct ReadinessTests {
 
     @Test("a peer whose service is warming up still campaigns, but later than other peers")
     func warmingComesLast() {
-        var first = orphan(0, .warming)
-        #expect(first.patience > orphan(1, .cold).patience)
+        var first = leaderlessFollower(0, .warming)
+        #expect(first.timeUntilDeadline > leaderlessFollower(1, .cold).timeUntilDeadline)
         #expect(first.waitForDeadline().messages(to: 1).map(\.brief) == ["preVote6"])
     }
 
@@ -122,7 +122,7 @@ struct ReadinessTests {
         "a peer whose service is ready campaigns instead of granting an unready peer's first pre-vote request"
     )
     func readyGoesFirst() {
-        var peer = orphan(1, .ready)
+        var peer = leaderlessFollower(1, .ready)
         let request = preVote(of: 0, isReady: false)
         #expect(peer.receive(request, from: 0).messages(to: 0) == [preVote(of: 1, isReady: true)])
         #expect(peer.receive(request, from: 0).messages(to: 0) == [.preVoted(true, 5)])
@@ -133,7 +133,7 @@ struct ReadinessTests {
     )
     func yielding() {
         for isReady in [true, false] {
-            var peer = orphan(0, .cold)
+            var peer = leaderlessFollower(0, .cold)
             peer.waitForDeadline()
             peer.receive(preVote(of: 1, isReady: isReady), from: 1)
             peer.receive(.preVoted(true, 5), from: 1)
@@ -145,7 +145,7 @@ struct ReadinessTests {
         "after a split vote, peers ignore readiness and campaign in the usual order, as older releases do"
     )
     func splitVote() {
-        var peer = orphan(1, .ready)
+        var peer = leaderlessFollower(1, .ready)
         peer.waitForDeadline()
         peer.receive(.preVoted(true, 5), from: 0)
         peer.receive(.voted(false, 6), from: 0)
@@ -161,7 +161,7 @@ struct ReadinessTests {
     @Test(
         "a late lease release ends a new leader's wait only if it comes from the previous term's crashed leader",
         arguments: [(Term(4), true, 0), (Term(3), true, 303), (Term(4), false, 303)])
-    func laterWill(term: Term, isLeaderDead: Bool, wait: Int) {
+    func lateLeaseRelease(term: Term, isLeaderDead: Bool, wait: Int) {
         var leader = Scenario.leading()
         let request = TimeoutNow(term: term, leader: 1, lease: .zero, isLeaderDead: isLeaderDead)
         leader.receive(.timeoutNow(request), from: 1)
@@ -186,7 +186,7 @@ struct ReadinessTests {
     )
     func coldPreemption() {
         var leader = Scenario.leading(priorities: [1: 3])
-        leader.become(.ready)
+        leader.setReadiness(.ready)
         lead(&leader, rounds: 310, [.cold, .ready])
         #expect(leader.node.preferredSuccession(at: leader.now, isPreempting: true) == nil)
     }

@@ -114,7 +114,7 @@ struct ReplicationTests {
     }
 
     @Test("nextIndex and matchIndex are reinitialized after each election")
-    func anew() {
+    func reinitialized() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 5), from: 1)
         leader.receive(.appended(false, 6), from: 2)

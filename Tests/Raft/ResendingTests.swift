@@ -4,15 +4,15 @@ import Testing
 @Suite("§5.1 \"Servers retry RPCs if they do not receive a response in a timely manner\"")
 struct ResendingTests {
     /// The retry delay doubles each time, up to the heartbeat interval.
-    static let pauses = [5, 10, 20, 40, 80, 100]
+    static let backoffs = [5, 10, 20, 40, 80, 100]
 
     @Test("a candidate resends its request only to peers that have not replied")
     func votes() {
-        var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
+        var node = Scenario.campaigning(peers: [0, 1, 2, 3, 4])
         node.receive(.voted(true, 5), from: 1)
         node.receive(.voted(false, 5), from: 4)
-        for backoff in Self.pauses.prefix(4) {
-            #expect(node.patience == .milliseconds(backoff))
+        for backoff in Self.backoffs.prefix(4) {
+            #expect(node.timeUntilDeadline == .milliseconds(backoff))
             let outcome = node.waitForDeadline()
             #expect(
                 outcome == Outcome(messages: node.requests(.vote(5, for: 0), to: [2, 3])))
@@ -57,7 +57,7 @@ struct ResendingTests {
 
     @Test("a vote counts whether it answers the original request or a retry")
     func answers() {
-        var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
+        var node = Scenario.campaigning(peers: [0, 1, 2, 3, 4])
         let asked = node.now
         node.waitForDeadline()
         node.receive(.voted(true, 5), from: 1, asked: asked)
@@ -67,7 +67,7 @@ struct ResendingTests {
 
     @Test("a candidate does not count a vote that answers a request it never sent")
     func inventedAnswers() {
-        var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
+        var node = Scenario.campaigning(peers: [0, 1, 2, 3, 4])
         node.waitForDeadline()
         for asked in [.zero, node.now - .microseconds(5_001), node.now + .microseconds(1)] {
             for peer in node.node.others {
@@ -80,11 +80,11 @@ struct ResendingTests {
 
     @Test("a peer resends its pre-vote request both to silent peers and to peers that refused")
     func preVotes() {
-        var node = Scenario.asking(peers: [0, 1, 2, 3, 4])
+        var node = Scenario.requestingPreVotes(peers: [0, 1, 2, 3, 4])
         node.receive(.preVoted(true, 4), from: 1)
         node.receive(.preVoted(false, 4), from: 4)
-        for backoff in Self.pauses {
-            #expect(node.patience == .milliseconds(backoff))
+        for backoff in Self.backoffs {
+            #expect(node.timeUntilDeadline == .milliseconds(backoff))
             let outcome = node.waitForDeadline()
             let request = Message.preVote(5, for: 0)
             #expect(outcome == Outcome(messages: node.requests(request, to: [2, 3, 4])))
@@ -93,7 +93,7 @@ struct ResendingTests {
 
     @Test("pitfall 20: a silent peer does not delay an election")
     func silentPeer() {
-        var node = Scenario.asking()
+        var node = Scenario.requestingPreVotes()
         node.receive(.preVoted(true, 4), from: 2)
         node.receive(.voted(true, 5), from: 2)
         #expect(node.node.state == .leader)

@@ -25,7 +25,7 @@ struct RestartTests {
         arguments: UInt64(0)..<50)
     func waits(_ seed: UInt64) {
         var peer = Scenario(seed: seed)
-        #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= peer.patience)
+        #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= peer.timeUntilDeadline)
         let outcome = peer.waitForDeadline()
         #expect(outcome.observations == [.preVoteStarted(6, .timeout)])
     }
@@ -69,7 +69,7 @@ struct RestartTests {
     }
 
     /// Returns a peer that has just restarted and has probed the other peers for a leader.
-    private func asking() -> Scenario {
+    private func restartedPeer() -> Scenario {
         var peer = Scenario(timing: Timing())
         let outcome = peer.waitForDeadline()
         #expect(peer.now == Scenario.start)
@@ -87,8 +87,8 @@ struct RestartTests {
         "a restarted peer probes for a leader, and probes again only the peers that have not replied"
     )
     func asks() {
-        var peer = asking()
-        peer.receive(.told(5, isLeaderless: true), from: 1)
+        var peer = restartedPeer()
+        peer.receive(.probeReply(5, isLeaderless: true), from: 1)
         let again = peer.waitForDeadline()
         #expect(peer.now == Scenario.start + .milliseconds(5))
         #expect(again == Outcome(messages: peer.requests(.probe(5), to: [2])))
@@ -98,10 +98,10 @@ struct RestartTests {
         "if all other peers report no leader, a restarted peer votes and campaigns without waiting for a timeout"
     )
     func nobodyLeads() {
-        var peer = asking()
-        peer.receive(.told(5, isLeaderless: true), from: 1)
+        var peer = restartedPeer()
+        peer.receive(.probeReply(5, isLeaderless: true), from: 1)
         #expect(!mayVote(peer))
-        peer.receive(.told(5, isLeaderless: true), from: 2)
+        peer.receive(.probeReply(5, isLeaderless: true), from: 2)
         #expect(mayVote(peer))
         let outcome = peer.waitForDeadline()
         #expect(outcome.observations == [.preVoteStarted(6, .firstStart)])
@@ -109,13 +109,13 @@ struct RestartTests {
     }
 
     @Test("peers that restart together space their elections apart by the round-trip time")
-    func standsFarApart() {
+    func slotsGrowWithRoundTrip() {
         var peer = Scenario(3, peers: [3, 1, 2], timing: Timing())
         peer.waitForDeadline()
         let asked = peer.now
         peer.now = asked + .milliseconds(50)
         for other in [NodeID(1), 2] {
-            peer.receive(.told(5, isLeaderless: true), from: other, asked: asked)
+            peer.receive(.probeReply(5, isLeaderless: true), from: other, asked: asked)
         }
         let replyTime = peer.now
         #expect(peer.waitForDeadline().observations == [.preVoteStarted(6, .firstStart)])
@@ -127,10 +127,10 @@ struct RestartTests {
         "a restarted peer treats a connection-refused error as a report that the other peer has no leader"
     )
     func refusedConnection() {
-        var peer = asking()
+        var peer = restartedPeer()
         peer.step(.connectionRefused(by: 1))
         #expect(!mayVote(peer))
-        peer.receive(.told(5, isLeaderless: true), from: 2)
+        peer.receive(.probeReply(5, isLeaderless: true), from: 2)
         #expect(mayVote(peer))
     }
 
@@ -138,12 +138,12 @@ struct RestartTests {
         "a restarted peer refuses votes for 300 ms unless all other peers report that they have no leader"
     )
     func somebodyMayLead() {
-        var peer = asking()
-        peer.receive(.told(5, isLeaderless: true), from: 1)
-        peer.receive(.told(5), from: 2)
+        var peer = restartedPeer()
+        peer.receive(.probeReply(5, isLeaderless: true), from: 1)
+        peer.receive(.probeReply(5), from: 2)
         #expect(!mayVote(peer))
         let old = peer.now - .milliseconds(1)
-        peer.receive(.told(5, isLeaderless: true), from: 2, asked: old)
+        peer.receive(.probeReply(5, isLeaderless: true), from: 2, asked: old)
         #expect(!mayVote(peer), "a reply to an earlier request")
         peer.now = Scenario.start + .milliseconds(300)
         #expect(mayVote(peer))
@@ -153,9 +153,9 @@ struct RestartTests {
         "a restarted peer that finds a leader stops searching and refuses to vote for another candidate"
     )
     func leaderHeard() {
-        var peer = asking()
-        peer.receive(.told(5, isLeaderless: true), from: 1)
-        peer.receive(.told(5, isLeader: true), from: 2)
+        var peer = restartedPeer()
+        peer.receive(.probeReply(5, isLeaderless: true), from: 1)
+        peer.receive(.probeReply(5, isLeader: true), from: 2)
         #expect(peer.node.leader == 2)
         #expect(!mayVote(peer))
         let outcome = peer.waitForDeadline()
@@ -170,13 +170,13 @@ struct RestartTests {
             var scenario = scenario
             return scenario.receive(.probe(5), from: 1).messages.last?.message
         }
-        #expect(answer(Scenario()) == .told(5, isLeaderless: true))
-        #expect(answer(.standing()) == .told(5, isLeaderless: true))
-        #expect(answer(.following(2)) == .told(5))
-        #expect(answer(.leading()) == .told(5, isLeader: true))
+        #expect(answer(Scenario()) == .probeReply(5, isLeaderless: true))
+        #expect(answer(.campaigning()) == .probeReply(5, isLeaderless: true))
+        #expect(answer(.following(2)) == .probeReply(5))
+        #expect(answer(.leading()) == .probeReply(5, isLeader: true))
         var silent = Scenario.following(2)
         silent.now = silent.now + .milliseconds(300)
-        #expect(answer(silent) == .told(5, isLeaderless: true))
+        #expect(answer(silent) == .probeReply(5, isLeaderless: true))
     }
 
     @Test(
@@ -193,7 +193,7 @@ struct RestartTests {
                 var peer = Scenario(1, restoring: .remembering(5, vote: vote), timing: Timing())
                 peer.waitForDeadline()
                 for other: NodeID in [0, 2] {
-                    peer.receive(.told(5, isLeaderless: true), from: other)
+                    peer.receive(.probeReply(5, isLeaderless: true), from: other)
                 }
                 peer.waitForDeadline()
                 let outcome = peer.receive(.preVote(6, for: candidate), from: candidate)
@@ -213,7 +213,7 @@ struct RestartTests {
         peer.waitForDeadline()
         let asked = peer.now
         peer.now = asked + .milliseconds(200)
-        peer.receive(.told(5), from: 1, asked: asked)
+        peer.receive(.probeReply(5), from: 1, asked: asked)
         while peer.waitForDeadline().observations.isEmpty {}
         peer.receive(.preVote(6, for: 1), from: 1)
         let yielded = peer.now

@@ -19,7 +19,7 @@ struct RollbackTests {
     @Test(
         "a probe carries the last term in which its receiver replied, unless that reply came from another disk",
         arguments: [(101, 7), (999, nil)] as [(UInt64, Term?)])
-    func tells(disk: UInt64, remembered: Term?) {
+    func probeCarriesRememberedTerm(disk: UInt64, remembered: Term?) {
         var memory = started
         _ = memory.checkForRollback(
             .voted(true, 7), from: 1, disk: disk, 0, to: peer.node, at: peer.now)

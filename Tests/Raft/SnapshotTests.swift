@@ -55,7 +55,7 @@ struct SnapshotTests {
         #expect(follower.node.log == Log(after: snapshot.last))
         #expect(follower.node.snapshot == snapshot)
         #expect(follower.node.commitIndex == 3)
-        #expect(follower.toldMatch == 3)
+        #expect(follower.reportedMatch == 3)
     }
 
     @Test("a follower discards its whole log if the log conflicts with a snapshot from the leader")
@@ -89,7 +89,7 @@ struct SnapshotTests {
         var follower = Scenario.following(1, log: log)
         #expect(follower.receive(piece(0..<400), from: 1).saved == nil)
         #expect(follower.node.log == log)
-        #expect(follower.toldMatch == 3)
+        #expect(follower.reportedMatch == 3)
     }
 
     @Test("the state machine is restored from the snapshot before later entries are applied")
@@ -108,24 +108,25 @@ struct SnapshotTests {
     func sent() {
         var leader = Scenario.leading(log: log)
         for peer: NodeID in [1, 2] {
-            tell(.init(term: 5, isSuccess: true, match: 4), peer, &leader)
+            deliver(.init(term: 5, isSuccess: true, match: 4), peer, &leader)
         }
         leader.step(.proposed(command: [9]))
-        tell(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
+        deliver(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
         leader.now = leader.now + .seconds(1)
-        tell(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
+        deliver(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
         leader.step(.snapshotTaken(snapshot))
         #expect(leader.node.log.base == snapshot.last)
-        #expect(tell(.init(term: 5, isSuccess: false, conflict: 1), 1, &leader) == [0..<462])
+        #expect(deliver(.init(term: 5, isSuccess: false, conflict: 1), 1, &leader) == [0..<462])
         #expect(
-            tell(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
+            deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
                 == [462..<924, 924..<1_000])
         #expect(
-            tell(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
+            deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
                 == [462..<924], "the second piece was lost")
-        #expect(tell(.init(term: 5, isSuccess: false, received: 924), 1, &leader) == [924..<1_000])
-        #expect(tell(.init(term: 5, isSuccess: false, received: 1_000), 1, &leader) == [])
-        #expect(tell(.init(term: 5, isSuccess: true, match: 3), 1, &leader) == [])
+        #expect(
+            deliver(.init(term: 5, isSuccess: false, received: 924), 1, &leader) == [924..<1_000])
+        #expect(deliver(.init(term: 5, isSuccess: false, received: 1_000), 1, &leader) == [])
+        #expect(deliver(.init(term: 5, isSuccess: true, match: 3), 1, &leader) == [])
         #expect(leader.node.matchIndices.first == 3)
     }
 
@@ -134,9 +135,9 @@ struct SnapshotTests {
         var leader = Scenario.leading(log: log)
         leader.step(.proposed(command: [9]))
         leader.now = leader.now + .seconds(1)
-        tell(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
+        deliver(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
         leader.step(.snapshotTaken(snapshot))
-        #expect(tell(.init(term: 5, isSuccess: false, conflict: 1), 1, &leader) == [0..<462])
+        #expect(deliver(.init(term: 5, isSuccess: false, conflict: 1), 1, &leader) == [0..<462])
         return leader
     }
 
@@ -144,7 +145,7 @@ struct SnapshotTests {
     /// answers.
     private func nextSnapshot(of leader: inout Scenario) -> LogIndex? {
         for _ in 0..<10 {
-            tell(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
+            deliver(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
             for case .appendEntries(let request) in leader.waitForDeadline().messages(to: 1) {
                 return request.snapshot.map { _ in request.previous.index }
             }
@@ -161,7 +162,7 @@ struct SnapshotTests {
     func outdated(hasPart: Bool, isContinued: Bool, expected: LogIndex) {
         var leader = sending()
         let present = Event.snapshotTaken(Snapshot(last: .at(5, term: 5), data: snapshot.data))
-        if hasPart { tell(.init(term: 5, isSuccess: false, received: 462), 1, &leader) }
+        if hasPart { deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader) }
         if isContinued { leader.stepWithoutDisk(present) }
         for _ in 0..<5 { _ = nextSnapshot(of: &leader) }
         leader.stepWithoutDisk(present)
@@ -178,13 +179,13 @@ struct SnapshotTests {
         leader.step(.snapshotTaken(Snapshot(last: .at(5, term: 5), data: [1])))
         #expect(leader.node.log.base.index == 5)
         #expect(
-            tell(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
+            deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
                 == [462..<924, 924..<1_000])
     }
 
     /// Delivers a reply to the latest request and returns the pieces that the leader then sends.
     @discardableResult
-    private func tell(
+    private func deliver(
         _ reply: AppendEntries.Reply, _ peer: NodeID, _ leader: inout Scenario
     ) -> [Range<Int>] {
         let asked = leader.now

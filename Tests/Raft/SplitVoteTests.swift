@@ -8,7 +8,7 @@ struct SplitVoteTests {
         "a peer that lost an election yields to another peer's pre-vote request for two round trips",
         arguments: UInt64(1)...10)
     func loserYields(_ seed: UInt64) {
-        var loser = Scenario.standing(timing: Timing(), seed: seed)
+        var loser = Scenario.campaigning(timing: Timing(), seed: seed)
         let asked = loser.now
         loser.now = asked + .milliseconds(80)
         loser.receive(.voted(false, 5), from: 1, asked: asked)
@@ -29,7 +29,7 @@ struct SplitVoteTests {
         var follower = Scenario.following(1)
         follower.now = follower.node.deadline - .milliseconds(5)
         follower.receive(.preVote(6, for: 2), from: 2)
-        #expect(follower.patience == .milliseconds(20))
+        #expect(follower.timeUntilDeadline == .milliseconds(20))
         follower.wait(.milliseconds(19))
         follower.receive(.preVote(6, for: 2), from: 2)
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(6, .timeout)])
@@ -39,7 +39,7 @@ struct SplitVoteTests {
         "the peer with the first election slot abandons its pre-vote only for a candidate with a newer log",
         arguments: [false, true])
     func newerLog(isNewer: Bool) {
-        var first = Scenario.asking(log: Log(terms: [1]))
+        var first = Scenario.requestingPreVotes(log: Log(terms: [1]))
         let last = LogPosition(term: 1, index: isNewer ? 2 : 1)
         first.receive(.preVote(6, for: 2, log: last), from: 2)
         #expect((first.node.role.follower?.preVote == nil) == isNewer)
@@ -48,8 +48,8 @@ struct SplitVoteTests {
     @Test(
         "a candidate with an older log does not shorten a peer's random backoff after a lost election"
     )
-    func pauseStays() {
-        var loser = Scenario.standing(log: Log(terms: [1]), timing: Timing())
+    func backoffStays() {
+        var loser = Scenario.campaigning(log: Log(terms: [1]), timing: Timing())
         let asked = loser.now
         loser.now = asked + .milliseconds(250)
         for peer: NodeID in [1, 2] { loser.receive(.voted(false, 5), from: peer, asked: asked) }
@@ -61,12 +61,12 @@ struct SplitVoteTests {
     @Test(
         "a follower can postpone its election for another candidate again after it hears from a leader"
     )
-    func yieldsAnew() {
+    func yieldsAgain() {
         var follower = Scenario.following(1)
         for _ in 1...2 {
             follower.now = follower.node.deadline - .milliseconds(5)
             follower.receive(.preVote(6, for: 2), from: 2)
-            #expect(follower.patience == .milliseconds(20))
+            #expect(follower.timeUntilDeadline == .milliseconds(20))
             follower.receive(.append(5, by: 1), from: 1)
         }
     }
@@ -80,14 +80,14 @@ struct SplitVoteTests {
         #expect(follower.node.deadline == end)
         follower.now = end - .milliseconds(5)
         follower.receive(.preVote(6, for: 2), from: 2)
-        #expect(follower.patience == .milliseconds(20), "it has not yielded before")
+        #expect(follower.timeUntilDeadline == .milliseconds(20), "it has not yielded before")
     }
 
     @Test(
         "after one peer refuses its vote, a candidate gives silent peers another round trip plus 100 ms"
     )
     func split() {
-        var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
+        var candidate = Scenario.campaigning(peers: [0, 1, 2, 3, 4], timing: Timing())
         let asked = candidate.now
         candidate.now = asked + .milliseconds(8)
         candidate.receive(.voted(true, 5), from: 1, asked: asked)
@@ -101,7 +101,7 @@ struct SplitVoteTests {
 
     @Test("each lost election doubles the time that a candidate waits for silent peers")
     func splitAgain() {
-        var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
+        var candidate = Scenario.campaigning(peers: [0, 1, 2, 3, 4], timing: Timing())
         candidate.receive(.voted(false, 5), from: 2)
         candidate.wait(.milliseconds(100))
         candidate.campaignAgain(with: [1, 2])
@@ -114,7 +114,7 @@ struct SplitVoteTests {
 
     @Test("if no peer refuses, a candidate keeps waiting for peers that might be saving a vote")
     func silent() {
-        var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
+        var candidate = Scenario.campaigning(peers: [0, 1, 2, 3, 4], timing: Timing())
         candidate.receive(.voted(true, 5), from: 1)
         candidate.wait(.milliseconds(4_999))
         #expect(candidate.node.state == .candidate)

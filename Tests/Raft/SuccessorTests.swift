@@ -122,7 +122,7 @@ struct SuccessorTests {
     mutating func cannotWait() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 8, saving: [])
-        leader.fail(Fitness.Failure(.network))
+        leader.setFailure(Fitness.Failure(.network))
         #expect(preferred == 1)
     }
 

@@ -75,7 +75,7 @@ struct SuspicionTests {
                 leader, id, peers: peers, timing: Timing(), seed: id.number)
             follower.suspect(leader, .deposed)
             let earliest = Duration.microseconds(10_000 * rank + 1_250)
-            #expect(earliest...earliest + .microseconds(1_250) ~= follower.patience)
+            #expect(earliest...earliest + .microseconds(1_250) ~= follower.timeUntilDeadline)
         }
     }
 
@@ -87,7 +87,7 @@ struct SuspicionTests {
         follower.now = lastContact + .milliseconds(299)
         follower.step(.connectionRefused(by: 1))
         #expect(follower.node.deadline <= lastContact + .milliseconds(600))
-        #expect(follower.patience <= .milliseconds(32))
+        #expect(follower.timeUntilDeadline <= .milliseconds(32))
     }
 
     @Test("a candidate does not wait for the suspected leader's vote")
@@ -119,7 +119,7 @@ extension Scenario {
         case .refused:
             step(.connectionRefused(by: leader))
             wait(.milliseconds(1))
-        case .deposed: receive(.told(node.durable.term), from: leader)
+        case .deposed: receive(.probeReply(node.durable.term), from: leader)
         case .silent: for _ in 0..<5 { waitForDeadline() }
         case .firstStart, .timeout, .leadershipTransfer:
             preconditionFailure("no cause of a suspicion")

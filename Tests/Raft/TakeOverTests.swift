@@ -19,7 +19,7 @@ struct TakeOverTests {
 
     @Test(
         "a TimeoutNow sent on behalf of a dead leader starts an election with the cause `refused`")
-    func lastOrder() {
+    func deadLeader() {
         var target = Scenario.following(1)
         let request = TimeoutNow(term: 5, leader: 1, lease: nil, isLeaderDead: true)
         let outcome = target.receive(.timeoutNow(request), from: 1)
@@ -75,7 +75,7 @@ struct TakeOverTests {
         #expect(target.step(.connectionRefused(by: 2)) == .nothing)
         let outcome = target.step(.connectionRefused(by: 1))
         #expect(outcome.observations == [.electionLost(6)])
-        #expect(target.patience <= .milliseconds(40), "the next election is near")
+        #expect(target.timeUntilDeadline <= .milliseconds(40), "the next election is near")
     }
 
     @Test(

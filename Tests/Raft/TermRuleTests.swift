@@ -90,14 +90,14 @@ struct TermRuleTests {
             let sent = outcome.messages.brief
             let letter = scenario.node.state.rawValue.prefix(1).uppercased()
             #expect("\(letter)\(scenario.node.durable.term):\(sent)" == expected)
-            expectAnswers(outcome, scenario)
+            expectValidReplies(outcome, scenario)
         }
     }
 
     /// Expects every reply to go to the requester, with the request's sequence number.
     ///
     /// The reply "contains currentTerm" as of *after* the message was handled.
-    private func expectAnswers(_ outcome: Outcome, _ scenario: Scenario) {
+    private func expectValidReplies(_ outcome: Outcome, _ scenario: Scenario) {
         for answer in outcome.messages where answer.message.isReply {
             #expect(answer.to == 2)
             #expect(answer.sequence == scenario.node.sequence(at: scenario.now))
@@ -110,7 +110,8 @@ struct TermRuleTests {
         unansweredLeader.wait(.milliseconds(300))
         return [
             .following(2, peers[0], peers: peers), .waiting(peers[0], peers: peers),
-            .standing(peers[0], peers: peers), .leading(peers[0], peers: peers), unansweredLeader,
+            .campaigning(peers[0], peers: peers), .leading(peers[0], peers: peers),
+            unansweredLeader,
         ]
     }
 }
@@ -125,7 +126,8 @@ extension Message {
             "refused": .voted(false, term), "preGranted": .preVoted(true, term),
             "preRefused": .preVoted(false, term), "append": .append(term, by: 2),
             "appended": .appended(true, term), "failed": .appended(false, term),
-            "probe": .probe(term), "told": .told(term), "timeoutNow": .timeoutNow(term, from: 2),
+            "probe": .probe(term), "told": .probeReply(term),
+            "timeoutNow": .timeoutNow(term, from: 2),
             "obeyed": .timeoutNowReply(term),
         ]
         return all[name]

@@ -2,7 +2,7 @@ import Raft
 import Testing
 
 /// A random number generator that returns predefined numbers.
-struct Script: RandomNumberGenerator {
+struct ScriptedGenerator: RandomNumberGenerator {
     var numbers: [UInt64]
 
     mutating func next() -> UInt64 { numbers.removeFirst() }
@@ -19,7 +19,7 @@ struct TimeoutTests {
         for _ in 0..<10_000 {
             follower.now = follower.now + .milliseconds(100)
             follower.receive(.append(5, by: 1), from: 1)
-            let duration = Int(follower.patience.microseconds) - 300_000
+            let duration = Int(follower.timeUntilDeadline.microseconds) - 300_000
             #expect(0...300_000 ~= duration)
             counts[min(duration / 15_000, 19)] += 1
         }
@@ -33,13 +33,13 @@ struct TimeoutTests {
     }
 
     @Test("pitfall 14: a follower draws a new election timeout at each heartbeat")
-    func anew() {
+    func redrawnAtHeartbeat() {
         var follower = Scenario.following(1)
         var seen: Set<Duration> = []
         for _ in 0..<100 {
             follower.now = follower.now + .milliseconds(100)
             follower.receive(.append(5, by: 1), from: 1)
-            seen.insert(follower.patience)
+            seen.insert(follower.timeUntilDeadline)
         }
         #expect(seen.count > 95)
     }
@@ -57,8 +57,10 @@ struct TimeoutTests {
     @Test(
         "pitfall 14: two peers that draw the same first election timeout can draw different second timeouts"
     )
-    func part() {
-        var scripts = [Script(numbers: [7, 1, 2]), Script(numbers: [7, 3, 4])]
+    func diverge() {
+        var scripts = [
+            ScriptedGenerator(numbers: [7, 1, 2]), ScriptedGenerator(numbers: [7, 3, 4]),
+        ]
         var nodes = scripts.indices.map { index in
             RaftNode(
                 NodeID(UInt64(index)), in: Membership([0, 1, 2]), timing: .withoutProbes,

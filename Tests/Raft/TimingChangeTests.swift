@@ -9,7 +9,7 @@ struct TimingChangeTests {
     func shorterTimeout() {
         var peer = Scenario()
         var saved = SavedPromiseDuration(.seconds(2))
-        peer.keepEarlierPromises(of: .seconds(2))
+        peer.restoreEarlierPromise(savedTimeout: .seconds(2))
         peer.wait(.milliseconds(1_999))
         let refusal = peer.receive(.vote(6, for: 1), from: 1).observations.last
         #expect(refusal == .voteRefused(1, 6, .leaderIsAlive(nil)))
@@ -31,21 +31,21 @@ struct TimingChangeTests {
     }
 
     @Test("a peer with no saved election timeout abstains until all other peers have replied")
-    func assumedSpan() {
+    func assumedTimeout() {
         var peer = Scenario()
-        peer.keepEarlierPromises(of: nil)
-        peer.receive(.told(5), from: 1)
+        peer.restoreEarlierPromise(savedTimeout: nil)
+        peer.receive(.probeReply(5), from: 1)
         #expect(peer.node.abstention == .earlierPromise)
-        peer.receive(.told(5), from: 2)
+        peer.receive(.probeReply(5), from: 2)
         #expect(peer.node.abstention == nil)
     }
 
     @Test(
         "a peer that is waiting out a longer saved timeout ignores probes, and a heartbeat does not end the wait"
     )
-    func savedSpan() {
+    func savedTimeout() {
         var peer = Scenario()
-        peer.keepEarlierPromises(of: .seconds(2))
+        peer.restoreEarlierPromise(savedTimeout: .seconds(2))
         #expect(peer.receive(.probe(5), from: 2) == .nothing)
         peer.receive(.append(5, by: 1), from: 1)
         #expect(peer.node.abstention == .earlierPromise)

@@ -67,7 +67,7 @@ struct UpToDateTests {
 
     @Test("a vote request carries the index and term of the candidate's last entry")
     func candidateTells() {
-        var candidate = Scenario.asking(0, log: Log(terms: [1, 1, 3]))
+        var candidate = Scenario.requestingPreVotes(0, log: Log(terms: [1, 1, 3]))
         let outcome = candidate.receive(.preVoted(true, 4), from: 1)
         let request = Message.vote(5, for: 0, log: .at(3, term: 3))
         #expect(outcome.messages == candidate.requests(request, to: [1, 2]))

@@ -43,7 +43,7 @@ struct VoteResultTests {
 
     private func outcome(_ peers: [NodeID], _ answers: [Bool]) -> State {
         let candidate = peers[peers.count / 2]
-        var node = Scenario.standing(candidate, peers: peers)
+        var node = Scenario.campaigning(candidate, peers: peers)
         for (peer, answer) in zip(node.node.others, answers) {
             node.receive(.voted(answer, 5), from: peer)
         }
@@ -52,7 +52,7 @@ struct VoteResultTests {
 
     @Test("hearing from a leader resets a peer's backoff from failed elections")
     func forgotten() {
-        var node = Scenario.standing()
+        var node = Scenario.campaigning()
         for _ in 0..<6 {
             let term = node.node.durable.term
             for peer: NodeID in [1, 2] { node.receive(.voted(false, term), from: peer) }
@@ -63,7 +63,7 @@ struct VoteResultTests {
         node.receive(.append(last, by: 1), from: 1)
         node.campaignAgain()
         for peer: NodeID in [1, 2] { node.receive(.voted(false, last.next), from: peer) }
-        #expect(node.patience <= .milliseconds(40))
+        #expect(node.timeUntilDeadline <= .milliseconds(40))
     }
 
     @Test(
@@ -85,12 +85,12 @@ struct VoteResultTests {
 
     @Test("a candidate that can no longer win gives up at once, and tries again after a backoff")
     func lost() {
-        var node = Scenario.standing()
+        var node = Scenario.campaigning()
         #expect(node.receive(.voted(false, 5), from: 1) == .nothing)
         let outcome = node.receive(.voted(false, 5), from: 2)
         #expect(outcome == Outcome(observations: [.electionLost(5)]))
         #expect(node.node.state == .follower)
-        #expect(Duration.milliseconds(10) ... .milliseconds(40) ~= node.patience)
+        #expect(Duration.milliseconds(10) ... .milliseconds(40) ~= node.timeUntilDeadline)
         #expect(node.receive(.voted(true, 5), from: 1) == .nothing, "a late grant elects nobody")
         #expect(node.waitForDeadline().observations == [.preVoteStarted(6, .timeout)])
     }
@@ -111,13 +111,13 @@ struct VoteResultTests {
 
     @Test("the backoff grows with each failed election, up to the maximum timeout")
     func backOff() {
-        var node = Scenario.standing()
+        var node = Scenario.campaigning()
         for failures in 0..<12 {
             for peer in node.node.others {
                 node.receive(.voted(false, node.node.durable.term), from: peer)
             }
             let longest = min(Duration.milliseconds(40 << min(failures, 8)), .milliseconds(600))
-            #expect(Duration.milliseconds(10)...longest ~= node.patience)
+            #expect(Duration.milliseconds(10)...longest ~= node.timeUntilDeadline)
             node.campaignAgain()
         }
     }
@@ -126,7 +126,7 @@ struct VoteResultTests {
         "a granted vote overrides the same peer's earlier refusal, but a refusal never overrides a grant"
     )
     func changes() {
-        var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
+        var node = Scenario.campaigning(peers: [0, 1, 2, 3, 4])
         node.receive(.voted(false, 5), from: 1)
         node.receive(.voted(true, 5), from: 1)
         node.receive(.voted(false, 5), from: 1)

@@ -7,11 +7,11 @@ struct VoteTests {
     /// Lists of a voter and two candidates.
     ///
     /// Each of the three roles is played by peer 0 once.
-    static let casts: [[NodeID]] = [[0, 1, 2], [1, 0, 2], [2, 1, 0]]
+    static let peerLists: [[NodeID]] = [[0, 1, 2], [1, 0, 2], [2, 1, 0]]
 
     @Test(
         "a peer that has not voted in the current term grants its vote and saves it",
-        arguments: casts)
+        arguments: peerLists)
     func grants(_ peers: [NodeID]) {
         var voter = Scenario.waiting(peers[0])
         let outcome = voter.receive(.vote(5, for: peers[1]), from: peers[1])
@@ -20,7 +20,8 @@ struct VoteTests {
         #expect(outcome.saved == DurableChange(state: .remembering(5, vote: peers[1]), log: nil))
     }
 
-    @Test("\"each server will vote for at most one candidate in a given term\"", arguments: casts)
+    @Test(
+        "\"each server will vote for at most one candidate in a given term\"", arguments: peerLists)
     func oneVoteATerm(_ peers: [NodeID]) {
         var voter = Scenario.waiting(peers[0])
         voter.receive(.vote(5, for: peers[1]), from: peers[1])
@@ -32,7 +33,7 @@ struct VoteTests {
 
     @Test(
         "pitfall 7: a voter grants the same candidate's repeated request without writing to its disk again",
-        arguments: casts)
+        arguments: peerLists)
     func repeated(_ peers: [NodeID]) {
         var voter = Scenario.waiting(peers[0])
         voter.receive(.vote(6, for: peers[1]), from: peers[1])
@@ -47,7 +48,8 @@ struct VoteTests {
     }
 
     @Test(
-        "pitfall 1: a heartbeat in the same term does not clear a follower's vote", arguments: casts
+        "pitfall 1: a heartbeat in the same term does not clear a follower's vote",
+        arguments: peerLists
     )
     func heartbeatKeepsVote(_ peers: [NodeID]) {
         var voter = Scenario.waiting(peers[0])
@@ -63,9 +65,9 @@ struct VoteTests {
 
     @Test(
         "pitfall 1: a candidate that yields to the leader of its term keeps its own vote",
-        arguments: casts)
+        arguments: peerLists)
     func candidateKeepsVote(_ peers: [NodeID]) {
-        var voter = Scenario.standing(peers[0])
+        var voter = Scenario.campaigning(peers[0])
         voter.receive(.append(5, by: peers[1]), from: peers[1])
         #expect(voter.node.state == .follower)
         voter.now = voter.now + .milliseconds(300)
@@ -76,7 +78,7 @@ struct VoteTests {
 
     @Test(
         "a voter follows \"reply false if term < currentTerm\", and includes its current term in the reply",
-        arguments: casts)
+        arguments: peerLists)
     func lowerTerm(_ peers: [NodeID]) {
         var voter = Scenario.waiting(peers[0])
         let outcome = voter.receive(.vote(4, for: peers[1]), from: peers[1])
@@ -87,7 +89,7 @@ struct VoteTests {
 
     @Test(
         "a peer may vote again in a later term, and saves the new term and vote in one write",
-        arguments: casts)
+        arguments: peerLists)
     func laterTerm(_ peers: [NodeID]) {
         var voter = Scenario.waiting(peers[0], vote: peers[1])
         let outcome = voter.receive(.vote(9, for: peers[2]), from: peers[2])
@@ -98,7 +100,8 @@ struct VoteTests {
     }
 
     @Test(
-        "a voter adopts a candidate's higher term even when it refuses the vote", arguments: casts)
+        "a voter adopts a candidate's higher term even when it refuses the vote",
+        arguments: peerLists)
     func laterTermRefused(_ peers: [NodeID]) {
         var voter = Scenario.waiting(peers[0], vote: peers[1], log: Log(terms: [1, 5]))
         let outcome = voter.receive(
@@ -113,7 +116,7 @@ struct VoteTests {
     }
 
     @Test("a peer ignores messages from itself, from unknown peers, or sent in another peer's name")
-    func strangers() {
+    func invalidSenders() {
         for (message, sender) in [
             (Message.vote(9, for: 1), NodeID(2)), (.preVote(9, for: 1), 2),
             (.append(9, by: 1), 2), (.timeoutNow(9, from: 1), 2), (.vote(9, for: 7), 7),

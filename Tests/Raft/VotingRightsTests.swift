@@ -9,10 +9,10 @@ struct VotingRightsTests {
     )
     func asks() {
         var peer = Scenario(restoring: .empty)
-        #expect(peer.patience == .zero)
+        #expect(peer.timeUntilDeadline == .zero)
         let first = peer.step(.clockAdvanced)
         #expect(first == Outcome(messages: peer.requests(.probe(0), to: [1, 2])))
-        peer.receive(.told(0), from: 1)
+        peer.receive(.probeReply(0), from: 1)
         for backoff in [25, 50, 100] {
             let before = peer.now
             let outcome = peer.waitForDeadline()
@@ -24,7 +24,7 @@ struct VotingRightsTests {
     @Test(
         "a peer with an empty disk probes a peer back only once, and only if its earlier probe may have been lost"
     )
-    func asksBack() {
+    func probesInReturn() {
         var peer = Scenario(restoring: .empty)
         peer.step(.clockAdvanced)
         func isAskedBack(_ other: NodeID) -> Bool {
@@ -67,12 +67,12 @@ struct VotingRightsTests {
             var peer = Scenario.recovering(peers[id], peers: peers)
             for other in peer.node.others.prefix(needed - 1) {
                 for _ in 1...3 {
-                    let outcome = peer.receive(.told(0, isEmpty: true), from: other)
+                    let outcome = peer.receive(.probeReply(0, isEmpty: true), from: other)
                     #expect(outcome == .nothing, "each is counted once")
                 }
             }
             let last = peer.node.others[needed - 1]
-            let outcome = peer.receive(.told(0, isEmpty: true), from: last)
+            let outcome = peer.receive(.probeReply(0, isEmpty: true), from: last)
             #expect(outcome.observations == [.bootstrapped])
             #expect(outcome.saved == nil, "it is empty until it enters a term")
         }
@@ -81,7 +81,7 @@ struct VotingRightsTests {
     @Test("a bootstrapping peer keeps probing a missing peer before it campaigns")
     func missingPeer() {
         var peer = Scenario.recovering()
-        peer.receive(.told(0, isEmpty: true), from: 2)
+        peer.receive(.probeReply(0, isEmpty: true), from: 2)
         let start = peer.now
         var asked = 0
         while true {
@@ -97,18 +97,19 @@ struct VotingRightsTests {
     @Test("a peer stops bootstrapping once another peer reports saved state")
     func lateVeto() {
         var peer = Scenario.recovering()
-        peer.receive(.told(0, isEmpty: true), from: 2)
+        peer.receive(.probeReply(0, isEmpty: true), from: 2)
         #expect(
-            peer.receive(.told(4), from: 1).observations.first == .votingRightsRecovered(above: 4))
+            peer.receive(.probeReply(4), from: 1).observations.first
+                == .votingRightsRecovered(above: 4))
         #expect(peer.node.durable.votingRights == VotingRights(floor: 4, log: .zero))
     }
 
     @Test("a peer that stops bootstrapping cancels its pre-vote")
     func lateVetoOfPreVote() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
-        for other: NodeID in [1, 2] { peer.receive(.told(0, isEmpty: true), from: other) }
+        for other: NodeID in [1, 2] { peer.receive(.probeReply(0, isEmpty: true), from: other) }
         while peer.waitForDeadline().observations != [.preVoteStarted(1, .firstStart)] {}
-        peer.receive(.told(0), from: 3)
+        peer.receive(.probeReply(0), from: 3)
         for other: NodeID in [1, 2] { peer.receive(.preVoted(true, 0), from: other) }
         #expect(peer.node.durable.vote == nil)
         #expect(peer.node.state == .follower)
@@ -122,7 +123,7 @@ struct VotingRightsTests {
         let heartbeat = peer.receive(.append(4, by: 1), from: 1)
         #expect(heartbeat.messages.isEmpty)
         #expect(peer.node.leader == 1)
-        for other in peer.node.others { peer.receive(.told(4), from: other) }
+        for other in peer.node.others { peer.receive(.probeReply(4), from: other) }
         #expect(peer.receive(.append(4, by: 1), from: 1).messages.count == 1)
     }
 
@@ -131,10 +132,10 @@ struct VotingRightsTests {
     )
     func followsAtOnce() {
         var peer = Scenario.recovering()
-        let outcome = peer.receive(.told(4, isLeader: true), from: 1)
+        let outcome = peer.receive(.probeReply(4, isLeader: true), from: 1)
         #expect(outcome.observations.last == .following(1, 4, nil))
         #expect(peer.node.leader == 1)
-        peer.receive(.told(3, isLeader: true), from: 2)
+        peer.receive(.probeReply(3, isLeader: true), from: 2)
         #expect(peer.node.leader == 1, "the other one led an earlier term")
     }
 
@@ -144,11 +145,11 @@ struct VotingRightsTests {
     func veto() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         let others = peer.node.others
-        peer.receive(.told(3), from: others[0])
+        peer.receive(.probeReply(3), from: others[0])
         for other in others[1...2] {
-            #expect(peer.receive(.told(0, isEmpty: true), from: other) == .nothing)
+            #expect(peer.receive(.probeReply(0, isEmpty: true), from: other) == .nothing)
         }
-        let last = peer.receive(.told(0, isEmpty: true), from: others[3])
+        let last = peer.receive(.probeReply(0, isEmpty: true), from: others[3])
         #expect(last.observations == [.votingRightsRecovered(above: 3)])
     }
 
@@ -157,21 +158,24 @@ struct VotingRightsTests {
     )
     func bootstrappingIsEmpty() {
         var peer = Scenario.recovering()
-        for other in peer.node.others { peer.receive(.told(0, isEmpty: true), from: other) }
+        for other in peer.node.others { peer.receive(.probeReply(0, isEmpty: true), from: other) }
         let asked = peer.receive(.probe(0), from: 2)
-        #expect(asked.messages == peer.reply(.told(0, isEmpty: true, isLeaderless: true), to: 2))
+        #expect(
+            asked.messages == peer.reply(.probeReply(0, isEmpty: true, isLeaderless: true), to: 2))
         let vote = peer.receive(.vote(1, for: 2), from: 2)
         #expect(vote.saved?.state?.votingRights == .unlimited)
         #expect(vote.saved?.state?.term == 1)
     }
 
     @Test("bootstrapping peers campaign in id order without waiting for a timeout")
-    func bootstrappingStand() {
+    func bootstrappingOrder() {
         for (id, rank) in [(NodeID(0), 0), (1, 1), (2, 2)] {
             var peer = Scenario.recovering(id)
-            for other in peer.node.others { peer.receive(.told(0, isEmpty: true), from: other) }
+            for other in peer.node.others {
+                peer.receive(.probeReply(0, isEmpty: true), from: other)
+            }
             let earliest = Duration.microseconds(10_000 * rank + 1_250)
-            #expect(earliest...earliest + .microseconds(1_250) ~= peer.patience)
+            #expect(earliest...earliest + .microseconds(1_250) ~= peer.timeUntilDeadline)
             let outcome = peer.waitForDeadline()
             #expect(outcome.observations == [.preVoteStarted(1, .firstStart)])
         }
@@ -182,10 +186,10 @@ struct VotingRightsTests {
     )
     func wiped() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
-        peer.receive(.told(0, isEmpty: true), from: 1)
-        peer.receive(.told(7, log: .at(3, term: 4)), from: 2)
-        #expect(peer.receive(.told(6, log: .at(2, term: 6)), from: 3).observations == [])
-        let outcome = peer.receive(.told(7, log: .zero), from: 4)
+        peer.receive(.probeReply(0, isEmpty: true), from: 1)
+        peer.receive(.probeReply(7, log: .at(3, term: 4)), from: 2)
+        #expect(peer.receive(.probeReply(6, log: .at(2, term: 6)), from: 3).observations == [])
+        let outcome = peer.receive(.probeReply(7, log: .zero), from: 4)
         let votingRights = VotingRights(floor: 7, log: .at(2, term: 6))
         #expect(outcome.observations == [.votingRightsRecovered(above: 7)])
         #expect(
@@ -216,7 +220,7 @@ struct VotingRightsTests {
     @Test(
         "a wiped peer does not campaign until its log is as up to date as it requires of other candidates"
     )
-    func standsWithLogOnly() {
+    func campaignsOnlyWhenCaughtUp() {
         let votingRights = VotingRights(floor: 7, log: .at(1, term: 6))
         let state = DurableState(term: 7, vote: nil, votingRights: votingRights)
         var behind = Scenario(restoring: state)
@@ -230,7 +234,7 @@ struct VotingRightsTests {
         var peer = Scenario.recovering()
         for other in peer.node.others {
             let asked = Scenario.start - .microseconds(1)
-            let answer = Message.told(0, isEmpty: true)
+            let answer = Message.probeReply(0, isEmpty: true)
             #expect(peer.receive(answer, from: other, asked: asked) == .nothing)
         }
     }
@@ -239,8 +243,8 @@ struct VotingRightsTests {
     func noBootstrap() {
         var peer = Scenario.recovering()
         peer.receive(.append(3, by: 1), from: 1)
-        #expect(peer.receive(.told(0, isEmpty: true), from: 2) == .nothing)
-        let outcome = peer.receive(.told(3, isLeader: true), from: 1)
+        #expect(peer.receive(.probeReply(0, isEmpty: true), from: 2) == .nothing)
+        let outcome = peer.receive(.probeReply(3, isLeader: true), from: 1)
         #expect(outcome.observations == [.votingRightsRecovered(above: 3)])
     }
 

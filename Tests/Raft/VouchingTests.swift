@@ -11,7 +11,7 @@ struct VouchingTests {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         let started = peer.now
         var reports: [Observation] = []
-        for other: NodeID in [1, 3] { peer.receive(.told(3), from: other) }
+        for other: NodeID in [1, 3] { peer.receive(.probeReply(3), from: other) }
         #expect(peer.node.awaitedPeers == [2, 4])
         while reports.isEmpty { reports += peer.waitForDeadline().observations }
         #expect(reports == [.votingRightsAwaited([2, 4])])
@@ -19,10 +19,10 @@ struct VouchingTests {
         #expect(Duration.milliseconds(300) ... .milliseconds(1_200) ~= peer.now - started)
         while peer.now < started + .seconds(3) { reports += peer.waitForDeadline().observations }
         #expect(reports.count == 1)
-        peer.receive(.told(3), from: 4)
+        peer.receive(.probeReply(3), from: 4)
         while peer.now < started + .seconds(4) { reports += peer.waitForDeadline().observations }
         #expect(reports.last == .votingRightsAwaited([2]))
-        peer.receive(.told(3), from: 2)
+        peer.receive(.probeReply(3), from: 2)
         #expect(peer.node.awaitedPeers.isEmpty)
     }
 
@@ -81,7 +81,7 @@ struct VouchingTests {
     func lateVeto() {
         var peer = Scenario.recovering()
         #expect(peer.step(.firstRunVouched).saved == nil)
-        peer.receive(.told(4), from: 1)
+        peer.receive(.probeReply(4), from: 1)
         #expect(peer.node.durable == .remembering(4))
     }
 

@@ -53,7 +53,7 @@ struct WillingnessTests {
     @Test(
         "a drained follower neither requests pre-votes nor starts an election when its leader falls silent"
     )
-    func neverStands() {
+    func neverCampaigns() {
         var node = Scenario.following(1, timing: Timing())
         node.step(.willingness(false))
         let end = node.now + .seconds(10)
@@ -73,7 +73,7 @@ struct WillingnessTests {
     }
 
     @Test("a drained peer declines a hand-over at once")
-    func refusesOrders() {
+    func declinesTimeoutNow() {
         var node = Scenario.following(1)
         node.step(.willingness(false))
         let outcome = node.receive(.timeoutNow(5, from: 1), from: 1)
@@ -85,11 +85,11 @@ struct WillingnessTests {
         arguments: [true, false])
     func takenBack(_ isDrained: Bool) {
         let event = isDrained ? Event.willingness(false) : .electionCooldown(for: .seconds(5))
-        var asking = Scenario.asking()
+        var asking = Scenario.requestingPreVotes()
         #expect(asking.step(event) == .nothing)
         asking.receive(.preVoted(true, 4), from: 1)
         #expect(asking.node.state == .follower)
-        var candidate = Scenario.standing()
+        var candidate = Scenario.campaigning()
         #expect(candidate.step(event).observations == [.electionLost(5)])
         candidate.receive(.voted(true, 5), from: 1)
         #expect(candidate.node.state == .follower)

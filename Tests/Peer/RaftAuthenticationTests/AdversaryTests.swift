@@ -33,10 +33,10 @@ struct AdversaryTests {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: 2)
             for _ in 0..<60 { world.step() }
-            #expect(world.recoveryCarries(from: 1, to: 2) <= 3, "seed \(seed)")
-            #expect(world.recoveryCarries(from: 2, to: 1) <= 3, "seed \(seed)")
-            #expect(world.recoveryCarries(from: 1, to: 2) == 1, "seed \(seed)")
-            #expect(world.recoveryCarries(from: 2, to: 1) == 1, "seed \(seed)")
+            #expect(world.deliveriesUntilAccepted(from: 1, to: 2) <= 3, "seed \(seed)")
+            #expect(world.deliveriesUntilAccepted(from: 2, to: 1) <= 3, "seed \(seed)")
+            #expect(world.deliveriesUntilAccepted(from: 1, to: 2) == 1, "seed \(seed)")
+            #expect(world.deliveriesUntilAccepted(from: 2, to: 1) == 1, "seed \(seed)")
         }
     }
 
@@ -50,7 +50,7 @@ struct AdversaryTests {
             }
             world.restart(1)
             world.flood()
-            #expect(world.recoveryCarries(from: 1, to: 2, after: 0) == 3, "seed \(seed)")
+            #expect(world.deliveriesUntilAccepted(from: 1, to: 2, after: 0) == 3, "seed \(seed)")
             #expect(world.violations == [], "seed \(seed)")
         }
     }
@@ -63,13 +63,14 @@ struct AdversaryTests {
             var world = AdversaryWorld(seed: seed, peers: 2)
             for _ in 0..<60 { world.step() }
             for (one, other) in [(1, 2), (2, 1), (1, 2), (2, 1)] as [(UInt64, UInt64)] {
-                _ = world.recoveryCarries(from: one, to: other)
+                _ = world.deliveriesUntilAccepted(from: one, to: other)
             }
             for round in 0..<20 {
                 for _ in 0..<4 { world.attack() }
                 let sender: UInt64 = round % 2 == 0 ? 1 : 2
                 let receiver: UInt64 = round % 2 == 0 ? 2 : 1
-                #expect(world.recoveryCarries(from: sender, to: receiver) == 1, "seed \(seed)")
+                #expect(
+                    world.deliveriesUntilAccepted(from: sender, to: receiver) == 1, "seed \(seed)")
             }
             #expect(world.violations == [], "seed \(seed)")
         }

@@ -12,7 +12,7 @@ struct ChallengeTests {
         var two = Peer(2)
         let opening = one.sign(1, to: two)
         one = Peer(1, incarnation: 1)
-        meet(&one, &two)
+        establishSession(&one, &two)
         for round in 0..<20 {
             let outcome = two.receive(opening, from: one, at: round)
             #expect(outcome.result == (round == 0 ? .challenged : .dropped(.replayed)))
@@ -50,7 +50,7 @@ struct ChallengeTests {
         let opening = one.sign(1, to: two)
         let held = two.receive(opening, from: one).reply
         two = Peer(2, incarnation: 1)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let late = ReceiveOutcome(.dropped(.replayed), isExpectedReplay: true)
         #expect(one.receive(held, from: two) == late)
         #expect(exchange(one.sign(2, to: two), from: &one, to: &two).deliveries == 1)
@@ -83,7 +83,7 @@ struct ChallengeTests {
     @Test("each session is challenged at most once every 50 ms")
     func limit() {
         var two = Peer(2)
-        let openings = (1...4).map { opening(ofIncarnation: $0, to: two) }
+        let openings = (1...4).map { firstDatagram(ofIncarnation: $0, to: two) }
         func count(_ bytes: [UInt8], _ time: Int) -> Int {
             two.receive(bytes, from: 1, at: time).replies.count
         }
@@ -98,7 +98,7 @@ struct ChallengeTests {
     func flood() {
         var one = Peer(1)
         var two = Peer(2)
-        let old = (1...40).map { opening(ofIncarnation: $0, to: two) }
+        let old = (1...40).map { firstDatagram(ofIncarnation: $0, to: two) }
         for time in 0..<200 {
             _ = two.receive(old[time % old.count], from: one, at: time)
             guard time % 50 == 49 else { continue }
@@ -109,7 +109,7 @@ struct ChallengeTests {
     }
 
     /// Returns the first datagram that peer 1 sends in the given run of its process.
-    private func opening(ofIncarnation incarnation: UInt64, to two: Peer) -> [UInt8] {
+    private func firstDatagram(ofIncarnation incarnation: UInt64, to two: Peer) -> [UInt8] {
         var one = Peer(1, incarnation: incarnation)
         return one.sign(1, to: two)
     }

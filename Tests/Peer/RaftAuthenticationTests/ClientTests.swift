@@ -11,13 +11,13 @@ struct ClientTests {
     }
 
     /// Returns the sender of a query that has a valid signature, and throws for any other query.
-    private func asker(_ result: QueryAuthenticationResult) throws -> QuerySender {
+    private func querySender(_ result: QueryAuthenticationResult) throws -> QuerySender {
         switch result {
         case .signed(let sender), .fresh(let sender): sender
-        case .unsigned, .dropped: throw Missing()
+        case .unsigned, .dropped: throw MissingSender()
         }
     }
-    private struct Missing: Error {}
+    private struct MissingSender: Error {}
 
     @Test(
         "a query that responds to a challenge counts as fresh the first time it arrives, but not when replayed"
@@ -25,20 +25,20 @@ struct ClientTests {
     func challenged() throws {
         var client = client()
         var peer = Peer(2)
-        let first = client.sign(question(1))
+        let first = client.sign(paddedQuery(1))
         #expect(first.count == 512)
         let result = peer.receive(query: first)
-        let stale = try asker(result)
+        let stale = try querySender(result)
         #expect(result == .signed(stale))
         let reply = peer.challenge(stale)
         let challenge = try #require(reply)
         #expect(challenge.count <= first.count)
         #expect(client.receive(challenge) == .challenged)
-        let second = client.sign(question(2))
+        let second = client.sign(paddedQuery(2))
         let fresh = peer.receive(query: second)
-        #expect(fresh == .fresh(try asker(fresh)))
+        #expect(fresh == .fresh(try querySender(fresh)))
         let again = peer.receive(query: second)
-        #expect(again == .signed(try asker(again)))
+        #expect(again == .signed(try querySender(again)))
     }
 
     @Test(
@@ -47,31 +47,35 @@ struct ClientTests {
     func session() throws {
         var client = client()
         var peer = Peer(2)
-        let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
+        let challenge = peer.challenge(
+            try querySender(peer.receive(query: client.sign(paddedQuery(1)))))
         #expect(client.receive(try #require(challenge)) == .challenged)
-        let queries = (0..<100).map { client.sign(question($0)) }
+        let queries = (0..<100).map { client.sign(paddedQuery($0)) }
         for query in queries.reversed() {
             let result = peer.receive(query: query)
-            #expect(result == .fresh(try asker(result)))
+            #expect(result == .fresh(try querySender(result)))
             let again = peer.receive(query: query)
-            #expect(again == .signed(try asker(again)))
+            #expect(again == .signed(try querySender(again)))
         }
         for (time, isFresh) in [(9_999, true), (19_998, true), (29_998, false)] {
-            let result = peer.receive(query: client.sign(question(2)), at: time)
-            #expect(result == (isFresh ? .fresh(try asker(result)) : .signed(try asker(result))))
+            let result = peer.receive(query: client.sign(paddedQuery(2)), at: time)
+            #expect(
+                result
+                    == (isFresh
+                        ? .fresh(try querySender(result)) : .signed(try querySender(result))))
         }
     }
 
     @Test(
         "a client accepts a reply only if the peer signed it for one of the client's last 256 queries"
     )
-    func answers() throws {
+    func replies() throws {
         var client = client()
         var peer = Peer(2)
-        let first = try asker(peer.receive(query: client.sign(question(1))))
-        let second = try asker(peer.receive(query: client.sign(question(2))))
+        let first = try querySender(peer.receive(query: client.sign(paddedQuery(1))))
+        let second = try querySender(peer.receive(query: client.sign(paddedQuery(2))))
         #expect(client.receive(peer.authenticator.sign(reply: datagram(1), to: first)) == .reply)
-        for _ in 0..<255 { _ = client.sign(question(3)) }
+        for _ in 0..<255 { _ = client.sign(paddedQuery(3)) }
         #expect(
             client.receive(peer.authenticator.sign(reply: datagram(1), to: first))
                 == .dropped(.replayed))
@@ -82,8 +86,8 @@ struct ClientTests {
         #expect(client.receive(forged) == .dropped(.unauthenticated))
         #expect(client.receive(datagram(3)) == .unsigned)
         var other = self.client(78)
-        _ = other.sign(question(1))
-        _ = other.sign(question(2))
+        _ = other.sign(paddedQuery(1))
+        _ = other.sign(paddedQuery(2))
         #expect(other.receive(answer) == .dropped(.replayed))
     }
 
@@ -95,7 +99,7 @@ struct ClientTests {
         var two = Peer(2, of: 3)
         var three = Peer(3, of: 3)
         var other = Peer(2, keys: KeyRing(of: 1))
-        let query = client.sign(question(1))
+        let query = client.sign(paddedQuery(1))
         #expect(three.receive(query: query) == .dropped(.unauthenticated))
         #expect(other.receive(query: query) == .dropped(.unauthenticated))
         #expect(two.receive(query, from: 1) == ReceiveOutcome(.dropped(.unauthenticated)))
@@ -111,17 +115,21 @@ struct ClientTests {
             var client = client()
             var peer = Peer(2)
             let challenge = peer.challenge(
-                try asker(peer.receive(query: client.sign(question(1)))))
+                try querySender(peer.receive(query: client.sign(paddedQuery(1)))))
             #expect(client.receive(try #require(challenge)) == .challenged)
             if incarnation == 1 { peer = Peer(2, incarnation: 1) }
-            let result = peer.receive(query: client.sign(question(2)), at: time)
-            #expect(result == (isFresh ? .fresh(try asker(result)) : .signed(try asker(result))))
+            let result = peer.receive(query: client.sign(paddedQuery(2)), at: time)
+            #expect(
+                result
+                    == (isFresh
+                        ? .fresh(try querySender(result)) : .signed(try querySender(result))))
         }
         var one = client(1)
         var two = client(2)
         var peer = Peer(2)
-        let challenge = peer.challenge(try asker(peer.receive(query: one.sign(question(1)))))
-        _ = two.sign(question(1))
+        let challenge = peer.challenge(
+            try querySender(peer.receive(query: one.sign(paddedQuery(1)))))
+        _ = two.sign(paddedQuery(1))
         #expect(two.receive(try #require(challenge)) == .dropped(.replayed))
     }
 
@@ -131,17 +139,17 @@ struct ClientTests {
         var peer = Peer(2)
         var clients = (0..<257).map { client(UInt64($0)) }
         for index in clients.indices {
-            let sender = try asker(peer.receive(query: clients[index].sign(question(1))))
+            let sender = try querySender(peer.receive(query: clients[index].sign(paddedQuery(1))))
             let challenge = peer.challenge(sender)
             let second = peer.challenge(sender)
             #expect(second == nil)
             #expect(clients[index].receive(try #require(challenge)) == .challenged)
         }
         let results = clients.indices.map {
-            peer.receive(query: clients[$0].sign(question(2)))
+            peer.receive(query: clients[$0].sign(paddedQuery(2)))
         }
-        #expect(results[0] == .signed(try asker(results[0])))
-        for result in results[1...] { #expect(result == .fresh(try asker(result))) }
+        #expect(results[0] == .signed(try querySender(results[0])))
+        for result in results[1...] { #expect(result == .fresh(try querySender(result))) }
     }
 
     @Test(
@@ -150,28 +158,30 @@ struct ClientTests {
         var peer = Peer(2)
         func answerToChallenge(of seed: UInt64) throws -> [UInt8] {
             var client = client(seed)
-            let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
+            let challenge = peer.challenge(
+                try querySender(peer.receive(query: client.sign(paddedQuery(1)))))
             #expect(client.receive(try #require(challenge)) == .challenged)
-            return client.sign(question(2))
+            return client.sign(paddedQuery(2))
         }
         // The recorded query answers the newest challenge, so no later one evicts that challenge.
         let others = try (1...255).map(answerToChallenge)
         let recorded = try answerToChallenge(of: 0)
         for query in [recorded] + others { _ = peer.receive(query: query) }
         let last = peer.receive(query: try answerToChallenge(of: 256))
-        #expect(last == .fresh(try asker(last)))
+        #expect(last == .fresh(try querySender(last)))
         let again = peer.receive(query: recorded)
-        #expect(again == .signed(try asker(again)))
+        #expect(again == .signed(try querySender(again)))
     }
 
     @Test("replacing a peer's keys invalidates its open challenges to clients")
     func rotation() throws {
         var client = client()
         var peer = Peer(2)
-        let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
+        let challenge = peer.challenge(
+            try querySender(peer.receive(query: client.sign(paddedQuery(1)))))
         #expect(client.receive(try #require(challenge)) == .challenged)
         peer.replaceKeys(KeyRing(of: 1, 0))
-        let result = peer.receive(query: client.sign(question(2)))
-        #expect(result == .signed(try asker(result)))
+        let result = peer.receive(query: client.sign(paddedQuery(2)))
+        #expect(result == .signed(try querySender(result)))
     }
 }

@@ -8,7 +8,7 @@ struct RotationTests {
     func rotation() {
         var one = Peer(1, keys: KeyRing(of: 1))
         var two = Peer(2, keys: KeyRing(of: 1))
-        meet(&one, &two)
+        establishSession(&one, &two)
         var time = 0
         func isTalking(extra: Int = 0) -> Bool {
             time += 100
@@ -36,7 +36,7 @@ struct RotationTests {
     func keys() {
         var one = Peer(1, keys: KeyRing(of: 1, 2, 3, 4))
         var two = Peer(2, keys: KeyRing(of: 4, 1))
-        meet(&one, &two)
+        establishSession(&one, &two)
         #expect(one.authenticator.signingKeyID == Key(1).id)
         #expect(two.authenticator.signingKeyID == Key(4).id)
     }
@@ -47,7 +47,7 @@ struct RotationTests {
     func absent() {
         var one = Peer(1, keys: KeyRing(of: 1))
         var two = Peer(2, keys: KeyRing(of: 1))
-        meet(&one, &two)
+        establishSession(&one, &two)
         one.replaceKeys(KeyRing(of: 2))
         two = Peer(2, incarnation: 1, keys: KeyRing(of: 1))
         #expect(exchange(two.sign(1, to: one), from: &two, to: &one).accepted == [])
@@ -60,7 +60,7 @@ struct RotationTests {
     func removed() {
         var one = Peer(1, keys: KeyRing(of: 1))
         var two = Peer(2, keys: KeyRing(of: 1, 2))
-        meet(&one, &two)
+        establishSession(&one, &two)
         two.replaceKeys(KeyRing(of: 2))
         #expect(
             two.receive(one.sign(1, to: two), from: one)
@@ -73,7 +73,7 @@ struct RotationTests {
     func exhausted() throws {
         var one = Peer(1, keys: KeyRing(of: 1, 2))
         var two = Peer(2, keys: KeyRing(of: 1, 2))
-        meet(&one, &two)
+        establishSession(&one, &two)
         // The thief signs the highest counter in peer 1's name.
         let bytes = one.sign(1, to: two)
         var claims = try #require(Signature(endOf: bytes)?.claims)

@@ -5,7 +5,7 @@ import Testing
 @Suite("Sessions")
 struct SessionTests {
     @Test("a session takes one extra round trip to set up, and none afterwards in either direction")
-    func meeting() {
+    func sessionSetup() {
         var one = Peer(1)
         var two = Peer(2)
         let first = exchange(one.sign(1, to: two), from: &one, to: &two)
@@ -28,7 +28,7 @@ struct SessionTests {
     @Test(
         "two peers that open a session simultaneously need no extra round trip and lose no datagram"
     )
-    func simultaneousMeeting() {
+    func simultaneousSetup() {
         var one = Peer(1)
         var two = Peer(2)
         var toOne = [two.sign(2, to: one)]
@@ -75,7 +75,7 @@ struct SessionTests {
     func oldOpenings() {
         var one = Peer(1)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let sent = [0, 600, 1_100].map { one.sign($0, to: two, at: $0) }
         two = Peer(2, incarnation: 1)
         let challenge = two.receive(sent[0], from: one).reply
@@ -92,7 +92,7 @@ struct SessionTests {
         for restarted in 1...3 {
             var one = Peer(1)
             var two = Peer(2)
-            meet(&one, &two)
+            establishSession(&one, &two)
             if restarted & 1 != 0 { one = Peer(1, incarnation: 1) }
             if restarted & 2 != 0 { two = Peer(2, incarnation: 1) }
             let there = exchange(one.sign(1, to: two), from: &one, to: &two, at: 100)
@@ -108,7 +108,7 @@ struct SessionTests {
     func replay() {
         var one = Peer(1)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let bytes = one.sign(1, to: two)
         #expect(two.receive(bytes, from: one).result == .accepted)
         #expect(two.receive(bytes, from: one) == ReceiveOutcome(.dropped(.replayed)))
@@ -124,7 +124,7 @@ struct SessionTests {
     func reordering() {
         var one = Peer(1)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let sent = (1...257).map { one.sign($0, to: two) }
         #expect(two.receive(sent[256], from: one).result == .accepted)
         for bytes in sent[1..<256].reversed() {
@@ -137,14 +137,14 @@ struct SessionTests {
     func receiverRestarted() {
         var one = Peer(1)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let old = (1...20).map { one.sign($0, to: two) }
         #expect(two.receive(old[19], from: one).result == .accepted)
         two = Peer(2, incarnation: 1)
         for bytes in old {
             #expect(two.receive(bytes, from: one).result != .accepted)
         }
-        meet(&one, &two, at: 100)
+        establishSession(&one, &two, at: 100)
         for bytes in old {
             #expect(two.receive(bytes, from: one, at: 200).result != .accepted)
         }
@@ -156,10 +156,10 @@ struct SessionTests {
     func senderRestarted() {
         var one = Peer(1)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let undelivered = one.sign(1, to: two)
         one = Peer(1, incarnation: 1)
-        meet(&one, &two, at: 100)
+        establishSession(&one, &two, at: 100)
         let outcome = two.receive(undelivered, from: one, at: 200)
         #expect(outcome.result == .challenged)
         #expect(one.receive(outcome.reply, from: two).result == .dropped(.replayed))
@@ -170,7 +170,7 @@ struct SessionTests {
     func forgedCounter() {
         var one = Peer(1)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let bytes = one.sign(1, to: two)
         var forged = bytes
         forged[forged.count - 3] ^= 1
@@ -217,7 +217,7 @@ struct SessionTests {
     func reflection() {
         var one = Peer(1)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         #expect(one.receive(one.sign(1, to: two), from: two).result == .dropped(.unauthenticated))
     }
 

@@ -58,7 +58,7 @@ struct SignatureTests {
         "a signature uses up a datagram's padding, and any remaining padding is not signed"
     )
     func padding() throws {
-        let bytes = signed(question(1))
+        let bytes = signed(paddedQuery(1))
         #expect(bytes.count == 512)
         #expect(bytes.last == 0x20)
         for padding in ["", " ", "\t\r\n  "] {
@@ -119,7 +119,9 @@ struct SignatureTests {
             let rounds = 1_000_000
         #endif
         var generator = SplitMix64(seed: 3)
-        let sources = [signed(datagram(1)), signed(question(2)), signed(datagram(3)), datagram(4)]
+        let sources = [
+            signed(datagram(1)), signed(paddedQuery(2)), signed(datagram(3)), datagram(4),
+        ]
         // White space may follow, and is not signed.
         let whiteSpace: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0D]
         let genuine = Set(sources.map { $0.prefix { !whiteSpace.contains($0) } })

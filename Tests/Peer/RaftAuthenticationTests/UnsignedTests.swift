@@ -16,7 +16,7 @@ struct UnsignedTests {
     func lenient() {
         var one = Peer(1, unsigned: .accepted)
         var two = Peer(2, unsigned: .accepted)
-        meet(&one, &two)
+        establishSession(&one, &two)
         let bytes = one.sign(1, to: two)
         var forged = bytes
         forged[forged.count - 3] ^= 1
@@ -30,7 +30,7 @@ struct UnsignedTests {
     func mixed() {
         var one = Peer(1, unsigned: .accepted)
         var two = Peer(2)
-        meet(&one, &two)
+        establishSession(&one, &two)
         #expect(exchange(two.sign(1, to: one), from: &two, to: &one).accepted == [1])
     }
 

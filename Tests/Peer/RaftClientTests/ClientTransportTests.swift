@@ -10,7 +10,7 @@ import Testing
 struct ClientTransportTests {
     /// A client transport for a cluster of one peer, and the socket through which the test plays
     /// that peer.
-    private struct Stage: ~Copyable {
+    private struct Fixture: ~Copyable {
         let peer: UDPSocket
         let codec = DatagramCodec(cluster: "demo")
         var transport: ClientTransport
@@ -46,35 +46,35 @@ struct ClientTransportTests {
     private let request = PeerQuery.Request(
         peerIndex: 0, query: .state, sequence: 7, bytes: 512)
 
-    private func answer(of id: UInt64) -> Reply {
+    private func stateReply(of id: UInt64) -> Reply {
         .state(report(NodeID(id), .follower, 3, leader: nil))
     }
 
     @Test("the transport pads a query, and delivers the reply with the query's sequence number")
     func exchange() throws {
-        var fixture = try Stage()
+        var fixture = try Fixture()
         try fixture.transport.send(request)
         let (content, length, client) = try fixture.query()
         #expect(content == .query(.state, sequence: 7))
         #expect(length == 512)
-        let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)
+        let reply = RaftWire.Datagram.reply(stateReply(of: 1), from: NodeID(1), sequence: 7)
         _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
-        #expect(try fixture.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
+        #expect(try fixture.events() == [.reply(stateReply(of: 1), from: 0, sequence: 7)])
     }
 
     @Test(
         "a retried control request goes to its original address even after a lookup has changed the peer's address"
     )
-    func orderOutlivesAddress() throws {
-        var fixture = try Stage()
+    func controlRequestKeepsAddress() throws {
+        var fixture = try Fixture()
         let drain = PeerQuery.Request(peerIndex: 0, query: .drain, sequence: 7, bytes: 512)
         let other = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         for _ in 1...2 {
             try fixture.transport.send(drain)
-            let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)
+            let reply = RaftWire.Datagram.reply(stateReply(of: 1), from: NodeID(1), sequence: 7)
             let client = try fixture.query().from
             _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
-            #expect(try fixture.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
+            #expect(try fixture.events() == [.reply(stateReply(of: 1), from: 0, sequence: 7)])
             #expect(try fixture.query().content == .query(.drain, sequence: 7))
             fixture.transport.peerAddresses.setResolvedAddresses([other.localAddress], of: 0)
         }
@@ -82,21 +82,21 @@ struct ClientTransportTests {
 
     @Test("a query reaches a peer even if sending to another of the peer's addresses fails")
     func addresses() throws {
-        var fixture = try Stage()
+        var fixture = try Fixture()
         // Sending to the broadcast address fails without `SO_BROADCAST`.
         let everybody = try #require(SocketAddress(host: "255.255.255.255", port: 1))
         fixture.transport.peerAddresses.setResolvedAddresses(
             [fixture.peer.localAddress, everybody], of: 0)
         try fixture.transport.send(request)
         let client = try fixture.query().from
-        let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)
+        let reply = RaftWire.Datagram.reply(stateReply(of: 1), from: NodeID(1), sequence: 7)
         _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
-        #expect(try fixture.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
+        #expect(try fixture.events() == [.reply(stateReply(of: 1), from: 0, sequence: 7)])
     }
 
     @Test("a query for a page of metrics is padded to the requested size", arguments: [512, 1_200])
     func page(bytes: Int) throws {
-        var fixture = try Stage()
+        var fixture = try Fixture()
         try fixture.transport.send(
             PeerQuery.Request(
                 peerIndex: 0, query: .metrics(after: 3), sequence: 7, bytes: bytes))
@@ -106,12 +106,12 @@ struct ClientTransportTests {
     }
 
     @Test("the transport drops every datagram that is not a reply from the peer's address")
-    func strangers() throws {
-        var fixture = try Stage()
+    func unexpectedDatagrams() throws {
+        var fixture = try Fixture()
         try fixture.transport.send(request)
         let (_, _, client) = try fixture.query()
         let reply = try fixture.codec.encode(
-            .reply(answer(of: 1), from: NodeID(1), sequence: 7))
+            .reply(stateReply(of: 1), from: NodeID(1), sequence: 7))
         let unknownSender = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         _ = unknownSender.send(reply, to: client)
         _ = fixture.peer.send([], to: client)
@@ -122,10 +122,10 @@ struct ClientTransportTests {
 
     @Test("a peer is reported as unreachable if a different peer replies from its address")
     func otherPeer() throws {
-        var fixture = try Stage()
+        var fixture = try Fixture()
         try fixture.transport.send(request)
         let (_, _, client) = try fixture.query()
-        let reply = RaftWire.Datagram.reply(answer(of: 2), from: NodeID(2), sequence: 7)
+        let reply = RaftWire.Datagram.reply(stateReply(of: 2), from: NodeID(2), sequence: 7)
         _ = fixture.peer.send(try fixture.codec.encode(reply), to: client)
         #expect(try fixture.events() == [.unreachable(.otherPeer(NodeID(2)), 0)])
     }

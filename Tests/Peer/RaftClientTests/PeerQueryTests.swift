@@ -131,7 +131,7 @@ struct PeerQueryTests {
     }
 
     @Test("a query ignores unsolicited, mismatched and duplicate replies")
-    func strangers() {
+    func unexpectedReplies() {
         var query = query(of: 1)
         query.handle(.reply(state(9), from: 0, sequence: 100), at: instant(0))
         _ = query.requests(at: instant(0))

@@ -100,7 +100,7 @@ struct ConfigurationTests {
     @Test(
         "a configuration warns if `unsigned` is set without keys, or if the cluster name looks like a secret key"
     )
-    func doubts() throws {
+    func warnings() throws {
         let peers = #""peers":[{"id":1,"address":"a:1"}]"#
         let implicit = try configuration(#"{"cluster":"a",\#(peers)}"#)
         let explicit = try configuration(#"{"cluster":"a","unsigned":"refused",\#(peers)}"#)

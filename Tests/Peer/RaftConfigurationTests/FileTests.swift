@@ -51,7 +51,7 @@ struct FileTests {
     }
 
     @Test("loading a missing file or a directory fails with an error that gives the reason")
-    func obstacles() throws {
+    func unreadablePaths() throws {
         try withDirectory {
             check(
                 directory.appending(path: "none.json").path,

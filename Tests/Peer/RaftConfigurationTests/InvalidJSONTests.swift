@@ -8,36 +8,37 @@ struct InvalidJSONTests {
     @Test(
         "a JSON syntax error gives the line and the column",
         arguments: [
-            Wrong(
+            InvalidConfiguration(
                 file: "{\n  \"cluster\": \"demo\"\n  \"peers\": []\n}",
                 #"line 3, column 3: expected a comma or }, found "\"""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "{\r\n  \"cluster\": \"demo\"\r\n  \"peers\": []\r\n}",
                 #"line 3, column 3: expected a comma or }, found "\"""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "{\r  \"ö\": 1 true",
                 #"line 2, column 10: expected a comma or }, found "true""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "{ \"a\": [1, 2",
                 "line 1, column 13: expected a comma or ], found the end of the file"),
-            Wrong(
+            InvalidConfiguration(
                 file: "{} {}", #"line 1, column 4: expected the end of the file, found "{""#),
-            Wrong(file: #"{"a" 1}"#, #"line 1, column 6: expected a colon, found "1""#),
-            Wrong(
+            InvalidConfiguration(
+                file: #"{"a" 1}"#, #"line 1, column 6: expected a colon, found "1""#),
+            InvalidConfiguration(
                 file: #"{"a": nul}"#, #"line 1, column 7: expected a JSON value, found "nul""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "{\"a\": \"b\r\n}",
                 "line 1, column 9: expected a quotation mark at the end of the text, "
                     + "found the end of the line"),
-            Wrong(
+            InvalidConfiguration(
                 file: #"{"a": "b"#,
                 "line 1, column 9: expected a quotation mark at the end of the text, "
                     + "found the end of the file"),
-            Wrong(
+            InvalidConfiguration(
                 file: String(repeating: #"{"a":"#, count: 33) + "1",
                 #"line 1, column 166: expected no deeper nesting, found "1""#),
         ])
-    func place(_ invalid: Wrong) {
+    func position(_ invalid: InvalidConfiguration) {
         let error = #expect(throws: ConfigurationError.self) { try configuration(invalid.json) }
         #expect(error?.description == "cluster.json: " + invalid.message)
     }
@@ -45,61 +46,66 @@ struct InvalidJSONTests {
     @Test(
         "common JSON errors, such as comments and trailing commas, get specific messages",
         arguments: [
-            Wrong(file: "", "the file is empty"), Wrong(file: " \r\n ", "the file is empty"),
-            Wrong(
+            InvalidConfiguration(file: "", "the file is empty"),
+            InvalidConfiguration(file: " \r\n ", "the file is empty"),
+            InvalidConfiguration(
                 file: "---\ncluster: demo",
                 #"line 1, column 1: expected {, because the file must be JSON, found "-""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "\ncluster: demo",
                 #"line 2, column 1: expected {, because the file must be JSON, found "cluster""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "```json\n{}",
                 #"line 1, column 1: expected {, because the file must be JSON, found "`""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "{\n  \"peers\": [\r\n    1,\n  ]\n}",
                 "line 3, column 6: remove the comma before ]"),
-            Wrong(file: #"{"cluster": "zwölf" ,}"#, "line 1, column 21: remove the comma before }"),
-            Wrong(file: #"{"a": 7 // x"#, "line 1, column 9: \(noComments)"),
-            Wrong(file: #"{"a": 7, /* x */}"#, "line 1, column 10: \(noComments)"),
-            Wrong(file: "# x\n{}", "line 1, column 1: \(noComments)"),
-            Wrong(
+            InvalidConfiguration(
+                file: #"{"cluster": "zwölf" ,}"#, "line 1, column 21: remove the comma before }"),
+            InvalidConfiguration(file: #"{"a": 7 // x"#, "line 1, column 9: \(noComments)"),
+            InvalidConfiguration(file: #"{"a": 7, /* x */}"#, "line 1, column 10: \(noComments)"),
+            InvalidConfiguration(file: "# x\n{}", "line 1, column 1: \(noComments)"),
+            InvalidConfiguration(
                 file: "{'a': 1}",
                 #"line 1, column 2: expected a straight quotation mark ("), found "'""#),
-            Wrong(
+            InvalidConfiguration(
                 file: "{“a”: 1}",
                 #"line 1, column 2: expected a straight quotation mark ("), found "“", "#
                     + "a left double quotation mark"),
-            Wrong(
+            InvalidConfiguration(
                 file: "{\n\u{A0} \"a\": 1}",
                 #"line 2, column 1: expected a key in quotation marks, found "\u00a0", "#
                     + "a no-break space"),
-            Wrong(
+            InvalidConfiguration(
                 file: #"{"id": 01}"#,
                 #"line 1, column 8: expected a number without a zero in front, found "01""#),
         ])
-    func habits(_ invalid: Wrong) { place(invalid) }
+    func commonErrors(_ invalid: InvalidConfiguration) { position(invalid) }
 
     @Test(
         "an error never shows a secret key, wherever that key appears in the file",
         arguments: [
-            Wrong(file: "KEY", "expected the configuration of a cluster, found a file with keys"),
-            Wrong(
+            InvalidConfiguration(
+                file: "KEY", "expected the configuration of a cluster, found a file with keys"),
+            InvalidConfiguration(
                 file: "# new\r\nKEY\r\n",
                 "expected the configuration of a cluster, found a file with keys"),
-            Wrong(
+            InvalidConfiguration(
                 file: #"{"keyFile": KEY}"#, "line 1, column 14: expected a comma or }, found a key"),
-            Wrong(
+            InvalidConfiguration(
                 file: #"{"KEY": 1}"#, "(a key): expected \(allKeys), found an unknown key; \(note)"),
-            Wrong("cluster", #"["KEY"]"#, #"cluster: expected \#(clusterName), found ["(a key)"]"#),
-            Wrong("cluster", #""KEY 1""#, #"cluster: expected \#(clusterName), found (a key)"#),
+            InvalidConfiguration(
+                "cluster", #"["KEY"]"#, #"cluster: expected \#(clusterName), found ["(a key)"]"#),
+            InvalidConfiguration(
+                "cluster", #""KEY 1""#, #"cluster: expected \#(clusterName), found (a key)"#),
         ])
-    func keys(_ invalid: Wrong) {
+    func keys(_ invalid: InvalidConfiguration) {
         let key = String(repeating: "0123456789ABCDEF", count: 4)
         let json = invalid.json.split(separator: "KEY", omittingEmptySubsequences: false)
             .joined(separator: key)
         let message = invalid.message.split(separator: "KEY", omittingEmptySubsequences: false)
             .joined(separator: "(a key)")
-        place(Wrong(file: json, message))
+        position(InvalidConfiguration(file: json, message))
     }
 
     @Test("invalid UTF-8 is reported with its position and the advice to save the file as UTF-8")

@@ -10,7 +10,7 @@ struct Bench {
     var node: RaftNode
     var policy: MembersPolicy
     var file: ClusterFile
-    var misplaced: [NodeID] = []
+    var peersAtOldAddress: [NodeID] = []
     private(set) var now = Instant.zero + .seconds(100)
     private var generator = SplitMix64(seed: 1)
 
@@ -44,38 +44,38 @@ struct Bench {
         policy = MembersPolicy(for: node, at: now)
     }
 
-    var circumstances: PolicyContext {
+    var context: PolicyContext {
         var context = PolicyContext(file, file.digest(with: node.timing), at: now)
-        context.peersAtOldAddress = misplaced
+        context.peersAtOldAddress = peersAtOldAddress
         return context
     }
 
-    mutating func order(_ change: Reconfiguration) {
+    mutating func reconfigure(_ change: Reconfiguration) {
         _ = node.reconfigure(change, at: now, using: &generator)
     }
 
     mutating func vouch() { _ = node.handle(.firstRunVouched, at: now, using: &generator) }
 
-    mutating func pass(_ duration: Duration) {
+    mutating func advanceClock(by duration: Duration) {
         now = now + duration
         policy.beginIteration(at: now)
     }
 
     mutating func decide() -> [PolicyDecision] {
         policy.updateLeaderSearch(node, at: now)
-        for next in policy.reconfigurations(for: node, file, at: now) { order(next) }
-        return policy.decide(node, circumstances, using: &generator)
+        for next in policy.reconfigurations(for: node, file, at: now) { reconfigure(next) }
+        return policy.decide(node, context, using: &generator)
     }
 
     mutating func recover(gone: [UInt64]) -> RecoveryReply {
         policy.recover(
-            gone: gone.map { NodeID($0) }, request: 9, node, circumstances, using: &generator)
+            gone: gone.map { NodeID($0) }, request: 9, node, context, using: &generator)
     }
 
     /// Delivers a message from a peer that has the same membership record as peer 1.
     ///
     /// By default, the sender has its original disk and the same cluster file as peer 1.
-    mutating func hear(
+    mutating func receive(
         _ message: Message, from id: UInt64, disk: UInt64? = nil, file: ClusterFile? = nil
     ) {
         var digest = (file ?? self.file).digest(with: node.timing)
@@ -99,14 +99,14 @@ struct Bench {
     /// Runs without a leader for up to a second, and returns the policy's first decisions.
     ///
     /// Each peer in `disks` keeps replying with the given disk id.
-    mutating func search(among disks: [UInt64: UInt64]) -> [PolicyDecision] {
+    mutating func runWithoutLeader(replyingDisks disks: [UInt64: UInt64]) -> [PolicyDecision] {
         let reply = Probe.Reply(
             term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero, isLeaderless: true)
         var decisions: [PolicyDecision] = []
         for _ in 1...10 where decisions.isEmpty {
-            for (id, disk) in disks { hear(.probeReply(reply), from: id, disk: disk) }
+            for (id, disk) in disks { receive(.probeReply(reply), from: id, disk: disk) }
             decisions = decide()
-            pass(.milliseconds(100))
+            advanceClock(by: .milliseconds(100))
         }
         return decisions
     }
@@ -114,17 +114,17 @@ struct Bench {
     /// Wins term 6 and leads for three seconds, during which each peer in `files` replies with the
     /// given cluster file.
     mutating func lead(_ files: [UInt64: ClusterFile]) {
-        pass(.seconds(1))
+        advanceClock(by: .seconds(1))
         _ = node.handle(.clockAdvanced, at: now, using: &generator)
-        hear(.requestVoteReply(.init(term: Term(5), isGranted: true, isPreVote: true)), from: 2)
-        hear(.requestVoteReply(.init(term: Term(6), isGranted: true)), from: 2)
-        if let record = node.record { order(.write(record)) }
-        if let record = node.record { order(.saved(record)) }
+        receive(.requestVoteReply(.init(term: Term(5), isGranted: true, isPreVote: true)), from: 2)
+        receive(.requestVoteReply(.init(term: Term(6), isGranted: true)), from: 2)
+        if let record = node.record { reconfigure(.write(record)) }
+        if let record = node.record { reconfigure(.saved(record)) }
         let reply = AppendEntries.Reply(
             term: Term(6), isSuccess: true, isWilling: true, match: .zero)
         for _ in 1...30 {
-            pass(.milliseconds(100))
-            for (id, file) in files { hear(.appendEntriesReply(reply), from: id, file: file) }
+            advanceClock(by: .milliseconds(100))
+            for (id, file) in files { receive(.appendEntriesReply(reply), from: id, file: file) }
         }
     }
 }

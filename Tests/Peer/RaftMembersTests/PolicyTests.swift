@@ -7,34 +7,34 @@ import Testing
 struct PolicyTests {
     /// A case in which the leader's cluster file asks for a membership change, and only some peers
     /// have the same file.
-    struct Vote {
+    struct ChangeCase {
         /// The ids in the leader's cluster file, and the followers that have the same file.
         let wanted: [UInt64], agreeing: [UInt64]
         /// The peers that do not reply.
         var silent: [UInt64] = []
 
         /// The reason why the change is blocked, or `nil` if the change begins.
-        var wait: String?
+        var blocker: String?
     }
 
     @Test(
         "a membership change begins only if majorities of both the old and new members have the new cluster file",
         arguments: [
-            Vote(wanted: [1, 2], agreeing: [2]),
-            Vote(wanted: [1, 2, 3, 4], agreeing: [2, 4]),
-            Vote(
+            ChangeCase(wanted: [1, 2], agreeing: [2]),
+            ChangeCase(wanted: [1, 2, 3, 4], agreeing: [2, 4]),
+            ChangeCase(
                 wanted: [1, 2], agreeing: [3],
-                wait: "peer 2 has other ids in its file than peer 1, the leader"),
-            Vote(
+                blocker: "peer 2 has other ids in its file than peer 1, the leader"),
+            ChangeCase(
                 wanted: [1, 4, 5], agreeing: [4, 5],
-                wait: "peer 2 has other ids in its file than peer 1, the leader"),
-            Vote(
-                wanted: [1, 2, 4], agreeing: [2, 3], silent: [4], wait: "peer 4 does not answer"),
-            Vote(
+                blocker: "peer 2 has other ids in its file than peer 1, the leader"),
+            ChangeCase(
+                wanted: [1, 2, 4], agreeing: [2, 3], silent: [4], blocker: "peer 4 does not answer"),
+            ChangeCase(
                 wanted: [4, 5], agreeing: [2, 3, 4, 5],
-                wait: "the file keeps none of the members; change them in two steps"),
+                blocker: "the file keeps none of the members; change them in two steps"),
         ])
-    func filesVote(_ change: Vote) {
+    func changeNeedsBothMajorities(_ change: ChangeCase) {
         var bench = Bench(Bench.file(change.wanted))
         var files: [UInt64: ClusterFile] = [:]
         for id in Set(change.wanted + [2, 3]).subtracting(change.silent + [1]) {
@@ -44,8 +44,8 @@ struct PolicyTests {
         let written = bench.decide().compactMap {
             if case .write(let record) = $0 { record.nextIDs.map(\.number) } else { nil }
         }
-        #expect(bench.policy.waitingFor == change.wait)
-        #expect(written == (change.wait == nil ? [change.wanted] : []))
+        #expect(bench.policy.waitingFor == change.blocker)
+        #expect(written == (change.blocker == nil ? [change.wanted] : []))
     }
 
     @Test("a leader whose members match its cluster file decides nothing and sets no timer")
@@ -60,7 +60,7 @@ struct PolicyTests {
     @Test(
         "a peer with an empty disk does not bootstrap for 3 s after it hears from an existing cluster"
     )
-    func founding() {
+    func bootstrapWait() {
         var bench = Bench(isEmpty: true)
         let existingMember = MembershipHeader(disk: 9, clusterID: 8)
         _ = bench.policy.observeForeignPeer(
@@ -70,7 +70,7 @@ struct PolicyTests {
             #expect(bench.decide() == [])
             #expect(bench.node.isQuarantined)
             #expect(!bench.node.mayBootstrap)
-            bench.pass((bench.policy.deadline ?? end + .seconds(1)) - bench.now)
+            bench.advanceClock(by: (bench.policy.deadline ?? end + .seconds(1)) - bench.now)
         }
         #expect(bench.now == end)
         #expect(bench.decide() == [])
@@ -88,7 +88,9 @@ struct PolicyTests {
             _ = bench.policy.observeForeignPeer(
                 NodeID(9), at: Bench.address(9), existingMember, bench.node, bench.now)
         }
-        #expect(bench.search(among: [:]) == (isAllowed ? [] : [.report(.awaitsCluster)]))
+        #expect(
+            bench.runWithoutLeader(replyingDisks: [:])
+                == (isAllowed ? [] : [.report(.awaitsCluster)]))
         #expect(bench.node.mayBootstrap == (isAllowed && !hearsCluster))
     }
 
@@ -110,7 +112,7 @@ struct PolicyTests {
             (MembershipHeader(disk: 9, clusterID: 7), nil),
             (MembershipHeader(disk: 9, clusterID: 8), .foreign),
         ] as [(MembershipHeader, ForeignPeer.Kind?)])
-    func strangers(_ header: MembershipHeader, _ kind: ForeignPeer.Kind?) {
+    func foreignPeerKinds(_ header: MembershipHeader, _ kind: ForeignPeer.Kind?) {
         var bench = Bench()
         _ = bench.policy.observeForeignPeer(
             NodeID(2), at: Bench.address(9), header, bench.node, bench.now)
@@ -120,41 +122,45 @@ struct PolicyTests {
     }
 
     /// A case in which peer 1 has no leader and other members may have lost their disks.
-    struct Loss {
-        let words: String
+    struct DiskLossCase {
+        let name: String
         var file = Bench.file([1, 2, 3])
 
         /// The disk id that each replying peer reports.
         let disks: [UInt64: UInt64]
-        var misplaced: [NodeID] = []
+        var peersAtOldAddress: [NodeID] = []
         var recovers = false
     }
 
     @Test(
         "a cluster recovers from a lost majority automatically only if every missing disk is accounted for",
         arguments: [
-            Loss(words: "two new disks", disks: [2: 12, 3: 13], recovers: true),
-            Loss(words: "a majority is left", disks: [2: 2, 3: 13]),
-            Loss(words: "one is silent", disks: [2: 12]),
-            Loss(words: "the file drops two", file: Bench.file([1]), disks: [:]),
-            Loss(
-                words: "moved", file: Bench.file([1, 2, 3], moved: [2, 3]), disks: [2: 12, 3: 13]),
-            Loss(words: "the file went back", disks: [2: 12, 3: 13], misplaced: [NodeID(2)]),
+            DiskLossCase(name: "two new disks", disks: [2: 12, 3: 13], recovers: true),
+            DiskLossCase(name: "a majority is left", disks: [2: 2, 3: 13]),
+            DiskLossCase(name: "one is silent", disks: [2: 12]),
+            DiskLossCase(name: "the file drops two", file: Bench.file([1]), disks: [:]),
+            DiskLossCase(
+                name: "moved", file: Bench.file([1, 2, 3], moved: [2, 3]), disks: [2: 12, 3: 13]),
+            DiskLossCase(
+                name: "the file went back", disks: [2: 12, 3: 13], peersAtOldAddress: [NodeID(2)]),
         ])
-    func unattended(_ loss: Loss) {
+    func unattended(_ loss: DiskLossCase) {
         var bench = Bench(loss.file)
-        bench.misplaced = loss.misplaced
-        #expect(bench.search(among: loss.disks).count == (loss.recovers ? 1 : 0))
+        bench.peersAtOldAddress = loss.peersAtOldAddress
+        #expect(bench.runWithoutLeader(replyingDisks: loss.disks).count == (loss.recovers ? 1 : 0))
     }
 
     @Test(
         "with bootstrap disabled, a peer that has lost its majority reports once that it awaits manual recovery"
     )
-    func restraint() {
+    func awaitsManualRecovery() {
         var bench = Bench()
         bench.file.mayBootstrap = false
-        #expect(bench.search(among: [2: 12, 3: 13]) == [.report(.awaitsManualRecovery)])
-        #expect(bench.search(among: [2: 12, 3: 13]) == [])
+        #expect(
+            bench.runWithoutLeader(replyingDisks: [2: 12, 3: 13]) == [
+                .report(.awaitsManualRecovery)
+            ])
+        #expect(bench.runWithoutLeader(replyingDisks: [2: 12, 3: 13]) == [])
     }
 
     @Test(
@@ -163,7 +169,7 @@ struct PolicyTests {
             as [([UInt64: UInt64], VouchOutcome)])
     func vouchForFile(_ disks: [UInt64: UInt64], _ expected: VouchOutcome) {
         var bench = Bench()
-        #expect(bench.search(among: disks) == [])
+        #expect(bench.runWithoutLeader(replyingDisks: disks) == [])
         #expect(
             bench.policy.vouchOutcome(isForFile: true, bench.node, bench.file, at: bench.now)
                 == expected)
@@ -174,7 +180,7 @@ struct PolicyTests {
     )
     func vouchWithoutBootstrap() {
         var bench = Bench()
-        #expect(bench.search(among: [:]) == [])
+        #expect(bench.runWithoutLeader(replyingDisks: [:]) == [])
         bench.file.mayBootstrap = false
         #expect(
             bench.policy.vouchOutcome(isForFile: true, bench.node, bench.file, at: bench.now)
@@ -199,13 +205,13 @@ struct PolicyTests {
     @Test(
         "time in which the process was suspended does not count toward the wait before a manual recovery"
     )
-    func pause() {
+    func suspendedProcess() {
         var bench = Bench(Bench.file([1]))
-        #expect(bench.search(among: [:]) == [])
-        bench.pass(.seconds(3))
+        #expect(bench.runWithoutLeader(replyingDisks: [:]) == [])
+        bench.advanceClock(by: .seconds(3))
         #expect(
             bench.recover(gone: [2, 3]) == .refused("it has only just lost its leader, or started"))
-        #expect(bench.search(among: [:]) == [])
+        #expect(bench.runWithoutLeader(replyingDisks: [:]) == [])
         guard case .started(let record) = bench.recover(gone: [2, 3]) else {
             Issue.record("no recovery begins")
             return
@@ -217,7 +223,7 @@ struct PolicyTests {
     @Test(
         "disabling bootstrap stops a bootstrapping peer from voting even if the operator has vouched for it"
     )
-    func vouchedFounding() {
+    func vouchedBootstrap() {
         var bench = Bench(isEmpty: true)
         let existingMember = MembershipHeader(disk: 9, clusterID: 8)
         _ = bench.policy.observeForeignPeer(
@@ -234,7 +240,7 @@ struct PolicyTests {
     @Test("a recovery is refused while a member that was declared gone is heard at another address")
     func livingMember() {
         var bench = Bench(Bench.file([1]))
-        #expect(bench.search(among: [:]) == [])
+        #expect(bench.runWithoutLeader(replyingDisks: [:]) == [])
         let member = MembershipHeader(disk: 2, clusterID: 7)
         _ = bench.policy.observeForeignPeer(
             NodeID(2), at: Bench.address(9), member, bench.node, bench.now)
@@ -248,8 +254,8 @@ struct PolicyTests {
         reply.hasWholeLog = true
         bench.policy.annotateProbeReply(&reply, of: bench.node, at: bench.now)
         #expect(reply.hasWholeLog == true)
-        for case .recover(let record) in bench.search(among: [2: 12, 3: 13]) {
-            bench.order(.adopt(record))
+        for case .recover(let record) in bench.runWithoutLeader(replyingDisks: [2: 12, 3: 13]) {
+            bench.reconfigure(.adopt(record))
         }
         bench.policy.annotateProbeReply(&reply, of: bench.node, at: bench.now)
         #expect(reply.hasWholeLog == false)

@@ -26,7 +26,7 @@ struct ElectionTests {
             guard count == 3 else { throw NoDatabase() }
             try await Task.sleep(for: .seconds(1_000))
         }
-        try await Trio.running(timing: Trio.patient, leading: work) { trio in
+        try await Trio.running(timing: Trio.slowTiming, leading: work) { trio in
             try await waitUntil("three peers") { tried.withLock { $0.count } == 3 }
             let order = tried.withLock { $0 }
             #expect(try await trio.leader().id == order[2])
@@ -51,11 +51,11 @@ struct ElectionTests {
             hasRun.withLock { $0 = true }
         }
         try await Trio.running(
-            timing: Trio.patient, machine: Tally(applying: Gate()), leading: work
+            timing: Trio.slowTiming, stateMachine: Tally(applying: Gate()), leading: work
         ) { trio in
             let (leader, peer) = try await trio.leader()
             let slow = trio.cluster.ids.first { $0 != leader }
-            for (id, machine) in trio.machines where id != slow { machine.applying?.open() }
+            for (id, machine) in trio.stateMachines where id != slow { machine.applying?.open() }
             try await peer.propose([1])
             isArmed.withLock { $0 = true }
             try await waitUntil("the work") { hasRun.withLock { $0 } }
@@ -64,13 +64,13 @@ struct ElectionTests {
     }
 
     @Test("in a single-peer cluster, work that throws is retried with exponential backoff")
-    func pauses() async throws {
+    func backoff() async throws {
         let starts = Locked([Instant]())
         let work: @Sendable (NodeID, Term) async throws -> Void = { _, _ in
             starts.withLock { $0.append(.now) }
             throw NoDatabase()
         }
-        try await Trio.running(count: 1, timing: Trio.patient, leading: work) { trio in
+        try await Trio.running(count: 1, timing: Trio.slowTiming, leading: work) { trio in
             try await waitUntil("four tries") { starts.withLock { $0.count } >= 4 }
             let times = starts.withLock { $0 }
             for one in 0..<3 { #expect(times[one + 1] - times[one] >= .milliseconds(100 << one)) }
@@ -84,7 +84,7 @@ struct ElectionTests {
         let work: @Sendable (NodeID, Term) async throws -> Void = { _, term in
             terms.withLock { $0.append(term) }
         }
-        try await Trio.running(timing: Trio.patient, leading: work) { trio in
+        try await Trio.running(timing: Trio.slowTiming, leading: work) { trio in
             let (id, peer) = try await trio.leader()
             let term = await peer.status.term
             try await waitUntil("the work") { terms.withLock { $0.last } == term }

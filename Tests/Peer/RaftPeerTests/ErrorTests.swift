@@ -107,7 +107,7 @@ struct ErrorTests {
     @Test("a cancelled proposal throws outcomeUnknown without waiting for the state machine")
     func cancelled() async throws {
         let gate = Gate()
-        try await Trio.running(count: 1, machine: Tally(applying: gate)) { trio in
+        try await Trio.running(count: 1, stateMachine: Tally(applying: gate)) { trio in
             let peer = try await trio.leader().peer
             let proposal = Task { try await peer.propose([2]) }
             try await gate.waitForArrivals(1)
@@ -118,7 +118,7 @@ struct ErrorTests {
 
     @Test("run throws if the state machine rejects the leader's snapshot or the saved snapshot")
     func refusedSnapshot() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let leader = try await trio.leader().id
             let follower = try #require(trio.cluster.ids.first { $0 != leader })
             try await trio.fillLog(without: follower)

@@ -11,17 +11,18 @@ import Testing
 struct HealthTests {
     @Test("an empty snapshot that cannot be restored is reported, and does not replace the log")
     func emptySnapshot() async throws {
-        try await Trio.running(count: 1, timing: Trio.patient) { trio in
+        try await Trio.running(count: 1, timing: Trio.slowTiming) { trio in
             let (id, peer) = try await trio.leader()
-            try await peer.propose([Tally.spoil])
+            try await peer.propose([Tally.toggleEncodingFailure])
             try await trio.fillLog()
             #expect(try await trio.finding(.snapshotFails).severity == .fault)
             try await waitUntil("a line") { trio.hasLogged("snapshot() has returned no bytes") }
             #expect(try !trio.hasSnapshot(id))
             try await trio.stop(id)
             try trio.start(id)
-            #expect(try await trio.leader().peer.read { $0.sum } == Int(Tally.spoil))
-            try await trio.insist(on: [Tally.spoil])
+            #expect(
+                try await trio.leader().peer.read { $0.sum } == Int(Tally.toggleEncodingFailure))
+            try await trio.proposeUntilConfirmed([Tally.toggleEncodingFailure])
             try await trio.fillLog()
             try await waitUntil("a snapshot") { try trio.hasSnapshot(id) }
             try await waitUntil("no finding") { try trio.verdict().passesCheck }
@@ -32,7 +33,7 @@ struct HealthTests {
         "a restarted peer is neither reported as ready nor chosen as successor until it has applied its log"
     )
     func warming() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let (leader, peer) = try await trio.leader()
             try await peer.propose(100, of: [1])
             let others = trio.cluster.ids.filter { $0 != leader }
@@ -58,7 +59,7 @@ struct HealthTests {
         "a leader that is still applying its log hands over to a caught-up peer, and fails its pending reads"
     )
     func warmingLeader() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             try await trio.leader().peer.propose(100, of: [1])
             for id in trio.cluster.ids { try await trio.stop(id) }
             for id in trio.cluster.ids { try trio.start(id, Tally(applying: Gate())) }
@@ -66,7 +67,7 @@ struct HealthTests {
             let peer = try #require(trio.peers[slow])
             async let sum = try? peer.read { $0.sum }
             try await waitUntil("an outage") { try await trio.warming(slow).severity == .outage }
-            for (id, machine) in trio.machines where id != slow { machine.applying?.open() }
+            for (id, machine) in trio.stateMachines where id != slow { machine.applying?.open() }
             #expect(await sum == nil)
             #expect(try await trio.leader().peer.read { $0.sum } == 100)
         }
@@ -74,7 +75,7 @@ struct HealthTests {
 
     @Test("a read that blocks for 10 s is logged and reported as an outage, but causes no election")
     func blocked() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let (id, peer) = try await trio.leader()
             let gate = Gate()
             let term = await peer.status.term
@@ -94,7 +95,9 @@ struct HealthTests {
     @Test("a constant stream of local reads does not starve committed commands")
     func readers() async throws {
         let gate = Gate()
-        try await Trio.running(count: 1, timing: Trio.patient, machine: Tally(applying: gate)) {
+        try await Trio.running(
+            count: 1, timing: Trio.slowTiming, stateMachine: Tally(applying: gate)
+        ) {
             trio in
             let peer = try await trio.leader().peer
             async let responses = peer.propose(200, of: [1])
@@ -126,7 +129,7 @@ struct HealthTests {
     )
     func firstTerm() async throws {
         try await Trio.running { trio in
-            try await trio.insist(on: [1])
+            try await trio.proposeUntilConfirmed([1])
             try await waitUntil("the warning") { trio.hasLogged("begins at 1") }
             for peer in trio.peers.values {
                 try await waitUntil("the command") { await peer.readLocally { $0.sum } > 0 }

@@ -46,7 +46,7 @@ struct LeadTests {
         "a stopping leader cancels its work and waits for it to end before the successor starts in a higher term"
     )
     func handOver() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let events = Locked([String]())
             let calls = trio.peers.mapValues { peer in
                 Task {
@@ -102,7 +102,7 @@ struct LeadTests {
             try await trio.leader().peer.propose(100, of: one(bytes: 9_000))
             try await trio.stop(id)
             let gate = Gate(admitting: .max)
-            let peer = try trio.start(id, Tally(applying: gate, pause: .milliseconds(4)))
+            let peer = try trio.start(id, Tally(applying: gate, applyDelay: .milliseconds(4)))
             #expect(try await peer.lead { _ in gate.arrivals } == 100)
         }
     }
@@ -111,7 +111,7 @@ struct LeadTests {
         "when the leader loses its majority, its work is cancelled and a proposal throws outcomeUnknown"
     )
     func lostMajority() async throws {
-        try await Trio.running(count: 2, timing: Trio.patient) { trio in
+        try await Trio.running(count: 2, timing: Trio.slowTiming) { trio in
             let (id, peer) = try await trio.leader()
             let hasStarted = Locked(false)
             let work = Task {

@@ -9,7 +9,7 @@ struct ReplicationTests {
         "every peer applies a command that is proposed to the leader, and followers reject proposals with notLeader",
         arguments: [[], [String(repeating: "5a", count: 32)]])
     func proposal(keys: [String]) async throws {
-        try await Trio.running(keys: keys, timing: Trio.patient) { trio in
+        try await Trio.running(keys: keys, timing: Trio.slowTiming) { trio in
             let (id, leader) = try await trio.leader()
             #expect(try await leader.propose([7]) == Array("7".utf8))
             #expect(try await leader.read { $0.sum } == 7)
@@ -23,7 +23,7 @@ struct ReplicationTests {
 
     @Test("a leader that stops hands over without losing a command, and catches up after a restart")
     func failover() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let (id, old) = try await trio.leader()
             try await old.propose([5])
             let term = await old.status.term
@@ -42,7 +42,7 @@ struct ReplicationTests {
         "reload shrinks a three-peer cluster to a single leader, and throws if the cluster file is invalid"
     )
     func reload() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let (id, leader) = try await trio.leader()
             try await leader.propose([5])
             try await waitUntil("the members") { try trio.members(of: id) == trio.cluster.ids }
@@ -66,7 +66,7 @@ struct ReplicationTests {
         "a peer with a wiped disk receives the leader's snapshot, and a restarted peer restores its saved snapshot"
     )
     func snapshot() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let (leader, peer) = try await trio.leader()
             let follower = try #require(trio.cluster.ids.first { $0 != leader })
             try await peer.propose([9])
@@ -77,7 +77,7 @@ struct ReplicationTests {
             try await waitUntil("the snapshot") {
                 await emptied.readLocally { $0.isRestored && $0.sum == 9 }
             }
-            try await trio.insist(on: [0])
+            try await trio.proposeUntilConfirmed([0])
             for id in trio.cluster.ids { try await trio.stop(id) }
             let alone = try trio.start(leader)
             try await waitUntil("the saved snapshot") { await alone.readLocally { $0.sum } == 9 }
@@ -88,11 +88,11 @@ struct ReplicationTests {
     func beforeRun() async throws {
         try await Trio.running(count: 1) { trio in
             let id = NodeID(1)
-            try await trio.insist(on: [9])
+            try await trio.proposeUntilConfirmed([9])
             try await trio.fillLog()
             try await waitUntil("a snapshot") { try trio.hasSnapshot(id) }
             // This command is saved after the snapshot.
-            try await trio.insist(on: [0])
+            try await trio.proposeUntilConfirmed([0])
             try await trio.stop(id)
             #expect(try await trio.make(Tally(), id).readLocally { $0.sum } == 9)
         }
@@ -157,7 +157,7 @@ struct ReplicationTests {
     )
     func largeSnapshot() async throws {
         try await Trio.running(count: 1) { trio in
-            try await trio.insist(on: [Tally.swell])
+            try await trio.proposeUntilConfirmed([Tally.enlargeSnapshots])
             try await trio.fillLog()
             let peer = try await trio.leader().peer
             try await waitUntil("the status") { await peer.status.isSnapshotTooLarge }

@@ -43,7 +43,7 @@ struct ResourceTests {
     @Test("proposals that are cancelled while they wait do not stay in memory")
     func cancelled() async {
         await #expect(processExitsWith: .success) {
-            try await Trio.running(count: 1, machine: Tally(applying: Gate())) { trio in
+            try await Trio.running(count: 1, stateMachine: Tally(applying: Gate())) { trio in
                 let peer = try await trio.leader().peer
                 func giveUp(_ count: Int) async throws -> Int {
                     for _ in 0..<count {

@@ -5,7 +5,7 @@ import RaftTesting
 import Testing
 
 /// A state machine that is a class, and counts its commands.
-private final class Ledger: StateMachine {
+private final class CountingClass: StateMachine {
     let count: Locked<Int>
     private let saving: Gate
 
@@ -30,13 +30,13 @@ private final class Ledger: StateMachine {
         return Array("\(count.withLock { $0 })".utf8)
     }
 
-    static func == (one: Ledger, other: Ledger) -> Bool { one === other }
+    static func == (one: CountingClass, other: CountingClass) -> Bool { one === other }
 
     func hash(into hasher: inout Hasher) {}
 }
 
 /// A state machine that detects when its value has been copied, as a copy-on-write collection does.
-private struct Original: StateMachine {
+private struct CopyDetector: StateMachine {
     private var storage = Gate()
     private let saving: Gate
     private var count = 0
@@ -95,9 +95,9 @@ struct SnapshotTests {
     func reference() async throws {
         let trio = try Trio(count: 1)
         let gate = Gate()
-        let first = try trio.make(Ledger(saving: gate), id)
+        let first = try trio.make(CountingClass(saving: gate), id)
         try await first.whileRunning { try await load(first, of: trio, gate) }
-        let second = try trio.make(Ledger(), id)
+        let second = try trio.make(CountingClass(), id)
         try await second.whileRunning {
             try await second.lead { _ in }
             #expect(try await second.read { ledger in ledger.count.withLock { $0 } } == 25)
@@ -111,7 +111,7 @@ struct SnapshotTests {
         let trio = try Trio(count: 1)
         let gate = Gate()
         let peer = try Peer(
-            Original(saving: gate), configuration: trio.configuration, id: id,
+            CopyDetector(saving: gate), configuration: trio.configuration, id: id,
             dataDirectory: trio.cluster.directory.file("data"))
         try await peer.whileRunning {
             try await load(peer, of: trio, gate)
@@ -125,7 +125,7 @@ struct SnapshotTests {
     )
     func recovery() async throws {
         try await Trio.running { trio in
-            try await trio.insist(on: [0])
+            try await trio.proposeUntilConfirmed([0])
             let (kept, peer) = try await trio.leader()
             try await waitUntil("the members") { try trio.hasRecord(kept) }
             let sum = try await eventually("a sum") { try? await trio.leader().peer.propose([9]) }
@@ -136,7 +136,7 @@ struct SnapshotTests {
             for id in lost { try await trio.stop(id) }
             for id in lost { trio.cluster.directory.remove("data-\(id)") }
             for id in lost { try trio.start(id) }
-            try await trio.insist(on: [0])
+            try await trio.proposeUntilConfirmed([0])
             for peer in trio.peers.values {
                 try await waitUntil("the jump") {
                     await peer.readLocally { $0.index.number } > 1_000_000_000

@@ -7,7 +7,7 @@ import Testing
 struct StatusTests {
     @Test("a restarted follower reports that it has caught up only after it has applied the log")
     func caughtUp() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             let (leader, peer) = try await trio.leader()
             for peer in trio.peers.values {
                 try await waitUntil("the empty log") { await peer.status.isCaughtUp }

@@ -8,7 +8,7 @@ struct StopTests {
         "while a leader stops, callers whose commands were never appended get stopped, not outcomeUnknown"
     )
     func refusals() async throws {
-        try await Trio.running(timing: Trio.patient) { trio in
+        try await Trio.running(timing: Trio.slowTiming) { trio in
             for _ in 0..<5 {
                 let (id, peer) = try await trio.leader()
                 // No peer ever appends this command, so its outcome is always known.

@@ -10,7 +10,7 @@ struct Tally: StateMachine {
     var saving: Gate?
 
     /// How long `apply` takes.
-    var pause: Duration?
+    var applyDelay: Duration?
 
     var sum = 0
 
@@ -24,20 +24,24 @@ struct Tally: StateMachine {
     var isRestored = false
 
     /// A command that begins with this byte makes snapshots too large to send.
-    static let swell: UInt8 = 251
+    static let enlargeSnapshots: UInt8 = 251
 
     /// Whether snapshots are empty, as they would be after an encoding error.
     var cannotEncode = false
 
     /// A command that begins with this byte toggles ``cannotEncode``.
-    static let spoil: UInt8 = 252
+    static let toggleEncodingFailure: UInt8 = 252
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        if let pause { Poll.sleep(for: pause) }
+        if let applyDelay { Poll.sleep(for: applyDelay) }
         applying?.pass()
         index = position.index
-        if command.first == Self.spoil { cannotEncode.toggle() }
-        if command.first == Self.swell { padding = 1 << 26 } else { sum += Int(command.first ?? 0) }
+        if command.first == Self.toggleEncodingFailure { cannotEncode.toggle() }
+        if command.first == Self.enlargeSnapshots {
+            padding = 1 << 26
+        } else {
+            sum += Int(command.first ?? 0)
+        }
         return Array("\(sum)".utf8)
     }
 

@@ -14,7 +14,7 @@ final class Trio {
     private var runs: [NodeID: Task<Void, any Error>] = [:]
 
     /// The state machines with which the peers were started.
-    private(set) var machines: [NodeID: Tally] = [:]
+    private(set) var stateMachines: [NodeID: Tally] = [:]
 
     /// The work of peers that are started from now on, for `run(leading:)`.
     var work: (@Sendable (NodeID, Term) async throws -> Void)?
@@ -23,7 +23,7 @@ final class Trio {
     let lines = Locked([String]())
 
     /// A timing that is slow enough that a busy test machine does not cause an election.
-    static let patient = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
+    static let slowTiming = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
 
     var configuration: String { cluster.directory.file("cluster.json") }
 
@@ -37,13 +37,13 @@ final class Trio {
     /// Runs a test with started peers, and stops them afterwards.
     static func running(
         count: Int = 3, keys: [String] = [], timing: Timing = Timing(),
-        machine: @autoclosure () -> Tally = Tally(),
+        stateMachine: @autoclosure () -> Tally = Tally(),
         leading work: (@Sendable (NodeID, Term) async throws -> Void)? = nil,
         _ test: (Trio) async throws -> Void
     ) async throws {
         let trio = try Trio(count: count, keys: keys, timing: timing)
         trio.work = work
-        for id in trio.cluster.ids { try trio.start(id, machine()) }
+        for id in trio.cluster.ids { try trio.start(id, stateMachine()) }
         do {
             try await trio.awaitAgreement()
             try await test(trio)
@@ -64,7 +64,7 @@ final class Trio {
     @discardableResult
     func start(_ id: NodeID, _ machine: Tally = Tally()) throws -> Peer<Tally> {
         let peer = try make(machine, id)
-        machines[id] = machine
+        stateMachines[id] = machine
         peers[id] = peer
         runs[id] = Task { [work] in
             guard let work else { return try await peer.run() }
@@ -74,7 +74,7 @@ final class Trio {
     }
 
     func openGates() {
-        for machine in machines.values {
+        for machine in stateMachines.values {
             for gate in [machine.applying, machine.saving] { gate?.open() }
         }
     }
@@ -110,7 +110,7 @@ final class Trio {
     /// Proposes a command repeatedly until a leader confirms it.
     ///
     /// The command may take effect more than once.
-    func insist(on command: [UInt8]) async throws {
+    func proposeUntilConfirmed(_ command: [UInt8]) async throws {
         _ = try await eventually("a confirmation") { try? await leader().peer.propose(command) }
     }
 
@@ -119,18 +119,18 @@ final class Trio {
         try await stop(follower)
         // The leader keeps all entries that a follower lacks for as long as the follower counts as
         // live.
-        try await Task.sleep(for: Self.patient.electionTimeout.lowerBound)
+        try await Task.sleep(for: Self.slowTiming.electionTimeout.lowerBound)
         try await fillLog()
     }
 
     /// Proposes commands until the log exceeds the snapshot threshold.
     func fillLog() async throws {
-        for _ in 0..<8 { try await insist(on: [UInt8](repeating: 0, count: 150_000)) }
+        for _ in 0..<8 { try await proposeUntilConfirmed([UInt8](repeating: 0, count: 150_000)) }
     }
 }
 
 /// The error that `eventually` throws when it gives up.
-struct NeverCame: Error { let expected: String }
+struct WaitTimedOut: Error { let expected: String }
 
 /// Calls `poll` repeatedly until it returns a value.
 func eventually<Value>(_ expected: String, _ poll: () async throws -> Value?) async throws -> Value
@@ -141,7 +141,7 @@ func eventually<Value>(_ expected: String, _ poll: () async throws -> Value?) as
         if let value = try await poll() { return value }
         try await Task.sleep(for: .milliseconds(5))
     }
-    throw NeverCame(expected: expected)
+    throw WaitTimedOut(expected: expected)
 }
 
 func waitUntil(_ expected: String, _ isTrue: () async throws -> Bool) async throws {
@@ -175,7 +175,7 @@ extension Trio {
         try await eventually("a warming peer") {
             let verdict = try verdict()
             if verdict.worstFinding(among: [.stateMachineBlocked], about: id) != nil {
-                machines[id]?.applying?.admitOne()
+                stateMachines[id]?.applying?.admitOne()
                 try await Task.sleep(for: .milliseconds(300))
             }
             return verdict.worstFinding(among: [.stateMachineWarming], about: id)

@@ -23,7 +23,7 @@ struct ClientKeyTests {
     }
 
     @Test("a signed query gets a signed reply that is no larger than the query")
-    func signedQuestions() {
+    func signedQueries() {
         var keyed = KeyedRig()
         var client = keyed.client()
         for query in [Query.state, .leaderChanges(after: 0), .metrics(after: 0)] {

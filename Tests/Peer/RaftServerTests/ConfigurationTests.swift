@@ -21,7 +21,7 @@ struct ConfigurationTests {
     @Test(
         "messages from a peer with a different configuration are dropped without a reply",
         arguments: [(Rig.settings(), slower), (fixed, larger)])
-    func notBelieved(_ settings: ServerSettings, _ other: ConfigurationDigest) {
+    func messagesAreDropped(_ settings: ServerSettings, _ other: ConfigurationDigest) {
         var rig = Rig(settings)
         let before = rig.server.node
         let messages: [Message] = [
@@ -65,7 +65,9 @@ struct ConfigurationTests {
             (Rig.settings(), slower, "another heartbeat or election timeout"),
             (fixed, larger, "5 peers, this one 3"), (fixed, others, "other ids"),
         ])
-    func said(_ settings: ServerSettings, _ digest: ConfigurationDigest, _ difference: String) {
+    func mismatchIsLogged(
+        _ settings: ServerSettings, _ digest: ConfigurationDigest, _ difference: String
+    ) {
         var rig = Rig(settings)
         for _ in 1...3 { rig.heartbeat(from: 2, configuration: digest) }
         #expect(
@@ -102,7 +104,7 @@ struct ConfigurationTests {
     }
 
     @Test("peer messages and GetState replies carry the sender's configuration digest")
-    func told() throws {
+    func digestIsAdvertised() throws {
         var rig = Rig()
         rig.heartbeat(from: 2)
         let bytes = try #require(rig.actions.datagrams.first).bytes
@@ -110,7 +112,7 @@ struct ConfigurationTests {
             Issue.record("no message to a peer")
             return
         }
-        #expect(digest == Rig.settings().introduction(of: 1))
+        #expect(digest == Rig.settings().advertisedConfiguration(of: 1))
         #expect(rig.state()?.configuration == digest)
     }
 

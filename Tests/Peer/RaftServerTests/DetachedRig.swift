@@ -20,7 +20,7 @@ struct DetachedRig {
     private(set) var done: [StateMachineJob] = []
 
     /// All responses to clients since the start.
-    private(set) var answers: [ClientResponse] = []
+    private(set) var responses: [ClientResponse] = []
 
     /// All orders for the leader's work since the start.
     private(set) var orders: [LeaderWorkOrder] = []
@@ -55,7 +55,7 @@ struct DetachedRig {
     mutating func take(_ inputs: Input...) {
         let output = server.handle(inputs, at: now, using: &generator)
         queue += output.actions.jobs
-        answers += output.actions.responses
+        responses += output.actions.responses
         orders += output.actions.orders
         sent += (output.requests + output.actions.peer.datagrams).compactMap(\.envelope)
         if let change = output.durableChange { take(.peer(.event(.persisted(change)))) }
@@ -64,7 +64,7 @@ struct DetachedRig {
 
     /// Runs the state machine's jobs, including newly queued ones, and stops before the first job
     /// that matches.
-    mutating func work(until isLeft: (StateMachineJob) -> Bool = { _ in false }) {
+    mutating func runJobs(until isLeft: (StateMachineJob) -> Bool = { _ in false }) {
         while let job = queue.first, !isLeft(job) {
             done.append(queue.removeFirst())
             switch job {
@@ -98,16 +98,16 @@ struct DetachedRig {
         for duration: Duration = .seconds(2), until isDone: (Self) -> Bool = { _ in false }
     ) {
         let end = now + duration
-        oblige()
+        replyAsPeers()
         while !isDone(self), now < end {
             now = max(server.deadline, now + .microseconds(1))
             take(.peer(.tick))
-            oblige()
+            replyAsPeers()
         }
     }
 
     /// Grants every pending vote request and acknowledges every pending AppendEntries request.
-    mutating func oblige() {
+    mutating func replyAsPeers() {
         while !sent.isEmpty {
             let envelope = sent.removeFirst()
             let term = node.durable.term

@@ -5,7 +5,7 @@ import Testing
 @testable import RaftServer
 
 /// A state machine whose size the test controls: it keeps either the last command or all commands.
-private struct Shelf: StateMachine {
+private struct ByteBuffer: StateMachine {
     var bytes: [UInt8] = []
 
     init() {}
@@ -25,11 +25,11 @@ private struct Shelf: StateMachine {
 struct SnapshotScheduleTests {
     /// Commits 40 kB in ten commands, reports the free bytes, and returns the snapshot, if any.
     private func snapshot(afterCommands kind: UInt8, free: Int) -> Snapshot? {
-        var rig = Rig(machine: Shelf())
+        var rig = Rig(stateMachine: ByteBuffer())
         rig.lead()
         for ticket in UInt64(1)...10 {
             rig.take(.command([UInt8](repeating: kind, count: 4_000), ticket: ticket))
-            rig.oblige()
+            rig.replyAsPeers()
             rig.leadOn(for: .milliseconds(200))
         }
         #expect(rig.jobs == [])
@@ -57,7 +57,7 @@ struct SnapshotScheduleTests {
         // a peer without a membership record accepts such a message.
         var settings = Rig.settings().fixed
         settings.snapshotThresholdBytes = 0
-        var rig = Rig(settings, machine: Shelf())
+        var rig = Rig(settings, stateMachine: ByteBuffer())
         let large = [UInt8](repeating: 7, count: Applier.longestCommand - 1)
         let commands: [[UInt8]] = [[1] + large, [0, 8], [1, 9]]
         let entries = zip(commands, UInt64(1)...).map {
@@ -104,7 +104,7 @@ struct DiskFaultTests {
         #expect(rig.sent.count == 1)
         rig.heartbeat(from: 3, term: 6)
         _ = rig.ask(.drain)
-        rig.run(for: .seconds(3)) { $0.oblige() }
+        rig.run(for: .seconds(3)) { $0.replyAsPeers() }
         #expect(rig.saved == saved)
     }
 
@@ -120,7 +120,7 @@ struct DiskFaultTests {
         }
         let probe = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: 1, .probe(Probe(term: Term(9))),
-            configuration: rig.introduction(of: 2))
+            configuration: rig.advertisedConfiguration(of: 2))
         _ = effects(of: .peer(.datagram(.init(try Rig.codec.encode(probe), from: Rig.endpoint(2)))))
         _ = effects(of: Self.readOnly)
         let query = try Rig.codec.encode(.query(.state, sequence: 9))

@@ -18,7 +18,7 @@ struct DistantFollowerTests {
         return stride(from: 0, to: duration, by: 10).filter { time in
             rig.pass(.milliseconds(10))
             replies += rig.sent.filter { $0.to == 3 }.map { (arrival(time), $0.sequence) }
-            rig.oblige([2])
+            rig.replyAsPeers([2])
             var isDistant = rig.server.state(at: rig.now).distantFollowers == [NodeID(3)]
             while let first = replies.first, first.due <= time {
                 replies.removeFirst()
@@ -50,7 +50,7 @@ struct DistantFollowerTests {
     }
 
     @Test("a follower that freezes once for two seconds is not reported as distant")
-    func pause() {
+    func frozenFollower() {
         var rig = Rig()
         rig.lead()
         #expect(lead(&rig, for: 3_000) { max($0, 2_000) } == [])

@@ -51,7 +51,7 @@ struct EarlierPromiseTests {
         )
     }
 
-    private func spans(_ rig: Rig) -> [Int64] {
+    private func savedDurations(_ rig: Rig) -> [Int64] {
         rig.saved.compactMap(\.promiseDuration?.milliseconds)
     }
 
@@ -69,16 +69,16 @@ struct EarlierPromiseTests {
             #expect(rig.sent.allSatisfy { $0.message == .probe(Probe(term: Term(4))) })
         }
         #expect(rights(rig) == none)
-        #expect(spans(rig) == [], "after a crash, it must wait again")
+        #expect(savedDurations(rig) == [], "after a crash, it must wait again")
         rig.run(for: .milliseconds(1))
         #expect(rights(rig) == all)
-        #expect(spans(rig) == [300])
+        #expect(savedDurations(rig) == [300])
     }
 
     @Test(
         "a restarted peer waits for its whole saved promise duration even if it hears from a leader"
     )
-    func savedSpanStays() {
+    func savedDurationIsNotShortened() {
         var rig = started(3_000)
         for peer in UInt64(2)...3 { answer(&rig, as: peer) }
         rig.heartbeat(from: 2)
@@ -100,7 +100,7 @@ struct EarlierPromiseTests {
         rig.run(for: .seconds(1))
         #expect(rights(rig) == none)
         rig.heartbeat(from: 2)
-        #expect(spans(rig) == [300])
+        #expect(savedDurations(rig) == [300])
         rig.run(for: .milliseconds(300))
         #expect(rights(rig) == all)
     }
@@ -120,7 +120,7 @@ struct EarlierPromiseTests {
         #expect(rights(rig) == none)
         answer(&rig, as: 3)
         #expect(rights(rig) == all)
-        #expect(spans(rig) == [300])
+        #expect(savedDurations(rig) == [300])
     }
 
     @Test(
@@ -128,7 +128,7 @@ struct EarlierPromiseTests {
     )
     func lengthening() {
         let rig = started(200)
-        #expect(spans(rig) == [300])
+        #expect(savedDurations(rig) == [300])
         var commit = GroupCommit<RigActions>()
         let output = ServerOutput<RigActions>(durableChange: rig.saved.first)
         #expect(commit.submit(output) == nil)
@@ -156,9 +156,11 @@ struct EarlierPromiseTests {
         #expect(rig.saved == [])
         rig.heartbeat(from: 2, term: 1)
         #expect(rig.saved.map { $0.state != nil } == [true])
-        #expect(spans(rig) == [300])
+        #expect(savedDurations(rig) == [300])
     }
 
     @Test("the only peer of a cluster does not wait at startup if no promise duration was saved")
-    func single() { #expect(spans(started(nil, Rig.settings(peers: [Rig.peer(1)]))) == [300]) }
+    func single() {
+        #expect(savedDurations(started(nil, Rig.settings(peers: [Rig.peer(1)]))) == [300])
+    }
 }

@@ -45,19 +45,19 @@ private struct FuzzedServer {
     }
 
     /// A rough measure of the server's size in memory.
-    var extent: Int {
+    var approximateSize: Int {
         var text = ""
         dump(server, to: &text)
         return text.utf8.count
     }
 
     /// Feeds an input to the server and returns the datagrams that it sends.
-    private mutating func hand(_ input: ServerInput) -> [OutgoingDatagram] {
+    private mutating func feed(_ input: ServerInput) -> [OutgoingDatagram] {
         let output = server.handle([.peer(input)], at: now, using: &generator)
         let requests = output.requests
         let actions = output.actions
         guard let change = output.durableChange else { return requests + actions.datagrams }
-        return requests + actions.datagrams + hand(.event(.persisted(change)))
+        return requests + actions.datagrams + feed(.event(.persisted(change)))
     }
 
     private mutating func deliver(_ bytes: [UInt8], from source: SocketAddress)
@@ -65,7 +65,7 @@ private struct FuzzedServer {
     {
         tape.append((source, bytes))
         if tape.count > 64 { tape.removeFirst() }
-        return hand(.datagram(IncomingDatagram(bytes, from: source)))
+        return feed(.datagram(IncomingDatagram(bytes, from: source)))
     }
 
     /// Sends a heartbeat from the leader and delivers all resulting datagrams.
@@ -76,7 +76,7 @@ private struct FuzzedServer {
                 term: Term(5), leader: NodeID(2), previous: .zero, commit: .zero, cause: .timeout))
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: sequence, message,
-            configuration: Rig.settings().introduction(of: 2))
+            configuration: Rig.settings().advertisedConfiguration(of: 2))
         let bytes = (try? Rig.codec.encode(datagram)) ?? []
         var waiting = leader.sign(bytes, to: 1, at: now - .zero).map { [$0] } ?? []
         while !waiting.isEmpty {
@@ -110,13 +110,13 @@ private struct FuzzedServer {
             for _ in 0...Int.random(in: 0..<3, using: &generator) { mutate(&heard.bytes) }
             let source = [heard.source, Rig.endpoint(2), Rig.endpoint(3), Self.client]
                 .randomElement(using: &generator)
-            let sent = hand(
+            let sent = feed(
                 .datagram(
                     IncomingDatagram(
                         Array(heard.bytes.prefix(1_200)), from: source ?? heard.source)))
             received += heard.bytes.count
             answered += sent.reduce(0) { $0 + $1.bytes.count }
-            if number.isMultiple(of: 10) { _ = hand(.tick) }
+            if number.isMultiple(of: 10) { _ = feed(.tick) }
         }
     }
 
@@ -164,11 +164,11 @@ struct FuzzTests {
     func mutated() {
         var fuzzed = FuzzedServer(seed: 1)
         fuzzed.attack(Self.count / 10)
-        let before = (fuzzed.guarded, extent: fuzzed.extent)
+        let before = (fuzzed.guarded, extent: fuzzed.approximateSize)
         fuzzed.attack(Self.count * 9 / 10)
         #expect(fuzzed.guarded == before.0)
         // The server keeps its last few datagrams to each peer, and a summary of the rest.
-        #expect(fuzzed.extent < 2 * before.extent, "it was \(before.extent)")
+        #expect(fuzzed.approximateSize < 2 * before.extent, "it was \(before.extent)")
         #expect(fuzzed.answered < fuzzed.received)
         let refused = fuzzed.server.prometheus(at: .zero + .seconds(2_000)).lines.filter {
             $0.hasPrefix("raft_datagrams_dropped_total") && !$0.hasSuffix(" 0")

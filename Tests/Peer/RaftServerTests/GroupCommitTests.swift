@@ -157,7 +157,7 @@ struct GroupCommitTests {
         let bytes = try Rig.codec.encode(
             .peer(
                 from: NodeID(2), to: NodeID(1), sequence: 7, .requestVote(request),
-                configuration: rig.introduction(of: 2)))
+                configuration: rig.advertisedConfiguration(of: 2)))
         let output = rig.server.handle(
             [.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(2))))],
             at: rig.now + .seconds(1),

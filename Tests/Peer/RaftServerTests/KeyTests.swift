@@ -96,7 +96,7 @@ struct KeyTests {
     }
 
     @Test("forged datagrams cannot flood the log, even when they are mixed with valid datagrams")
-    func forgedComplaints() {
+    func forgedDatagramWarnings() {
         var keyed = KeyedRig()
         for name in UInt32(0)..<100 {
             keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
@@ -120,7 +120,7 @@ struct KeyTests {
     @Test(
         "a valid signature from one peer does not make the warning about another, unsigned peer repeat"
     )
-    func complaintAboutAnother() {
+    func warningAboutAnotherPeer() {
         var keyed = KeyedRig()
         for _ in 1...3 {
             keyed.rig.heartbeat(from: 3)

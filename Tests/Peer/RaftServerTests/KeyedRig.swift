@@ -32,7 +32,7 @@ struct KeyedRig {
     mutating func signed(_ message: Message, from id: UInt64) -> [UInt8] {
         let datagram = Datagram.peer(
             from: NodeID(id), to: NodeID(1), sequence: 7, message,
-            configuration: rig.introduction(of: id))
+            configuration: rig.advertisedConfiguration(of: id))
         let bytes = (try? Rig.codec.encode(datagram)) ?? []
         return others[id]?.sign(bytes, to: 1, at: .zero) ?? []
     }
@@ -103,7 +103,7 @@ struct KeyedRig {
         (try? Rig.codec.encode(.query(query, sequence: 9))) ?? []
     }
 
-    mutating func verdict(on bytes: [UInt8], by id: UInt64) -> AuthenticationResult? {
+    mutating func authenticationResult(on bytes: [UInt8], by id: UInt64) -> AuthenticationResult? {
         others[id]?.receive(bytes, from: 1, at: .zero, using: &generator).result
     }
 

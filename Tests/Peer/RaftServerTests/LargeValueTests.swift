@@ -5,10 +5,10 @@ import Testing
 @testable import RaftServer
 
 extension Rig {
-    fileprivate init(appliedBytesPerTurn appliedBytesPerStep: Int) {
+    fileprivate init(appliedBytesPerStep: Int) {
         var settings = Rig.settings()
         settings.appliedBytesPerStep = appliedBytesPerStep
-        self.init(settings, machine: Tape())
+        self.init(settings, stateMachine: Tape())
     }
 
     fileprivate var tape: [UInt8]? { (server.peer.stateMachine?.base as? Tape)?.bytes }
@@ -33,7 +33,7 @@ struct LargeValueTests {
     private func input(_ message: Message, from source: UInt64 = 2) throws -> RigInput {
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: 7, message,
-            configuration: Rig.settings().introduction(of: 2))
+            configuration: Rig.settings().advertisedConfiguration(of: 2))
         let bytes = try Rig.codec.encode(datagram)
         return .peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(source))))
     }
@@ -49,10 +49,10 @@ struct LargeValueTests {
         "the leader sends all entries of a large command together, so that a follower needs only one flush"
     )
     func oneBurst() {
-        var leader = Rig(appliedBytesPerTurn: 1 << 16)
+        var leader = Rig(appliedBytesPerStep: 1 << 16)
         leader.lead()
         leader.take(.command([1], ticket: 1))
-        leader.oblige([2, 3])
+        leader.replyAsPeers([2, 3])
         leader.take(.command([UInt8](repeating: 7, count: 2_000), ticket: 2))
         let sent = leader.actions.datagrams.filter { $0.destination == Rig.endpoint(2) }
             .flatMap { datagram -> [LogEntry] in
@@ -70,7 +70,7 @@ struct LargeValueTests {
         "a follower saves a burst of entries in one write, and drops an entry that comes from the wrong address"
     )
     func burst() throws {
-        var follower = Rig(appliedBytesPerTurn: 1 << 16)
+        var follower = Rig(appliedBytesPerStep: 1 << 16)
         follower.heartbeat(from: 2)
         let saves = follower.saved.count
         follower.take(try (1...3).map { try input(request($0)) } + [input(request(4), from: 3)])
@@ -83,7 +83,7 @@ struct LargeValueTests {
         "a large snapshot is decoded outside the event loop, and later entries are applied only afterwards"
     )
     func restoring() {
-        var follower = Rig(appliedBytesPerTurn: 3)
+        var follower = Rig(appliedBytesPerStep: 3)
         follower.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
         follower.hear(request(5, commit: 5), from: 2)
         #expect(follower.server.node.commitIndex == LogIndex(5))
@@ -99,7 +99,7 @@ struct LargeValueTests {
         "a snapshot that is still being decoded is discarded when a newer snapshot arrives",
         arguments: [[9], [9, 9, 9, 9]])
     func replaced(later: [UInt8]) {
-        var follower = Rig(appliedBytesPerTurn: 3)
+        var follower = Rig(appliedBytesPerStep: 3)
         follower.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
         follower.hear(request(5, commit: 5), from: 2)
         follower.hear(snapshot(later, after: 8), from: 2)
@@ -111,7 +111,7 @@ struct LargeValueTests {
         "a peer that becomes leader while it decodes a snapshot delays reads until the snapshot is restored"
     )
     func leading() {
-        var peer = Rig(appliedBytesPerTurn: 3)
+        var peer = Rig(appliedBytesPerStep: 3)
         peer.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
         let jobs = peer.jobs
         peer.lead()
@@ -122,7 +122,7 @@ struct LargeValueTests {
 
     @Test("a follower logs that its state machine cannot decode a large snapshot")
     func unreadable() {
-        var follower = Rig(appliedBytesPerTurn: 3)
+        var follower = Rig(appliedBytesPerStep: 3)
         follower.hear(snapshot([255, 2, 3, 4], after: 4), from: 2)
         follower.take(follower.jobs)
         #expect(follower.tape == nil)

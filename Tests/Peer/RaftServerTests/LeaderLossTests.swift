@@ -74,7 +74,7 @@ struct LeaderLossTests {
     @Test(
         "a peer that receives the last heartbeat and a whole election at once records no leaderless period"
     )
-    func pausedPeer() {
+    func frozenPeer() {
         var rig = follower(silence: .zero)
         electPeer3(&rig, because: .refused, isOrdered: true, duration: .zero)
         #expect(changes(&rig).map(\.leader) == [NodeID(2), NodeID(3)])

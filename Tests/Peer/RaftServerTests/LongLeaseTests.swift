@@ -14,14 +14,14 @@ struct LongLeaseTests {
     @Test(
         "a leader with a 3 s lease reports only 300 ms to a client, so that a successor need not wait longer"
     )
-    mutating func told() {
+    mutating func reportedLease() {
         #expect(rig.lease()?.lease == .milliseconds(300))
         #expect(rig.server.peer.reportedLeaseEnd == rig.now + .milliseconds(400))
         #expect(rig.metric("raft_lease_seconds").flatMap { Double($0) } == 2.97)
     }
 
     @Test("the leader's work is cancelled a sixth of the election timeout before the lease ends")
-    mutating func notice() {
+    mutating func cancellationTime() {
         var work = LeaderWorkController()
         var step = ServerStep(at: rig.now, seed: 1)
         work.markWaiting()

@@ -85,7 +85,7 @@ struct MemoryTests {
     @Test(
         "a probe reply states the latest term seen from the probing peer, and how long ago that term was first seen"
     )
-    func tells() {
+    func reportsRememberedTerm() {
         var rig = Rig()
         rig.heartbeat(from: 2, term: 5)
         rig.now = rig.now + .milliseconds(50)

@@ -12,12 +12,12 @@ struct OperatingTests {
     func drained() {
         var rig = Rig()
         #expect(rig.state()?.isDrained == false)
-        #expect(rig.steer()?.isAccepted == true)
-        #expect(rig.steer()?.isAccepted == true)
+        #expect(rig.sendControlRequest()?.isAccepted == true)
+        #expect(rig.sendControlRequest()?.isAccepted == true)
         #expect(rig.saved.map(\.isDrained) == [true])
         #expect(rig.state()?.isDrained == true)
         #expect(rig.metric("raft_drained") == "1")
-        #expect(rig.steer(.undrain)?.isAccepted == true)
+        #expect(rig.sendControlRequest(.undrain)?.isAccepted == true)
         #expect(rig.saved.map(\.isDrained) == [true, false])
         #expect(rig.state()?.isDrained == false)
         #expect(rig.log.map(\.event) == ["drained", "undrained"])
@@ -27,7 +27,7 @@ struct OperatingTests {
     func steering() {
         for query in [Query.drain, .undrain, .pause(false), .vouch] {
             var rig = Rig()
-            let report = rig.steer(query, from: Self.elsewhere)
+            let report = rig.sendControlRequest(query, from: Self.elsewhere)
             #expect(report?.isAccepted == false)
             #expect(report?.reason?.contains("loopback") == true)
             #expect(rig.saved == [])
@@ -41,12 +41,12 @@ struct OperatingTests {
     func vouchedFor() {
         var rig = Rig(restoring: DurableState(term: .zero, vote: nil, votingRights: nil))
         #expect(rig.state()?.mayVote == false)
-        #expect(rig.steer(.vouch, from: Self.elsewhere)?.isAccepted == false)
+        #expect(rig.sendControlRequest(.vouch, from: Self.elsewhere)?.isAccepted == false)
         #expect(rig.state()?.mayVote == false)
-        #expect(rig.steer(.vouch)?.isAccepted == true)
+        #expect(rig.sendControlRequest(.vouch)?.isAccepted == true)
         #expect(rig.state()?.mayVote == true)
         #expect(rig.log.map(\.event) == ["votingRightsVouched"])
-        #expect(rig.steer(.vouch)?.isAccepted == true, "it changes nothing any more")
+        #expect(rig.sendControlRequest(.vouch)?.isAccepted == true, "it changes nothing any more")
         #expect(rig.saved.isEmpty, "it is an empty peer's right until it enters a term")
     }
 

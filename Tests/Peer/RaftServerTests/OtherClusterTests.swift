@@ -16,7 +16,7 @@ struct OtherClusterTests {
             ("Demo", "peer 2 is in cluster \"Demo\", this one in \"demo\": \(consequence)"),
             ("billing", "peer 2 is in another cluster than \"demo\": \(consequence)"),
         ])
-    func said(_ name: String, _ message: String) {
+    func mismatchIsLogged(_ name: String, _ message: String) {
         var rig = Rig()
         for _ in 1...3 { rig.hear(KeyedRig.heartbeat(from: 2), from: 2, cluster: name) }
         #expect(rig.messages(of: "otherCluster") == [message])
@@ -35,7 +35,7 @@ struct OtherClusterTests {
             using: &generator)
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: 7, KeyedRig.heartbeat(from: 2),
-            configuration: Rig.settings().introduction(of: 2))
+            configuration: Rig.settings().advertisedConfiguration(of: 2))
         let bytes = try DatagramCodec(cluster: "Demo").encode(datagram)
         let signed = other.sign(bytes, to: 1, at: .zero)
         keyed.deliver(try #require(signed), from: 2)

@@ -39,7 +39,7 @@ struct RepairTests {
     ///
     /// A peer without an entry in `replies` stays silent.
     func answer(
-        _ replies: [UInt64: Probe.Reply], standings: [UInt64: MembershipHeader] = [:],
+        _ replies: [UInt64: Probe.Reply], headers: [UInt64: MembershipHeader] = [:],
         to rig: inout Rig,
         seconds: Int = 2
     ) {
@@ -49,7 +49,7 @@ struct RepairTests {
                     let reply = replies[sent.to]
                 else { continue }
                 var file = rig.server.peer.digest
-                file.membershipHeader = standings[sent.to]
+                file.membershipHeader = headers[sent.to]
                 rig.hear(
                     .probeReply(reply), from: sent.to, sequence: sent.sequence, configuration: file)
             }
@@ -59,11 +59,11 @@ struct RepairTests {
     func expectWait(
         _ replies: [UInt64: Probe.Reply], for peers: [UInt64], _ reason: LogRepair.WaitReason,
         _ settings: ServerSettings = Rig.settings().fixed,
-        standings: [UInt64: MembershipHeader] = [:],
+        headers: [UInt64: MembershipHeader] = [:],
         members: [UInt64] = [1, 2, 3]
     ) {
         var rig = damaged(settings, members: members)
-        answer(replies, standings: standings, to: &rig)
+        answer(replies, headers: headers, to: &rig)
         #expect(rig.saved == [])
         let step =
             ". If that does not end, stop this peer, move its data files away and start it. If "
@@ -105,9 +105,9 @@ struct RepairTests {
         let replies = [UInt64(2): Self.reply(9), 3: Self.reply(9)]
         expectWait([2: Self.reply(9)], for: [3], .silent)
         expectWait(replies, for: [2, 3], .leaderless, members: [1, 2, 3, 4])
-        var newDisk = try #require(Rig.settings().introduction(of: 3).membershipHeader)
+        var newDisk = try #require(Rig.settings().advertisedConfiguration(of: 3).membershipHeader)
         newDisk.disk = 999
-        expectWait(replies, for: [3], .replaced, Rig.settings(), standings: [3: newDisk])
+        expectWait(replies, for: [3], .replaced, Rig.settings(), headers: [3: newDisk])
     }
 
     @Test(
@@ -159,14 +159,14 @@ struct RepairTests {
         #expect(rig.saved == [])
     }
 
-    private static var question: Message {
+    private static var damagedLogProbe: Message {
         var probe = Probe(term: Term(4))
         probe.isLogDamaged = true
         return .probe(probe)
     }
 
     func replyToDamagedPeer(_ rig: inout Rig) -> Probe.Reply? {
-        rig.hear(Self.question, from: 2)
+        rig.hear(Self.damagedLogProbe, from: 2)
         for case .probeReply(let reply) in rig.sent.map(\.message) { return reply }
         return nil
     }
@@ -213,7 +213,7 @@ struct RepairTests {
         let empty = Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)
         rig.hear(.probeReply(empty), from: 3, sequence: sequence)
         #expect(rig.server.node.mayVote)
-        rig.hear(Self.question, from: 2)
+        rig.hear(Self.damagedLogProbe, from: 2)
         #expect(!rig.server.node.mayVote)
         #expect(rig.server.node.awaitedPeers == [NodeID(2)])
     }

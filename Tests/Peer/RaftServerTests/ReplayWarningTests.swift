@@ -63,7 +63,7 @@ struct ReplayWarningTests {
 
     @Test("duplicates of the last will that is sent for a dead leader cause no replay warning")
     mutating func copiesOfWill() throws {
-        let will = try willOfPeer2()
+        let will = try lastWillOfPeer2()
         for _ in 1...3 {
             keyed.deliver(will, from: 2)
             keyed.rig.pass(.milliseconds(10))
@@ -74,7 +74,7 @@ struct ReplayWarningTests {
 
     @Test("a last will that keeps arriving for more than two seconds causes a replay warning")
     mutating func lastingWill() throws {
-        let will = try willOfPeer2()
+        let will = try lastWillOfPeer2()
         for _ in 1...5 {
             keyed.deliver(will, from: 2)
             keyed.rig.pass(.seconds(1))
@@ -85,7 +85,7 @@ struct ReplayWarningTests {
 
     @Test("a duplicate of a last will with an invalid signature causes a replay warning")
     mutating func damagedWill() throws {
-        var will = try willOfPeer2()
+        var will = try lastWillOfPeer2()
         keyed.deliver(will, from: 2)
         will[20] ^= 1
         keyed.deliver(will, from: 2)
@@ -94,7 +94,7 @@ struct ReplayWarningTests {
 
     @Test("a peer that was reverted to a VM snapshot gets no reply and causes a replay warning")
     mutating func revertedPeer() throws {
-        let will = try willOfPeer2()
+        let will = try lastWillOfPeer2()
         keyed.deliver(will, from: 2)
         let snapshot = keyed.others[2]
         for _ in 1...3 { keyed.deliver(heartbeat(), from: 2) }
@@ -182,11 +182,11 @@ struct ReplayWarningTests {
 
     /// Opens a session with peer 2, and returns a message that peer 2 has signed in advance, like a
     /// last will.
-    private mutating func willOfPeer2() throws -> [UInt8] {
+    private mutating func lastWillOfPeer2() throws -> [UInt8] {
         openSession()
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: 8, .probe(Probe(term: Term(5))),
-            configuration: keyed.rig.introduction(of: 2))
+            configuration: keyed.rig.advertisedConfiguration(of: 2))
         let signed = keyed.others[2]?.signAhead(try Rig.codec.encode(datagram), to: 1)
         return try #require(signed)
     }

@@ -11,7 +11,7 @@ extension Rig {
     ///
     /// If `file` has no membership header, the result gets one from peer 1's membership record, if
     /// there is a record.
-    func introduction(of id: UInt64, with file: ConfigurationDigest = settings().digest)
+    func advertisedConfiguration(of id: UInt64, with file: ConfigurationDigest = settings().digest)
         -> ConfigurationDigest
     {
         var file = file
@@ -43,7 +43,7 @@ extension ServerSettings {
 
     /// Returns the configuration digest that another peer with the same cluster file and membership
     /// record advertises.
-    func introduction(of id: UInt64) -> ConfigurationDigest {
+    func advertisedConfiguration(of id: UInt64) -> ConfigurationDigest {
         var file = digest
         file.membershipHeader = record?.header(of: id)
         return file

@@ -3,7 +3,7 @@ import RaftWire
 
 @testable import RaftServer
 
-typealias RigServer = EmbeddedServer<RigMachine>
+typealias RigServer = EmbeddedServer<RigStateMachine>
 typealias RigInput = RigServer.Input
 typealias RigActions = RigServer.Actions
 
@@ -16,7 +16,7 @@ extension Rig {
 
     init(
         _ settings: ServerSettings = settings(), restoring durable: DurableState = voter,
-        log: Log = Log(), machine: (any StateMachine)? = nil,
+        log: Log = Log(), stateMachine: (any StateMachine)? = nil,
         reaching family: SocketAddress.Family = .ipv4
     ) {
         self.init(starting: { now, generator in
@@ -24,7 +24,8 @@ extension Rig {
             EmbeddedServer(
                 RaftServer(
                     durable.isEmpty ? settings.fixed : settings, restoring: durable, log: log,
-                    stateMachine: machine.map { RigMachine($0) }, reaching: family, at: now,
+                    stateMachine: stateMachine.map { RigStateMachine($0) }, reaching: family,
+                    at: now,
                     using: &generator))
         })
     }
@@ -45,7 +46,7 @@ extension EmbeddedServer {
 /// Wraps any state machine of a test, so that all rigs have the same server type.
 ///
 /// Restoring a snapshot always produces a `Tape`.
-struct RigMachine: StateMachine {
+struct RigStateMachine: StateMachine {
     var base: any StateMachine
 
     init(_ base: any StateMachine) { self.base = base }

@@ -110,13 +110,13 @@ struct Rig {
     }
 
     /// The number of ticks in one run at which the server is considered to be spinning.
-    private static let mostTicks = 20_000
+    private static let tickLimit = 20_000
 
     /// Advances the clock, and ticks at each of the server's deadlines.
     mutating func run(for duration: Duration, _ body: (inout Rig) -> Void = { _ in }) {
         let end = now + duration
         var ticks = 0
-        while ticks < Self.mostTicks {
+        while ticks < Self.tickLimit {
             let next = max(server.deadline, now + .microseconds(1))
             guard next < end else { break }
             now = next
@@ -124,7 +124,7 @@ struct Rig {
             body(&self)
             ticks += 1
         }
-        #expect(ticks < Self.mostTicks, "the server wants a tick again and again")
+        #expect(ticks < Self.tickLimit, "the server wants a tick again and again")
         now = end
         take(.tick)
         body(&self)
@@ -139,7 +139,7 @@ struct Rig {
     ) -> RigActions {
         let datagram = Datagram.peer(
             from: NodeID(from), to: NodeID(to), sequence: sequence, message,
-            configuration: configuration.map { introduction(of: from, with: $0) })
+            configuration: configuration.map { advertisedConfiguration(of: from, with: $0) })
         let bytes = (try? DatagramCodec(cluster: cluster).encode(datagram)) ?? []
         return take(.datagram(IncomingDatagram(bytes, from: source ?? Self.endpoint(from))))
     }
@@ -182,7 +182,7 @@ struct Rig {
     }
 
     /// Sends an operator's request, and returns the reply.
-    mutating func steer(_ query: Query = .drain, from client: SocketAddress = client)
+    mutating func sendControlRequest(_ query: Query = .drain, from client: SocketAddress = client)
         -> ControlReport?
     {
         switch ask(query, from: client) {
@@ -230,7 +230,7 @@ extension Rig {
     }
 
     /// Answers the last requests as cooperative peers would.
-    mutating func oblige(_ peers: [UInt64] = [2, 3]) {
+    mutating func replyAsPeers(_ peers: [UInt64] = [2, 3]) {
         for sent in sent where peers.contains(sent.to) {
             let term = server.node.durable.term
             switch sent.message {
@@ -241,7 +241,7 @@ extension Rig {
                 hear(
                     .requestVoteReply(reply), from: sent.to, sequence: sent.sequence,
                     configuration: server.peer.settings.digest)
-                oblige(peers)
+                replyAsPeers(peers)
             case .appendEntries(let request):
                 var reply = AppendEntries.Reply(
                     term: term, isSuccess: true, isWilling: isWillingToLead,
@@ -263,14 +263,14 @@ extension Rig {
         while server.node.lease(at: now) == nil {
             now = max(server.deadline, now + .microseconds(1))
             take(.tick)
-            oblige(peers)
+            replyAsPeers(peers)
         }
         take(.tick)
     }
 
     /// Keeps leading for the given duration, while the given peers acknowledge every request.
     mutating func leadOn(for duration: Duration, _ peers: [UInt64] = [2, 3]) {
-        run(for: duration) { $0.oblige(peers) }
+        run(for: duration) { $0.replyAsPeers(peers) }
     }
 }
 

@@ -8,15 +8,15 @@ import Testing
 @Suite("Peers behind a NAT router")
 struct RouterTests {
     /// Another port of peer 2's host.
-    private static let detour = SocketAddress(.ipv4(0x0A00_0002), port: 1_024)
+    private static let translatedAddress = SocketAddress(.ipv4(0x0A00_0002), port: 1_024)
 
     @Test(
         "without keys, messages from a peer whose source port has changed are dropped, with a warning"
     )
     func unsigned() {
         var rig = Rig()
-        rig.heartbeat(from: 2, at: Self.detour)
-        rig.heartbeat(from: 2, at: Self.detour)
+        rig.heartbeat(from: 2, at: Self.translatedAddress)
+        rig.heartbeat(from: 2, at: Self.translatedAddress)
         #expect(rig.server.node.leader == nil)
         #expect(rig.dropped(.stranger) == "2")
         #expect(
@@ -26,7 +26,7 @@ struct RouterTests {
                     + "this on its machine: conntrack -D -p udp --dport 7001"
             ])
         rig.pass(.seconds(60))
-        rig.heartbeat(from: 2, at: Self.detour)
+        rig.heartbeat(from: 2, at: Self.translatedAddress)
         #expect(rig.messages(of: "portChanged").count == 2)
     }
 
@@ -36,7 +36,7 @@ struct RouterTests {
     func busyHost() {
         var rig = Rig()
         rig.heartbeat(from: 2)
-        rig.heartbeat(from: 2, term: 9, at: Self.detour)
+        rig.heartbeat(from: 2, term: 9, at: Self.translatedAddress)
         #expect(rig.server.node.durable.term == Term(5))
         #expect(rig.messages(of: "portChanged").isEmpty)
     }
@@ -45,11 +45,12 @@ struct RouterTests {
     func signed() {
         var keyed = KeyedRig()
         let first = keyed.converse(
-            keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.detour)
+            keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.translatedAddress)
         #expect(keyed.rig.server.node.leader == NodeID(2))
         #expect(first.accepted.count == 1)
         #expect(
-            keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: keyed.rig.now) == Self.detour)
+            keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: keyed.rig.now)
+                == Self.translatedAddress)
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
         let endpoint = keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: keyed.rig.now)
         #expect(endpoint == Rig.endpoint(2))
@@ -59,7 +60,7 @@ struct RouterTests {
     func forgotten() {
         var keyed = KeyedRig()
         keyed.converse(
-            keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.detour)
+            keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.translatedAddress)
         let later = keyed.rig.now + .seconds(3)
         #expect(keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: later) == Rig.endpoint(2))
     }
@@ -69,7 +70,7 @@ struct RouterTests {
     )
     func mixed() {
         var keyed = KeyedRig(.accepted)
-        keyed.rig.heartbeat(from: 2, at: Self.detour)
+        keyed.rig.heartbeat(from: 2, at: Self.translatedAddress)
         #expect(keyed.rig.server.node.leader == nil)
         #expect(keyed.rig.dropped(.stranger) == "1")
     }
@@ -78,7 +79,7 @@ struct RouterTests {
     func refusals() {
         var rig = Rig()
         rig.take(.refused(by: Rig.endpoint(2)))
-        rig.take(.refused(by: Self.detour))
+        rig.take(.refused(by: Self.translatedAddress))
         #expect(rig.state()?.refusingPeers == [NodeID(2)])
         rig.now = rig.now + .seconds(2)
         rig.take(.refused(by: Rig.endpoint(3)))

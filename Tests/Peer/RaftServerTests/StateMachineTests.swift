@@ -4,7 +4,7 @@ import Testing
 @testable import RaftServer
 
 /// A state machine that records every command and responds with the number of commands so far.
-private struct Diary: StateMachine {
+private struct CommandRecorder: StateMachine {
     var commands: [[UInt8]] = []
 
     init() {}
@@ -22,12 +22,12 @@ private struct Diary: StateMachine {
 @Suite("Clients change and read the state machine of the leader")
 struct StateMachineTests {
     /// A leader with a lease, restored from `log`.
-    private func leader(_ log: Log = Log(), leastLogBytes snapshotThresholdBytes: Int = 1 << 20)
+    private func leader(_ log: Log = Log(), snapshotThresholdBytes: Int = 1 << 20)
         -> Rig
     {
         var settings = Rig.settings()
         settings.snapshotThresholdBytes = snapshotThresholdBytes
-        var rig = Rig(settings, log: log, machine: Diary())
+        var rig = Rig(settings, log: log, stateMachine: CommandRecorder())
         rig.lead()
         return rig
     }
@@ -40,10 +40,10 @@ struct StateMachineTests {
     func command() {
         var leader = leader()
         #expect(leader.take(.command([7, 8], ticket: 3)).responses == [])
-        leader.oblige([2])
+        leader.replyAsPeers([2])
         let outcome = ClientResponse.Outcome.applied(position(1), response: [1])
         #expect(leader.actions.responses == [ClientResponse(ticket: 3, outcome: outcome)])
-        #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [[7, 8]])
+        #expect((leader.server.peer.stateMachine?.base as? CommandRecorder)?.commands == [[7, 8]])
     }
 
     @Test(
@@ -56,7 +56,7 @@ struct StateMachineTests {
             if case .appendEntries(let request) = sent.message { request.entries.count } else { 0 }
         }
         #expect(entries == [3, 3])
-        leader.oblige([2])
+        leader.replyAsPeers([2])
         let answers = (1...3).map { number in
             ClientResponse(
                 ticket: UInt64(number),
@@ -71,9 +71,9 @@ struct StateMachineTests {
         var leader = leader()
         let command = (0..<10_000).map { UInt8(truncatingIfNeeded: $0) }
         leader.take(.command(command, ticket: 3))
-        for _ in 0..<100 where leader.actions.responses.isEmpty { leader.oblige([2]) }
+        for _ in 0..<100 where leader.actions.responses.isEmpty { leader.replyAsPeers([2]) }
         #expect(leader.actions.responses.count == 1)
-        #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [command])
+        #expect((leader.server.peer.stateMachine?.base as? CommandRecorder)?.commands == [command])
     }
 
     @Test(
@@ -115,16 +115,16 @@ struct StateMachineTests {
         let old = LogEntry(term: Term(1), index: LogIndex(1), command: [0, 9])
         let leader = leader(Log([old]))
         #expect(leader.server.node.log.entries.last?.command == [EntryKind.empty.rawValue])
-        #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [[9]])
+        #expect((leader.server.peer.stateMachine?.base as? CommandRecorder)?.commands == [[9]])
         #expect(self.leader().server.node.log.entries.isEmpty)
     }
 
     @Test("a long backlog is applied in steps of 64 KiB, and a read waits for the last step")
     func longLog() {
-        var leader = Rig(Rig.settings(peers: [Rig.peer(1)]), machine: Diary())
+        var leader = Rig(Rig.settings(peers: [Rig.peer(1)]), stateMachine: CommandRecorder())
         leader.lead()
         func applied() -> Int {
-            (leader.server.peer.stateMachine?.base as? Diary)?.commands.count ?? 0
+            (leader.server.peer.stateMachine?.base as? CommandRecorder)?.commands.count ?? 0
         }
         // A peer that is alone commits all 250 commands of 4 KiB with one write.
         leader.take((1...250).map { .command([UInt8](repeating: 0, count: 4_096), ticket: $0) })
@@ -159,9 +159,9 @@ struct StateMachineTests {
 
     @Test("a snapshot replaces the log once the log exceeds the snapshot threshold")
     func snapshot() {
-        var leader = leader(leastLogBytes: 0)
+        var leader = leader(snapshotThresholdBytes: 0)
         leader.take(.command([7], ticket: 3))
-        leader.oblige([2, 3])
+        leader.replyAsPeers([2, 3])
         let snapshot = Snapshot(last: position(1), data: [7])
         #expect(leader.jobs == [.peer(.event(.snapshotTaken(snapshot)))])
         leader.take(.event(.snapshotTaken(snapshot)))
@@ -170,7 +170,7 @@ struct StateMachineTests {
 
     @Test("a dead leader's partial command is discarded in the next term")
     func deadLeader() throws {
-        var applier = try #require(Applier(Diary()))
+        var applier = try #require(Applier(CommandRecorder()))
         func entry(_ index: UInt64, _ term: UInt64, _ command: [UInt8]) -> LogEntry {
             LogEntry(term: Term(term), index: LogIndex(index), command: command)
         }

@@ -20,7 +20,7 @@ import Testing
         if hasOtherFailed { rig.fitness[2] = Fitness(failure: .init(.run, in: Term(6))) }
         rig.heartbeat(from: 2, term: 6)
         rig.hear(.timeoutNow(TimeoutNow(term: Term(6), leader: NodeID(2), lease: .zero)), from: 2)
-        rig.oblige()
+        rig.replyAsPeers()
         rig.leadOn(for: .seconds(1))
         let report = rig.state()?.command
         #expect(report?.state == .running)

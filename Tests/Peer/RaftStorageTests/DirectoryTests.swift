@@ -60,7 +60,7 @@ struct DirectoryTests {
     }
 
     @Test("the saved promise duration survives votes and restarts")
-    func promiseSpan() throws {
+    func promiseDuration() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         func incarnation(saving changes: DurableChange...) throws -> Duration? {
             var storage = try DataDirectory.open(path, of: owner, in: files)

@@ -91,7 +91,7 @@ struct FailureTests {
                 let isFull = storage.isFull
                 #expect(!isFull)
             }
-            #expect(Memory(storage) == promised)
+            #expect(SavedState(storage) == promised)
             #expect(try SimulatedDisk(disk.image).readBack() == promised)
         }
         #expect(count >= 8)
@@ -99,7 +99,7 @@ struct FailureTests {
 
     /// Whether this step of the script completed before the fault.
     private func promisedBefore(_ outcome: Outcome, _ step: DurableChange) -> Bool {
-        var memory = Memory()
+        var memory = SavedState()
         for earlier in script {
             if memory == outcome.promised, earlier == step { return false }
             memory = memory.steps(of: earlier)[1]

@@ -70,7 +70,7 @@ struct FormatTests {
 
     @Test(
         "the promise duration is stored after the flags, and zero means that no duration is saved")
-    func promiseSpan() {
+    func promiseDuration() {
         var record = StateRevision(sequence: 0, state: .empty, logEnd: 96)
         for (duration, bytes) in [(nil, [0, 0]), (.milliseconds(0x0B04), [4, 11])]
             as [(Duration?, [UInt8])]

@@ -13,7 +13,7 @@ final class InspectionTests {
     deinit { try? FileManager.default.removeItem(atPath: root) }
 
     /// The durable state after the script, a further change, and the state after that.
-    private static let before = script.reduce(Memory()) { $0.steps(of: $1)[1] }
+    private static let before = script.reduce(SavedState()) { $0.steps(of: $1)[1] }
     private static let change = save(entries: [7], from: 12)
     private static let after = before.steps(of: change)[1]
 
@@ -24,7 +24,7 @@ final class InspectionTests {
     }
 
     /// Returns the state that a restart recovers after a power cut.
-    private func readBack(_ disk: SimulatedDisk) throws -> Memory {
+    private func readBack(_ disk: SimulatedDisk) throws -> SavedState {
         var nothing = Choices(0)
         return try SimulatedDisk(disk.image.afterPowerLoss(&nothing)).readBack()
     }
@@ -152,7 +152,8 @@ final class InspectionTests {
             _ = try lose(disk)
             for cut in powerCuts(of: disk.image, limit: 4, &generator) {
                 guard let memory = try? SimulatedDisk(cut).readBack() else { continue }
-                #expect(memory == (cut.find("\(path)/identity") == nil ? Memory() : Self.before))
+                #expect(
+                    memory == (cut.find("\(path)/identity") == nil ? SavedState() : Self.before))
             }
         }
     }
@@ -170,7 +171,7 @@ final class InspectionTests {
             storage.checkAndRestoreFiles()
         }
         let storage = try openStorage("\(root)/data")
-        #expect(Memory(storage) == Self.after)
+        #expect(SavedState(storage) == Self.after)
         #expect(storage.clusterMemory == memory)
     }
 

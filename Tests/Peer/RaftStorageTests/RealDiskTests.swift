@@ -19,15 +19,15 @@ final class RealDiskTests {
 
     @Test("missing directories are created, and saved state is read back")
     func readBack() throws {
-        var memory = Memory()
+        var memory = SavedState()
         for durableChange in script {
             var storage = try openStorage(directory)
-            #expect(Memory(storage) == memory)
+            #expect(SavedState(storage) == memory)
             try storage.save(durableChange)
             memory = memory.steps(of: durableChange)[1]
         }
         let storage = try openStorage(directory)
-        #expect(Memory(storage) == memory)
+        #expect(SavedState(storage) == memory)
         #expect(storage.repairs == [])
     }
 

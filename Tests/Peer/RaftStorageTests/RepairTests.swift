@@ -73,9 +73,9 @@ struct RepairTests {
         var storage = try open(disk)
         storage.checkAndRestoreFiles()
         let logDamage = storage.logDamage
-        let memory = Memory(storage)
+        let memory = SavedState(storage)
         #expect(logDamage == .damaged(file: "\(path)/log", offset: 132, .snapshot))
-        #expect(memory == Memory(state: try #require(Self.vote.state)))
+        #expect(memory == SavedState(state: try #require(Self.vote.state)))
         let writes = ["write", "create", "rename", "truncate", "remove"]
         #expect(disk.calls.filter { call in writes.contains { call.hasPrefix($0) } } == [])
     }
@@ -110,7 +110,7 @@ struct RepairTests {
                     let next = SimulatedDisk(cut)
                     try repair(next)
                     let memory = try SimulatedDisk(next.image).readBack()
-                    #expect(memory == Memory(state: try #require(Self.repair.state)))
+                    #expect(memory == SavedState(state: try #require(Self.repair.state)))
                     #expect(next.image.contents(of: "\(path)/log.damaged") == log)
                 }
             }

@@ -7,7 +7,7 @@ import Testing
 @Suite("A log that is replaced by the log of a recovered cluster")
 struct ReplacedLogTests {
     private let image: DiskImage
-    private let old: Memory
+    private let old: SavedState
 
     /// The snapshot that the leader of the recovered cluster sends.
     private let replacement = save(snapshot(term: 7, index: 900, bytes: 9), entries: [], from: 901)
@@ -29,7 +29,7 @@ struct ReplacedLogTests {
 
     /// Returns the state that a peer recovers if an operator puts the named copy in place of its
     /// log, as the manual describes.
-    private func rescue(_ name: String, from image: DiskImage) throws -> Memory {
+    private func rescue(_ name: String, from image: DiskImage) throws -> SavedState {
         var image = image
         image.replace("\(path)/log", with: try #require(image.contents(of: "\(path)/\(name)")))
         return try SimulatedDisk(image).readBack()
@@ -97,7 +97,7 @@ struct ReplacedLogTests {
         let second = "\(path)/log.replaced.2"
         #expect(paths == [first, first, second, second])
         #expect(try rescue("log.replaced", from: disk.image) == old)
-        #expect(try rescue("log.replaced.2", from: disk.image) == Memory(storage))
+        #expect(try rescue("log.replaced.2", from: disk.image) == SavedState(storage))
     }
 
     @Test(

@@ -7,13 +7,13 @@ let owner = DataDirectoryOwner(cluster: "demo", id: NodeID(0))
 let path = "/var/raft-data/demo/0"
 
 /// A peer's durable state, as a test expects to read it back from the disk.
-struct Memory: Hashable {
+struct SavedState: Hashable {
     var state = DurableState.empty
     var snapshot: Snapshot?
     var log = Log()
 
     /// The intermediate and final results of a save, which writes the state before the log.
-    func steps(of durableChange: DurableChange) -> [Memory] {
+    func steps(of durableChange: DurableChange) -> [SavedState] {
         var between = self
         if let state = durableChange.state { between.state = state }
         var after = between
@@ -34,7 +34,7 @@ struct Memory: Hashable {
     }
 }
 
-extension Memory {
+extension SavedState {
     init<Files>(_ storage: borrowing DataDirectory<Files>) {
         self.init(state: storage.state, snapshot: storage.snapshot, log: storage.log)
     }
@@ -43,27 +43,27 @@ extension Memory {
 /// The result of one process's run on the disk.
 struct Outcome {
     /// The last state that was fully saved.
-    var promised: Memory
+    var promised: SavedState
 
     /// The states that were being saved when the process ended, which are also valid to recover.
-    var unfinished: [Memory] = []
+    var unfinished: [SavedState] = []
 
     /// The error that ended the process; `nil` if it finished.
     var error: StorageError?
 
     /// The states that a restart may recover.
-    var legal: Set<Memory> { Set([promised] + unfinished) }
+    var legal: Set<SavedState> { Set([promised] + unfinished) }
 }
 
 extension SimulatedDisk {
     /// Opens the directory and saves each change in turn, until the end or a fault.
-    func run(_ script: [DurableChange], after earlier: Outcome = Outcome(promised: Memory()))
+    func run(_ script: [DurableChange], after earlier: Outcome = Outcome(promised: SavedState()))
         -> Outcome
     {
         var outcome = Outcome(promised: earlier.promised, unfinished: earlier.unfinished)
         do throws(StorageError) {
             var storage = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: self))
-            outcome = Outcome(promised: Memory(storage))
+            outcome = Outcome(promised: SavedState(storage))
             for durableChange in script {
                 outcome.unfinished = outcome.promised.steps(of: durableChange)
                 try storage.save(durableChange)
@@ -76,9 +76,9 @@ extension SimulatedDisk {
     }
 
     /// The state that a new process recovers.
-    func readBack() throws(StorageError) -> Memory {
+    func readBack() throws(StorageError) -> SavedState {
         let storage = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: self))
-        return Memory(storage)
+        return SavedState(storage)
     }
 }
 

@@ -41,7 +41,7 @@ struct BurstFrameTests {
     @Test(
         "a burst frame does not decode a request whose entries do not validly continue the earlier entries"
     )
-    func unsound() throws {
+    func invalidEntries() throws {
         let first = entry(4, 8)
         let others = [
             datagram([entry(4, 10)], after: entry(4, 9)),

@@ -20,7 +20,7 @@ struct Example: Sendable, CustomTestStringConvertible {
 
 extension Example {
     /// A probe reply from a peer that remembers the requester's term.
-    private static var remembering: Probe.Reply {
+    private static var replyWithRememberedTerm: Probe.Reply {
         var reply = Probe.Reply(term: Term(3), isLeader: false, isEmpty: false, lastLog: .zero)
         reply.rememberedTerm = Term(2)
         reply.rememberedSpan = .milliseconds(70)
@@ -133,7 +133,7 @@ extension Example {
         peer(
             "Probe",
             #""reply":{"term":3,"isLeader":false,"empty":false,"lastLogIndex":0,"lastLogTerm":0,"remembered":2,"rememberedMilliseconds":70}"#,
-            .probeReply(remembering)),
+            .probeReply(replyWithRememberedTerm)),
         peer(
             "TimeoutNow", #""args":{"term":3,"leaderId":0,"leaseFree":true}"#,
             .timeoutNow(.init(term: Term(3), leader: NodeID(0), lease: .zero))),
@@ -164,7 +164,7 @@ extension Example {
             .query(query, sequence: 0))
     }
 
-    private static func answer(_ rpc: String, _ reply: String, _ answer: Reply) -> Example {
+    private static func clientReply(_ rpc: String, _ reply: String, _ answer: Reply) -> Example {
         Example(
             #"{"v":1,"cluster":"demo","from":3,"seq":0,"rpc":"\#(rpc)","reply":\#(reply)}"#,
             .reply(answer, from: NodeID(3), sequence: 0))
@@ -183,7 +183,7 @@ extension Example {
         return report
     }()
 
-    private static let storing: StateReport = {
+    private static let reportWithStore: StateReport = {
         var report = StateReport(
             id: NodeID(3), role: .follower, term: Term(4), leader: nil, votedFor: nil,
             commitIndex: .zero, lastLog: .zero)
@@ -193,7 +193,7 @@ extension Example {
         return report
     }()
 
-    private static let refused: StateReport = {
+    private static let reportWithRefusingPeers: StateReport = {
         var report = StateReport(
             id: NodeID(3), role: .follower, term: Term(4), leader: nil, votedFor: nil,
             commitIndex: .zero, lastLog: .zero)
@@ -202,7 +202,7 @@ extension Example {
     }()
 
     private static let clients = [
-        answer(
+        clientReply(
             "GetState",
             #"{"id":3,"role":"leader","term":4,"isLeader":true,"leader":3,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"cause":"handover","lease":287}"#,
             .state(
@@ -210,7 +210,7 @@ extension Example {
                     id: NodeID(3), role: .leader, term: Term(4), leader: NodeID(3), votedFor: nil,
                     commitIndex: .zero, lastLog: .zero, cause: "handover",
                     lease: .milliseconds(287)))),
-        answer(
+        clientReply(
             "GetState",
             #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"mayVote":false,"configuration":"0328864a74c6d5c3","layout":"5f62582b","command":{"state":"backing-off","pid":812,"since":40,"exits":3,"lastStatus":137,"nextTry":360,"reason":"no such file"}}"#,
             .state(
@@ -222,44 +222,44 @@ extension Example {
                         exits: 3,
                         lastStatus: 137, timeUntilRestart: .milliseconds(360),
                         reason: "no such file")))),
-        answer(
+        clientReply(
             "GetState",
             #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"refusingPeers":"0,2"}"#,
-            .state(refused)),
-        answer(
+            .state(reportWithRefusingPeers)),
+        clientReply(
             "GetState",
             #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"store":{"revision":9,"keys":2,"bytes":140,"logBytes":60,"snapshotIndex":7,"snapshotBytes":50}}"#,
-            .state(storing)),
+            .state(reportWithStore)),
         query("Transfer", "{}", .transfer(to: nil)),
         query("Transfer", #"{"to":3}"#, .transfer(to: NodeID(3))),
-        answer(
+        clientReply(
             "Transfer", #"{"accepted":true,"leader":1,"term":4}"#,
             .transfer(.init(isAccepted: true, leader: NodeID(1), term: Term(4)))),
-        answer(
+        clientReply(
             "Transfer", #"{"accepted":false,"leader":null,"term":4,"reason":"nobody leads"}"#,
             .transfer(
                 .init(isAccepted: false, leader: nil, term: Term(4), reason: "nobody leads"))),
         query("GetState", #"{"lease":true}"#, .lease),
         query("Drain", "{}", .drain),
-        answer(
+        clientReply(
             "Drain", #"{"accepted":true,"leader":null,"term":4}"#,
             .drain(.init(isAccepted: true, leader: nil, term: Term(4)))),
         query("Pause", #"{"paused":true}"#, .pause(true)),
         query("Undrain", "{}", .undrain),
-        answer(
+        clientReply(
             "Undrain", #"{"accepted":false,"leader":null,"term":4,"reason":"no"}"#,
             .undrain(.init(isAccepted: false, leader: nil, term: Term(4), reason: "no"))),
         query("Vouch", "{}", .vouch),
         query("Vouch", #"{"file":true}"#, .vouchForFile),
-        answer(
+        clientReply(
             "Vouch", #"{"accepted":true,"leader":null,"term":4}"#,
             .vouch(.init(isAccepted: true, leader: nil, term: Term(4)))),
-        answer(
+        clientReply(
             "GetState",
             #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"holdsLease":true,"electionTimer":412,"awaitedPeers":"1,2","drained":true,"priority":0,"version":"0.2.0"}"#,
             .state(drainedWitness)),
         query("History", #"{"after":7}"#, .leaderChanges(after: 7)),
-        answer(
+        clientReply(
             "History",
             #"{"changes":[{"number":1,"term":4,"leader":2,"cause":"refused","text":"peer 2 leads","agoMilliseconds":1234},{"number":2,"term":4,"leader":null,"text":"nobody leads","agoMilliseconds":0},{"number":3,"term":5,"leader":1,"text":"leads term 5","agoMilliseconds":60,"commandAgoMilliseconds":9}],"more":false}"#,
             .leaderChanges(
@@ -276,10 +276,10 @@ extension Example {
                             age: .milliseconds(60), commandAge: .milliseconds(9)),
                     ], hasMore: false))),
         query("Metrics", #"{"after":0}"#, .metrics(after: 0)),
-        answer(
+        clientReply(
             "Metrics", #"{"text":"raft_term 4\n","next":1}"#,
             .metrics(.init(text: "raft_term 4\n", next: 1))),
-        answer(
+        clientReply(
             "Metrics", #"{"text":"raft_role{role=\"leader\"} 1\n"}"#,
             .metrics(.init(text: "raft_role{role=\"leader\"} 1\n", next: nil))),
         query(
@@ -288,17 +288,17 @@ extension Example {
         query(
             "Store", #"{"question":7,"from":624}"#,
             .store(.init(requestID: 7, .response(from: 624)))),
-        answer(
+        clientReply(
             "Store", #"{"status":"answer","offset":0,"bytes":3,"data":"AAEC"}"#,
             .store(.response(.init(offset: 0, totalBytes: 3, data: [0, 1, 2])))),
-        answer("Store", #"{"status":"incomplete"}"#, .store(.incomplete)),
-        answer("Store", #"{"status":"pending"}"#, .store(.pending)),
-        answer("Store", #"{"status":"unknownQuestion"}"#, .store(.unknownRequest)),
-        answer("Store", #"{"status":"notLeader","leader":2}"#, .store(.notLeader(NodeID(2)))),
-        answer("Store", #"{"status":"notLeader"}"#, .store(.notLeader(nil))),
-        answer("Store", #"{"status":"busy"}"#, .store(.busy)),
-        answer("Store", #"{"status":"undecided"}"#, .store(.undecided)),
-        answer("Store", #"{"status":"forbidden"}"#, .store(.forbidden)),
-        answer("Store", #"{"status":"noStore"}"#, .store(.noStore)),
+        clientReply("Store", #"{"status":"incomplete"}"#, .store(.incomplete)),
+        clientReply("Store", #"{"status":"pending"}"#, .store(.pending)),
+        clientReply("Store", #"{"status":"unknownQuestion"}"#, .store(.unknownRequest)),
+        clientReply("Store", #"{"status":"notLeader","leader":2}"#, .store(.notLeader(NodeID(2)))),
+        clientReply("Store", #"{"status":"notLeader"}"#, .store(.notLeader(nil))),
+        clientReply("Store", #"{"status":"busy"}"#, .store(.busy)),
+        clientReply("Store", #"{"status":"undecided"}"#, .store(.undecided)),
+        clientReply("Store", #"{"status":"forbidden"}"#, .store(.forbidden)),
+        clientReply("Store", #"{"status":"noStore"}"#, .store(.noStore)),
     ]
 }

@@ -4,11 +4,11 @@ import Testing
 
 @Suite("Limits")
 struct LimitTests {
-    private let greatest = Limits.maximumNumber
+    private let maximumNumber = Limits.maximumNumber
     private let digest = ConfigurationDigest(Membership([NodeID(1)]), Timing(), layout: [])
     /// A codec for a cluster with the longest possible name, which leaves the least room in a
     /// datagram.
-    private let crowded = DatagramCodec(cluster: String(repeating: "x", count: 64))
+    private let longNameCodec = DatagramCodec(cluster: String(repeating: "x", count: 64))
 
     @Test(
         "a datagram of more than 1,200 bytes is refused as too long, even if its JSON is valid",
@@ -57,22 +57,24 @@ struct LimitTests {
         "the longest GetState reply without its optional parts is no larger than the query"
     )
     func longestState() throws {
-        let id = NodeID(greatest)
+        let id = NodeID(maximumNumber)
         var report = StateReport(
-            id: id, role: .candidate, term: Term(greatest), leader: id, votedFor: id,
-            commitIndex: LogIndex(greatest),
-            lastLog: LogPosition(term: Term(greatest), index: LogIndex(greatest)),
-            lease: .milliseconds(greatest), mayVote: false,
+            id: id, role: .candidate, term: Term(maximumNumber), leader: id, votedFor: id,
+            commitIndex: LogIndex(maximumNumber),
+            lastLog: LogPosition(term: Term(maximumNumber), index: LogIndex(maximumNumber)),
+            lease: .milliseconds(maximumNumber), mayVote: false,
             configuration: digest)
         report.isDrained = true
         report.isDiskFull = true
         report.isDiskHung = true
         report.diskFault = .rewritten
         report.isShortened = true
-        let bytes = try crowded.encode(
-            .reply(.state(report), from: id, sequence: greatest),
+        let bytes = try longNameCodec.encode(
+            .reply(.state(report), from: id, sequence: maximumNumber),
             maximumBytes: Limits.queryBytes)
-        #expect(try crowded.decode(bytes) == .reply(.state(report), from: id, sequence: greatest))
+        #expect(
+            try longNameCodec.decode(bytes)
+                == .reply(.state(report), from: id, sequence: maximumNumber))
     }
 
     @Test(
@@ -94,9 +96,10 @@ struct LimitTests {
             revision: index, keys: 10_000, bytes: 4_194_304, logBytes: 4_194_304,
             snapshotIndex: index, snapshotBytes: 4_194_304)
         let bytes = try codec.encode(
-            .reply(.state(report), from: id, sequence: greatest),
+            .reply(.state(report), from: id, sequence: maximumNumber),
             maximumBytes: Query.state.datagramBytes)
-        #expect(try codec.decode(bytes) == .reply(.state(report), from: id, sequence: greatest))
+        #expect(
+            try codec.decode(bytes) == .reply(.state(report), from: id, sequence: maximumNumber))
     }
 
     @Test(
@@ -111,21 +114,22 @@ struct LimitTests {
     )
     func longestPiece() throws {
         let piece = Piece(
-            offset: Int(greatest) / Limits.pieceBytes * Limits.pieceBytes - Limits.pieceBytes,
-            totalBytes: Int(greatest),
+            offset: Int(maximumNumber) / Limits.pieceBytes * Limits.pieceBytes - Limits.pieceBytes,
+            totalBytes: Int(maximumNumber),
             data: [UInt8](repeating: 255, count: Limits.pieceBytes))
         let reply = Datagram.reply(
-            .store(.response(piece)), from: NodeID(greatest), sequence: greatest)
+            .store(.response(piece)), from: NodeID(maximumNumber), sequence: maximumNumber)
         let query = Datagram.query(
-            .store(StoreDatagram(requestID: greatest, .request(piece))), sequence: greatest)
+            .store(StoreDatagram(requestID: maximumNumber, .request(piece))),
+            sequence: maximumNumber)
         for datagram in [reply, query] {
-            let bytes = try crowded.encode(datagram, maximumBytes: 1_100)
-            #expect(try crowded.decode(bytes) == datagram)
+            let bytes = try longNameCodec.encode(datagram, maximumBytes: 1_100)
+            #expect(try longNameCodec.decode(bytes) == datagram)
         }
     }
 
     @Test("encoding a reply fails if the reply is longer than the given maximum size")
-    func longerThanQuestion() throws {
+    func replyTooLong() throws {
         let answer = Example.published[5].datagram
         let count = try codec.encode(answer).count
         #expect(try codec.encode(answer, maximumBytes: count).count == count)
@@ -157,21 +161,21 @@ struct LimitTests {
         "entries within the replication limit fit in a datagram, even with the largest numbers and cluster name",
         arguments: [1, 2, 3, 5, 8, 9])
     func fitting(_ count: Int) throws {
-        let previous = LogPosition(term: Term(greatest), index: LogIndex(greatest - 20))
+        let previous = LogPosition(term: Term(maximumNumber), index: LogIndex(maximumNumber - 20))
         func entries(_ bytes: Int) -> [LogEntry] {
             (1...UInt64(count)).map { offset in
                 LogEntry(
-                    term: Term(greatest), index: LogIndex(previous.index.number + offset),
+                    term: Term(maximumNumber), index: LogIndex(previous.index.number + offset),
                     command: Array(repeating: 0xFF, count: bytes))
             }
         }
         let most = (0...900).last {
             Limits.replication.entriesThatFit(entries($0)[...]).count == count
         }
-        let datagram = append(entries(try #require(most)), after: previous, term: greatest)
+        let datagram = append(entries(try #require(most)), after: previous, term: maximumNumber)
         // A signature adds a hundred bytes.
-        let bytes = try crowded.encode(datagram, maximumBytes: Limits.datagramBytes - 100)
-        #expect(try crowded.decode(bytes) == datagram)
+        let bytes = try longNameCodec.encode(datagram, maximumBytes: Limits.datagramBytes - 100)
+        #expect(try longNameCodec.decode(bytes) == datagram)
     }
 
     @Test("the largest log command that fits in a datagram has 430 bytes")
@@ -208,11 +212,12 @@ struct LimitTests {
 
     private func append(_ entries: [LogEntry], after: LogPosition, term: UInt64) -> Datagram {
         .peer(
-            from: NodeID(greatest), to: NodeID(greatest), sequence: greatest,
+            from: NodeID(maximumNumber), to: NodeID(maximumNumber), sequence: maximumNumber,
             .appendEntries(
                 AppendEntries(
-                    term: Term(term), leader: NodeID(greatest), previous: after, entries: entries,
-                    commit: LogIndex(greatest), cause: .leadershipTransfer,
+                    term: Term(term), leader: NodeID(maximumNumber), previous: after,
+                    entries: entries,
+                    commit: LogIndex(maximumNumber), cause: .leadershipTransfer,
                     roundTrip: Limits.maximumRoundTrip)),
             configuration: digest)
     }

@@ -3,7 +3,7 @@ import RaftWire
 import Testing
 
 /// An invalid datagram and the expected error.
-struct Refused: Sendable, CustomTestStringConvertible {
+struct InvalidDatagram: Sendable, CustomTestStringConvertible {
     let json: String
     let reason: WireError
 
@@ -17,22 +17,23 @@ struct Refused: Sendable, CustomTestStringConvertible {
     var testDescription: String { "\(reason): \(json)" }
 }
 
-extension Refused {
+extension InvalidDatagram {
     /// A RequestVote with one field replaced or removed.
-    static func vote(_ old: String, _ new: String, _ field: String) -> Refused {
-        Refused(Example.published[0].json.exchanging(old, new), field)
+    static func vote(_ old: String, _ new: String, _ field: String) -> InvalidDatagram {
+        InvalidDatagram(Example.published[0].json.exchanging(old, new), field)
     }
 
     /// An AppendEntries in term 3, after entry 2 of term 2, with these entries.
-    static func entries(_ entries: String, _ field: String = "args.entries") -> Refused {
+    static func entries(_ entries: String, _ field: String = "args.entries") -> InvalidDatagram {
         let json = Example.published[2].json
             .exchanging(#""prevLogIndex":0,"prevLogTerm":0"#, #""prevLogIndex":2,"prevLogTerm":2"#)
-        return Refused(json.exchanging(#""entries":[]"#, #""entries":\#(entries)"#), field)
+        return InvalidDatagram(json.exchanging(#""entries":[]"#, #""entries":\#(entries)"#), field)
     }
 
     /// A client query or a reply to a client for this RPC.
-    static func client(_ rpc: String, _ body: String, _ field: String) -> Refused {
-        Refused(#"{"v":1,"cluster":"demo","from":2,"seq":5,"rpc":"\#(rpc)",\#(body)}"#, field)
+    static func client(_ rpc: String, _ body: String, _ field: String) -> InvalidDatagram {
+        InvalidDatagram(
+            #"{"v":1,"cluster":"demo","from":2,"seq":5,"rpc":"\#(rpc)",\#(body)}"#, field)
     }
 }
 
@@ -69,25 +70,25 @@ struct RefusalTests {
     @Test(
         "an unknown protocol version, cluster or RPC is reported before any error in the later fields",
         arguments: [
-            Refused(#"{"v":2}"#, .otherVersion(2)),
-            Refused(#"{"v":0,"cluster":7}"#, .otherVersion(0)),
-            Refused(#"{"v":1,"cluster":"other"}"#, .otherCluster),
-            Refused(#"{"v":1,"cluster":"Demo","rpc":7}"#, .otherCluster),
-            Refused(#"{"v":1,"cluster":"demo","rpc":"Hello"}"#, .unknownRPC),
-            Refused(#"{"v":1,"cluster":"demo","rpc":"getState","args":{}}"#, .unknownRPC),
+            InvalidDatagram(#"{"v":2}"#, .otherVersion(2)),
+            InvalidDatagram(#"{"v":0,"cluster":7}"#, .otherVersion(0)),
+            InvalidDatagram(#"{"v":1,"cluster":"other"}"#, .otherCluster),
+            InvalidDatagram(#"{"v":1,"cluster":"Demo","rpc":7}"#, .otherCluster),
+            InvalidDatagram(#"{"v":1,"cluster":"demo","rpc":"Hello"}"#, .unknownRPC),
+            InvalidDatagram(#"{"v":1,"cluster":"demo","rpc":"getState","args":{}}"#, .unknownRPC),
         ])
-    func unknown(_ refused: Refused) { check(refused) }
+    func unknown(_ refused: InvalidDatagram) { check(refused) }
 
     @Test(
         "a missing or invalid envelope field is refused",
         arguments: [
-            Refused("{}", "v"),
-            Refused(#"{"v":"1"}"#, "v"),
-            Refused(#"{"v":null}"#, "v"),
-            Refused(#"{"v":1}"#, "cluster"),
-            Refused(#"{"v":1,"cluster":7}"#, "cluster"),
-            Refused(#"{"v":1,"cluster":"demo"}"#, "rpc"),
-            Refused(#"{"v":1,"cluster":"demo","rpc":7}"#, "rpc"),
+            InvalidDatagram("{}", "v"),
+            InvalidDatagram(#"{"v":"1"}"#, "v"),
+            InvalidDatagram(#"{"v":null}"#, "v"),
+            InvalidDatagram(#"{"v":1}"#, "cluster"),
+            InvalidDatagram(#"{"v":1,"cluster":7}"#, "cluster"),
+            InvalidDatagram(#"{"v":1,"cluster":"demo"}"#, "rpc"),
+            InvalidDatagram(#"{"v":1,"cluster":"demo","rpc":7}"#, "rpc"),
             .vote(#""from":1"#, #""sender":1"#, "from"),
             .vote(#""from":1"#, #""from":"1""#, "from"),
             .vote(#""from":1"#, #""from":null"#, "from"),
@@ -98,10 +99,12 @@ struct RefusalTests {
             .vote(#""seq":17"#, #""seq":9007199254740992"#, "seq"),
             .vote(#""args":"#, #""arguments":"#, "args"),
             .vote(#""args":"#, #""reply":{},"args":"#, "args"),
-            Refused(#"{"v":1,"cluster":"demo","seq":5,"rpc":"GetState","args":[]}"#, "args"),
-            Refused(#"{"v":1,"cluster":"demo","seq":5,"rpc":"GetState","args":null}"#, "args"),
+            InvalidDatagram(
+                #"{"v":1,"cluster":"demo","seq":5,"rpc":"GetState","args":[]}"#, "args"),
+            InvalidDatagram(
+                #"{"v":1,"cluster":"demo","seq":5,"rpc":"GetState","args":null}"#, "args"),
         ])
-    func frame(_ refused: Refused) { check(refused) }
+    func frame(_ refused: InvalidDatagram) { check(refused) }
 
     @Test(
         "a numeric field is refused unless it is an integer from 0 to 2⁵³ − 1",
@@ -123,13 +126,13 @@ struct RefusalTests {
             .vote(#""lastLogIndex":0"#, #""lastLogIndex":false"#, "args.lastLogIndex"),
             .vote(#""lastLogTerm":0"#, #""lastLogTerm":0,"preVote":1"#, "args.preVote"),
             .vote(#""lastLogTerm":0"#, #""lastLogTerm":0,"handOver":"no""#, "args.handOver"),
-            Refused(Example.published[1].json.exchanging("true", "1"), "reply.voteGranted"),
-            Refused(Example.published[3].json.exchanging("true", "null"), "reply.success"),
-            Refused(
+            InvalidDatagram(Example.published[1].json.exchanging("true", "1"), "reply.voteGranted"),
+            InvalidDatagram(Example.published[3].json.exchanging("true", "null"), "reply.success"),
+            InvalidDatagram(
                 Example.published[2].json.exchanging(#""leaderId":1"#, #""leaderId":2"#),
                 "from"),
-        ] as [Refused])
-    func messages(_ refused: Refused) { check(refused) }
+        ] as [InvalidDatagram])
+    func messages(_ refused: InvalidDatagram) { check(refused) }
 
     @Test(
         "entries that no valid log could contain are refused",
@@ -146,18 +149,18 @@ struct RefusalTests {
                 "args.entries[1].command"),
             .entries(#"[{"term":3,"index":3,"command":"***"}]"#, "args.entries[0].command"),
             .entries(#"[{"term":3,"index":3,"command":7}]"#, "args.entries[0].command"),
-            Refused(
+            InvalidDatagram(
                 Example.published[2].json.exchanging(#""prevLogTerm":0"#, #""prevLogTerm":4"#),
                 "args.entries"),
-        ] as [Refused])
-    func logs(_ refused: Refused) { check(refused) }
+        ] as [InvalidDatagram])
+    func logs(_ refused: InvalidDatagram) { check(refused) }
 
     @Test("an entry beyond the maximum index is refused")
     func lastIndex() {
         let json = Example.published[2].json
             .exchanging(#""prevLogIndex":0"#, #""prevLogIndex":9007199254740991"#)
             .exchanging("[]", #"[{"term":3,"index":9007199254740992,"command":""}]"#)
-        check(Refused(json, "args.entries[0].index"))
+        check(InvalidDatagram(json, "args.entries[0].index"))
     }
 
     @Test(
@@ -172,14 +175,16 @@ struct RefusalTests {
             .client(
                 "History", #""reply":{"changes":[{"number":1}],"more":true}"#,
                 "reply.changes[0].term"),
-            Refused(Example.published[5].json.exchanging("follower", "king"), "reply.role"),
-            Refused(Example.published[5].json.exchanging("follower", "leader"), "reply.isLeader"),
-            Refused(Example.published[5].json.exchanging(#""leader":1,"#, ""), "reply.leader"),
-            Refused(Example.published[5].json.exchanging(#""from":2,"#, ""), "from"),
-        ] as [Refused])
-    func clients(_ refused: Refused) { check(refused) }
+            InvalidDatagram(Example.published[5].json.exchanging("follower", "king"), "reply.role"),
+            InvalidDatagram(
+                Example.published[5].json.exchanging("follower", "leader"), "reply.isLeader"),
+            InvalidDatagram(
+                Example.published[5].json.exchanging(#""leader":1,"#, ""), "reply.leader"),
+            InvalidDatagram(Example.published[5].json.exchanging(#""from":2,"#, ""), "from"),
+        ] as [InvalidDatagram])
+    func clients(_ refused: InvalidDatagram) { check(refused) }
 
-    private func check(_ refused: Refused) {
+    private func check(_ refused: InvalidDatagram) {
         #expect(throws: refused.reason) { try codec.decode([UInt8](refused.json.utf8)) }
     }
 }

@@ -34,13 +34,13 @@ struct AddressViewTests {
         }
     }
 
-    private let same: [String?] = ["10.0.1.99", "10.0.1.99", "10.0.1.99"]
+    private let sameAddresses: [String?] = ["10.0.1.99", "10.0.1.99", "10.0.1.99"]
 
     @Test("the state table shows the floating address only in the row of the peer that holds it")
     func table() throws {
-        let rows = try view(same).tableLines(TextPainter(isOn: false)).prefix(4)
+        let rows = try view(sameAddresses).tableLines(TextPainter(isOn: false)).prefix(4)
         #expect(rows.map { $0.contains("10.0.1.99") } == [false, true, false, false])
-        #expect(try view(same).verdict.passesCheck)
+        #expect(try view(sameAddresses).verdict.passesCheck)
     }
 
     @Test(
@@ -57,7 +57,7 @@ struct AddressViewTests {
 
     @Test("raftctl check fails if another program has assigned the floating address to a follower")
     func stray() throws {
-        let verdict = try view(same, stray: 3).verdict
+        let verdict = try view(sameAddresses, stray: 3).verdict
         #expect(!verdict.passesCheck)
         #expect(verdict.description.contains("has put a floating address (10.0.1.99) on peer 3"))
     }
@@ -66,17 +66,17 @@ struct AddressViewTests {
         "a follower without a network carrier causes a warning, which is a fault if no other follower can lead"
     )
     func unfit() throws {
-        let one = try view(same, unfit: 1)
+        let one = try view(sameAddresses, unfit: 1)
         #expect(one.verdict.passesCheck)
         #expect(one.verdict.description.contains("peer 3 cannot lead, because eth0 has no carrier"))
-        #expect(try !view(same, unfit: 2).verdict.passesCheck)
+        #expect(try !view(sameAddresses, unfit: 2).verdict.passesCheck)
     }
 
     @Test(
         "a failing health check on followers fails raftctl check and blocks a drain only if it affects all of them",
         arguments: [1, 2])
     func deadSpares(count: Int) throws {
-        let view = try view(same).changingReports {
+        let view = try view(sameAddresses).changingReports {
             guard $0.id.number > 3 - count else { return }
             $0.command?.failing = .check
             $0.command?.reason = "its check exited with status 7"

@@ -72,7 +72,7 @@ struct BackupReaderTests {
             ("b=1", #": expected {"key":"…","value":"…"}"#), (good, ": the key comes twice"),
             (#"{"key":"","value":""}"#, ": the key is empty"),
         ])
-    func mistakes(line: String, words: String) {
+    func malformedLines(line: String, words: String) {
         let problem = problem(Array("\r\n\(Self.good)\r\n\(line)".utf8))
         #expect(problem?.message.hasPrefix("f, line 3\(words)") == true, "\(problem as Any)")
         #expect(problem?.kind == .badRequest)

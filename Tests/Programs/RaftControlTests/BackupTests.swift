@@ -7,12 +7,12 @@ import Testing
 @Suite("raftctl export --output")
 struct BackupTests {
     /// Runs a test with fake peers whose store has one key, and with an empty folder for backups.
-    private func with(_ body: (FakePeers, _ folder: String) throws -> Void) throws {
+    private func withPeersAndFolder(_ body: (FakePeers, _ folder: String) throws -> Void) throws {
         let peers = try FakePeers()
         let folder = "\(peers.path).backups"
         try LocalFileSystem().makeDirectory(folder)
         defer {
-            peers.end()
+            peers.stop()
             try? FileManager.default.removeItem(atPath: folder)
         }
         _ = peers.run("put a 1")
@@ -29,7 +29,7 @@ struct BackupTests {
         "export --output writes a file with the key count, and a failed export leaves the old file intact"
     )
     func whole() throws {
-        try with { peers, folder throws in
+        try withPeersAndFolder { peers, folder throws in
             let file = "\(folder)/store.jsonl"
             #expect(peers.run("export --output \(file)") == Outcome(text: "", status: .done))
             #expect(try text(file) == line)
@@ -47,7 +47,7 @@ struct BackupTests {
         "export --output through a symbolic link keeps the link and the permissions of the existing file"
     )
     func link() throws {
-        try with { peers, folder throws in
+        try withPeersAndFolder { peers, folder throws in
             let files = FileManager.default
             let file = "\(folder)/file"
             try FileUtilities.write("old", to: file)
@@ -61,17 +61,17 @@ struct BackupTests {
     }
 
     @Test("raftctl import reports how many keys it wrote, even if the file is empty")
-    func said() throws {
-        try with { peers, folder throws in
+    func reportsKeyCount() throws {
+        try withPeersAndFolder { peers, folder throws in
             for (content, words) in [
                 ("", "wrote 0 keys: the file has no keys"),
                 (line + #"{"key":"b","value":""}"#, "wrote 1 key; 1 had the same value already"),
             ] {
                 try FileUtilities.write(content, to: "\(folder)/file")
-                let output = Paper()
+                let output = CapturedOutput()
                 let context = try peers.context("import \(folder)/file", on: output)
                 #expect(try Command.import.run(context) == .done)
-                #expect(output.notes == "raftctl: \(words)\n")
+                #expect(output.errorText == "raftctl: \(words)\n")
             }
         }
     }

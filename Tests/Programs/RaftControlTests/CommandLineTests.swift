@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Parsing the command line of raftctl")
 struct CommandLineTests {
-    private func refusal(of line: [String]) -> String? {
+    private func usageErrorMessage(of line: [String]) -> String? {
         do throws(UsageError) {
             guard case .run(let arguments) = try Raftctl.syntax.parse(line) else { return nil }
             _ = try CommandContext(
@@ -62,7 +62,7 @@ struct CommandLineTests {
             ),
         ])
     func usageErrors(_ line: [String], _ reason: String, _ usage: String) {
-        #expect(refusal(of: line) == "raftctl: \(reason)\n\(usage)\n")
+        #expect(usageErrorMessage(of: line) == "raftctl: \(reason)\n\(usage)\n")
     }
 
     @Test(

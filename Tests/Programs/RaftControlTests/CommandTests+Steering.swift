@@ -12,12 +12,12 @@ extension CommandTests {
         "raftctl transfer sends a single request to the leader, and prints the new leader or why the transfer failed"
     )
     func transfer() throws {
-        try with { peers in
+        try withPeers { peers in
             #expect(peers.run("transfer --to 1").text == "peer 1 leads term 4 already\n")
             let next = peers.run("transfer")
             #expect(next.status == .done)
             #expect(next.text.hasPrefix("peer 2 leads term 5; peer 1 handed over in "))
-            #expect(peers.asked(of: 1).filter { $0 == .transfer(to: nil) }.count == 1)
+            #expect(peers.queries(receivedBy: 1).filter { $0 == .transfer(to: nil) }.count == 1)
             #expect(peers.run("transfer --to 1 --json").text.hasSuffix(#","term":6}"# + "\n"))
             peers.change { $0.refusal = "it is busy" }
             let refused = peers.run("transfer")
@@ -42,8 +42,8 @@ extension CommandTests {
     }
 
     @Test("draining a peer that is not running reports a refused connection instead of a timeout")
-    func steeringNobody() throws {
-        try with { peers in
+    func drainOfStoppedPeer() throws {
+        try withPeers { peers in
             // The port is taken at 127.0.0.1, so no wildcard socket can answer at 127.0.0.2.
             let first = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             try FileUtilities.write(
@@ -61,7 +61,7 @@ extension CommandTests {
         "if two addresses are swapped in the cluster file, drain, undrain and vouch do not change the wrong peer",
         arguments: ["drain 3", "undrain 3", "vouch 3 --never-ran"])
     func swappedAddresses(_ line: String) throws {
-        try with { peers in
+        try withPeers { peers in
             let file = try String(contentsOfFile: peers.path, encoding: .utf8)
             let swapped = file.replacing(#""id": 2"#, with: "two")
                 .replacing(#""id": 3"#, with: #""id": 2"#).replacing("two", with: #""id": 3"#)
@@ -69,19 +69,19 @@ extension CommandTests {
             #expect(
                 peers.run("\(line) --timeout 20s").error
                     .hasPrefix("peer 3 cannot be asked: peer 2 answers there"))
-            #expect(peers.change { $0.asked.allSatisfy { $0.query == .state } })
+            #expect(peers.change { $0.receivedQueries.allSatisfy { $0.query == .state } })
         }
     }
 
     @Test("drain, undrain and vouch send their request to the given peer, and print the result")
     func steering() throws {
-        try with { peers in
+        try withPeers { peers in
             #expect(peers.run("drain 3").text == "peer 3 is drained; peer 1 leads term 4\n")
             #expect(peers.run("drain 1").text == "peer 1 is drained; peer 2 leads term 5\n")
             #expect(peers.run("undrain 3").text == "peer 3 may lead; peer 2 leads term 5\n")
             #expect(peers.change { $0.drained } == [1])
             #expect(peers.run("vouch 3 --never-ran").text == "peer 3 may vote\n")
-            #expect(peers.asked(of: 3).filter(\.isPrivileged).last == .vouch)
+            #expect(peers.queries(receivedBy: 3).filter(\.isPrivileged).last == .vouch)
             #expect(peers.run("vouch 3").status == .usage)
             #expect(
                 peers.run("drain").error.hasPrefix(

@@ -9,11 +9,11 @@ import Testing
 @Suite("raftctl commands against fake peers")
 struct CommandTests {
     /// Runs a test with fake peers, and stops them afterwards.
-    func with(
-        _ state: FakePeers.World = .init(), _ body: (FakePeers) throws -> Void
+    func withPeers(
+        _ state: FakePeers.State = .init(), _ body: (FakePeers) throws -> Void
     ) throws {
         let peers = try FakePeers(state)
-        defer { peers.end() }
+        defer { peers.stop() }
         try body(peers)
     }
 
@@ -24,7 +24,7 @@ struct CommandTests {
             ([400, 700], "wait", "700 ms"), ([3_000, 4_500], "wait --timeout 50", "50 ms"),
         ])
     func growingTimeout(_ timeouts: [Int], _ line: String, _ duration: String) throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.leader = nil }
             let rest = try String(contentsOfFile: peers.path, encoding: .utf8).dropFirst()
             try FileUtilities.write(
@@ -36,18 +36,18 @@ struct CommandTests {
     @Test(
         "raftctl state only reads from the peers, and queries the leader's lease only with --json")
     func state() throws {
-        try with { peers in
+        try withPeers { peers in
             let table = peers.run("state")
             #expect(table.status == .done)
             #expect(
                 table.text.hasSuffix(
                     "peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer\n"))
-            #expect(peers.asked(of: 1) == [.paths])
+            #expect(peers.queries(receivedBy: 1) == [.paths])
             let json = peers.run("state --json")
             #expect(json.text.contains(#","lease":1"#))
             #expect(json.text.contains(#""holdsLease":true"#))
             #expect(json.text.contains(#","lease":null,"holdsLease":false"#))
-            #expect(peers.asked(of: 1) == [.paths, .lease])
+            #expect(peers.queries(receivedBy: 1) == [.paths, .lease])
             peers.change { $0.leader = nil }
             #expect(peers.run("state").status == .no)
         }
@@ -57,17 +57,17 @@ struct CommandTests {
         "raftctl leader prints the leader, and with --here silently succeeds only if the local peer holds the lease"
     )
     func leader() throws {
-        try with { peers in
+        try withPeers { peers in
             let leader = peers.run("leader")
             #expect(leader.status == .done)
             #expect(leader.text.hasPrefix("1 127.0.0.1:"))
             #expect(peers.run("leader --json").text.hasSuffix(#","term":4}"# + "\n"))
-            #expect(!peers.asked(of: 1).contains(.lease))
+            #expect(!peers.queries(receivedBy: 1).contains(.lease))
             for (line, status) in [
                 ("leader --here", RaftPOSIX.ExitStatus.done), ("leader --here 1", .done),
             ] {
                 #expect(peers.run(line) == Outcome(text: "", status: status))
-                #expect(peers.asked(of: 1).last == .lease)
+                #expect(peers.queries(receivedBy: 1).last == .lease)
             }
             #expect(peers.run("leader --here 2") == Outcome(text: "", status: .no))
             #expect(peers.run("leader --running").status == .usage)
@@ -89,7 +89,7 @@ struct CommandTests {
         "raftctl wait prints a leader that matches its flags, or fails if there is none before the timeout"
     )
     func wait() throws {
-        try with { peers in
+        try withPeers { peers in
             for line in [
                 "wait", "wait --not 2", "wait --term-after 3", "wait --here", "wait --here 1",
             ] {
@@ -112,8 +112,8 @@ struct CommandTests {
     @Test(
         "raftctl history and raftctl metrics show the data of the reachable peers while one peer is down"
     )
-    func knowledge() throws {
-        try with { peers in
+    func historyAndMetrics() throws {
+        try withPeers { peers in
             peers.change { $0.silent = [3] }
             let history = peers.run("history --timeout 400")
             #expect(history.status == .done)
@@ -138,7 +138,7 @@ struct CommandTests {
         "if no queried peer replies, raftctl metrics reports the peers as unreachable and exits with status 1"
     )
     func deadPeer() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.silent = [1, 2, 3] }
             let heading = """
                 # HELP raft_peer_reachable Whether the peer answered raftctl.
@@ -149,7 +149,7 @@ struct CommandTests {
             #expect(here.text == heading + "raft_peer_reachable{cluster=\"demo\",peer=\"2\"} 0\n")
             #expect(here.status == .no)
             #expect(here.error.hasPrefix("peer 2 does not answer"))
-            #expect(peers.asked(of: 1) == [])
+            #expect(peers.queries(receivedBy: 1) == [])
             let all = peers.run("metrics --timeout 20")
             #expect(all.text.contains("peer=\"3\"} 0\n"))
             #expect(all.text.contains("\nraft_healthy{cluster=\"demo\"} 0\n"))
@@ -163,7 +163,7 @@ struct CommandTests {
         "raftctl check succeeds for a healthy cluster, and fails and names the peer if one does not reply"
     )
     func check() throws {
-        try with { peers in
+        try withPeers { peers in
             let good = peers.run("check")
             #expect(good.status == .done)
             #expect(good.text.contains("answers in "))
@@ -177,8 +177,8 @@ struct CommandTests {
 
     @Test("raftctl check names the peer whose network path drops large datagrams")
     func narrowPath() throws {
-        try with { peers in
-            peers.change { $0.narrow = [2] }
+        try withPeers { peers in
+            peers.change { $0.peersWithNarrowPath = [2] }
             let outcome = peers.run("check")
             let lines = outcome.text.split(separator: "\n").filter { $0.contains("MTU") }
             #expect(outcome.status == .no)
@@ -190,8 +190,8 @@ struct CommandTests {
         "raftctl watch stamps each leader with the time of its election, not the time when it was first seen"
     )
     func watch() throws {
-        try with { peers in
-            let output = Paper()
+        try withPeers { peers in
+            let output = CapturedOutput()
             var watch = try ClusterWatch(peers.context("watch", on: output))
             let pipe = try SilentPipe()
             let before = WallClock.timestamp(millisecondsAgo: 61_000)
@@ -222,9 +222,9 @@ struct CommandTests {
         "on a terminal, raftctl watch shows the state table immediately and prints each leader change"
     )
     func watchOnTerminal() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.leader = nil }
-            let output = Paper(isTerminal: true)
+            let output = CapturedOutput(isTerminal: true)
             let context = try peers.context("watch --timeout 60000", on: output)
             var watch = try ClusterWatch(context)
             let pipe = try SilentPipe()
@@ -249,7 +249,7 @@ struct CommandTests {
         "without --timeout, raftctl transfer keeps waiting while the old leader's service is stopping"
     )
     func longEnd() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change {
                 $0.handsOver = false
                 $0.command = CommandReport(state: .stopping, timeInState: .seconds(1))
@@ -271,13 +271,13 @@ struct CommandTests {
 
     @Test("a command that names an unknown peer fails without sending anything but state queries")
     func unknownPeer() throws {
-        try with { peers in
+        try withPeers { peers in
             for line in ["transfer --to 9", "drain 9", "wait --not 9", "leader --here 9"] {
                 let outcome = peers.run(line)
                 #expect(outcome.error.hasPrefix("there is no peer 9 in"), "\(line)")
             }
             #expect(peers.run("drain two").error.hasPrefix("there is no peer two in "))
-            #expect(peers.change { $0.asked.allSatisfy { $0.1 == .state } })
+            #expect(peers.change { $0.receivedQueries.allSatisfy { $0.1 == .state } })
         }
     }
 }

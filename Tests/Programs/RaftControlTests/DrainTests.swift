@@ -23,20 +23,22 @@ struct DrainTests {
     /// Runs a test in which peer 1 runs the service and peer 2 is its only possible successor.
     ///
     /// Once peer 2 leads, it reports `command` as the state of its service.
-    private func with(successor command: CommandReport, _ body: (FakePeers) throws -> Void) throws {
-        var state = FakePeers.World()
+    private func withPeers(successor command: CommandReport, _ body: (FakePeers) throws -> Void)
+        throws
+    {
+        var state = FakePeers.State()
         state.drained = [3]
         state.command = Self.running
         state.commandOn[2] = command
         state.standby = Self.idle
         let peers = try FakePeers(state)
-        defer { peers.end() }
+        defer { peers.stop() }
         try body(peers)
     }
 
     private func drain(_ peers: FakePeers, all: Bool, timeout: String = "20s") -> String {
         do {
-            let context = try peers.context("drain 1 --timeout \(timeout)", on: Paper())
+            let context = try peers.context("drain 1 --timeout \(timeout)", on: CapturedOutput())
             let drain = Drain([NodeID(1)], context, try context.makeClient())
             return try all ? drain.vacateMachine() : drain.handOver()
         } catch {
@@ -46,7 +48,7 @@ struct DrainTests {
 
     @Test("a drain is undone if the service fails on all other machines", arguments: [false, true])
     func undo(all: Bool) throws {
-        try with(successor: Self.exited(1)) { peers in
+        try withPeers(successor: Self.exited(1)) { peers in
             let text = drain(peers, all: all)
             #expect(text.hasPrefix("error: the service does not work on another machine: "))
             #expect(text.hasSuffix("peer 1 was undone, and the service runs on peer 1"))
@@ -59,7 +61,7 @@ struct DrainTests {
         "a failed drain of an already drained peer is not undone, and the error says how to move the service back"
     )
     func earlierDrain() throws {
-        try with(successor: Self.exited(1)) { peers in
+        try withPeers(successor: Self.exited(1)) { peers in
             peers.change { $0.drained = [1, 3] }
             let outcome = peers.run("drain 1 --timeout 20s")
             #expect(outcome.status == .no)
@@ -73,7 +75,7 @@ struct DrainTests {
         "if no follower can start the service, draining the leader is refused but draining a follower is allowed"
     )
     func noSuccessor() throws {
-        try with(successor: Self.broken) { peers in
+        try withPeers(successor: Self.broken) { peers in
             peers.change { $0.standby = Self.broken }
             let outcome = peers.run("drain 1 --timeout 20s")
             #expect(outcome.status == .no)
@@ -87,7 +89,7 @@ struct DrainTests {
         "a drain is not undone if the service starts slowly elsewhere, and only drain --all reports an error",
         arguments: [false, true])
     func slowStart(all: Bool) throws {
-        try with(successor: Self.starting) { peers in
+        try withPeers(successor: Self.starting) { peers in
             let text = drain(peers, all: all, timeout: "1s")
             let expected = all ? "error: peer 1 is drained, but" : "the service is still starting"
             #expect(text.contains(expected))

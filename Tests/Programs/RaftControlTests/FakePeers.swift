@@ -15,7 +15,7 @@ import Testing
 /// every request immediately.
 final class FakePeers: Sendable {
     /// The shared state of the fake peers, which a test may change at any time.
-    struct World: Sendable {
+    struct State: Sendable {
         var leader: UInt64? = 1
         var term: UInt64 = 4
         /// How long ago the leader was elected.
@@ -25,7 +25,7 @@ final class FakePeers: Sendable {
         /// Whether all queries are lost before they reach the peers.
         var isCutOff = false
         /// The peers whose path loses datagrams of more than 1,000 bytes.
-        var narrow: Set<UInt64> = []
+        var peersWithNarrowPath: Set<UInt64> = []
         var drained: Set<UInt64> = []
         /// Whether a leader that is asked to hand over does so.
         var handsOver = true
@@ -55,9 +55,9 @@ final class FakePeers: Sendable {
         /// How many of the next replies to changes are lost.
         var lostReplies = 0
         /// Whether all replies to changes are lost.
-        var isMute = false
+        var losesRepliesToChanges = false
         /// All queries so far, each with the peer that received it.
-        var asked: [(peer: UInt64, query: Query)] = []
+        var receivedQueries: [(peer: UInt64, query: Query)] = []
     }
 
     private final class Peer: Sendable {
@@ -73,58 +73,58 @@ final class FakePeers: Sendable {
     /// The path of the cluster file that lists the fake peers.
     let path: String
 
-    private let world: Mutex<World>
+    private let state: Mutex<State>
     private let peers: [Peer]
-    private let isOver = Mutex(false)
+    private let isStopped = Mutex(false)
 
-    init(_ initialState: World = World()) throws {
+    init(_ initialState: State = State()) throws {
         peers = try (1...3).map { try Peer($0) }
-        self.world = Mutex(initialState)
+        self.state = Mutex(initialState)
         path = "\(NSTemporaryDirectory())raft-fake-peers-\(UUID()).json"
         let list = peers.map { #"{ "id": \#($0.id), "address": "\#($0.socket.localAddress)" }"# }
         try FileUtilities.write(
             #"{ "cluster": "demo", "peers": [\#(list.joined(separator: ", "))] }"#, to: path)
-        Thread.detachNewThread { [self] in answerUntilOver() }
+        Thread.detachNewThread { [self] in replyUntilStopped() }
     }
 
     /// Stops the peers, and removes their cluster file.
-    func end() {
-        isOver.withLock { $0 = true }
+    func stop() {
+        isStopped.withLock { $0 = true }
         try? FileManager.default.removeItem(atPath: path)
     }
 
     /// Reads or changes the peers' state while holding its lock.
-    func change<Result>(_ body: (inout sending World) -> sending Result) -> sending Result {
-        world.withLock(body)
+    func change<Result>(_ body: (inout sending State) -> sending Result) -> sending Result {
+        state.withLock(body)
     }
 
     /// The queries that a peer has received so far.
-    func asked(of peer: UInt64) -> [Query] {
-        change { state in state.asked.filter { $0.peer == peer }.map(\.query) }
+    func queries(receivedBy peer: UInt64) -> [Query] {
+        change { state in state.receivedQueries.filter { $0.peer == peer }.map(\.query) }
     }
 
     /// Identifies a client's request, so that a retransmission can be recognized.
-    private struct Question: Hashable {
+    private struct RequestID: Hashable {
         let peer: UInt64
         let client: SocketAddress
         let query: Query
         let sequence: UInt64
     }
 
-    private func answerUntilOver() {
+    private func replyUntilStopped() {
         let codec = DatagramCodec(cluster: "demo")
         // A retransmitted request gets the same reply, so that nothing is done or counted twice.
-        var sentReplies: [Question: [UInt8]] = [:]
-        while !isOver.withLock({ $0 }) {
+        var sentReplies: [RequestID: [UInt8]] = [:]
+        while !isStopped.withLock({ $0 }) {
             _ = try? Poll.wait(
                 for: peers.map { $0.socket.descriptor }, until: .now + .milliseconds(50))
             for peer in peers {
                 while let datagram = try? peer.socket.receive(maximumBytes: Limits.datagramBytes) {
                     guard case .query(let query, let sequence)? = try? codec.decode(datagram.bytes)
                     else { continue }
-                    let isNarrow = change { $0.narrow.contains(peer.id) }
+                    let isNarrow = change { $0.peersWithNarrowPath.contains(peer.id) }
                     if isNarrow, datagram.bytes.count > 1_000 { continue }
-                    let request = Question(
+                    let request = RequestID(
                         peer: peer.id, client: datagram.source, query: query, sequence: sequence)
                     if sentReplies[request] == nil,
                         let reply = change({ $0.reply(to: query, of: peer.id) })
@@ -140,13 +140,14 @@ final class FakePeers: Sendable {
     }
 }
 
-extension FakePeers.World {
+extension FakePeers.State {
     mutating func reply(to query: Query, of peer: UInt64) -> Reply? {
         guard !isCutOff else { return nil }
-        asked.append((peer, query))
+        receivedQueries.append((peer, query))
         guard !silent.contains(peer) else { return nil }
         switch query {
-        case .state, .paths, .lease: return .state(report(of: peer, tellsLease: query == .lease))
+        case .state, .paths, .lease:
+            return .state(report(of: peer, includesLeaseDuration: query == .lease))
         case .transfer(let target): return .transfer(change { $0.elect(target) })
         case .drain:
             return .drain(
@@ -181,12 +182,12 @@ extension FakePeers.World {
             let position = LogPosition(term: Term(term), index: LogIndex(index))
             answer = .outcome(store.apply(transaction, at: position))
             lostReplies -= 1
-            guard lostReplies < 0, !isMute else { return nil }
+            guard lostReplies < 0, !losesRepliesToChanges else { return nil }
         }
         return .store(.response(Piece(of: answer.encoded, at: 0)))
     }
 
-    private func report(of peer: UInt64, tellsLease: Bool) -> StateReport {
+    private func report(of peer: UInt64, includesLeaseDuration: Bool) -> StateReport {
         var report = RaftControlTests.report(
             NodeID(peer), leader == peer ? .leader : .follower, term,
             leader: leader.map { NodeID($0) })
@@ -197,8 +198,8 @@ extension FakePeers.World {
         report.catchUp = leader == peer ? nil : catchUp
         guard leader == peer else { return report }
         report.command = commandOn[peer] ?? command
-        report.holdsLease = !tellsLease
-        report.lease = tellsLease ? .seconds(2) : nil
+        report.holdsLease = !includesLeaseDuration
+        report.lease = includesLeaseDuration ? .seconds(2) : nil
         return report
     }
 
@@ -237,7 +238,7 @@ struct Outcome: Equatable {
 extension FakePeers {
     /// Runs a space-separated `raftctl` command line against these peers.
     func run(_ line: String) -> Outcome {
-        let output = Paper()
+        let output = CapturedOutput()
         do {
             let status = try Raftctl.runCommand(words(line), on: output.console)
             return Outcome(text: output.text, status: status)
@@ -247,7 +248,7 @@ extension FakePeers {
         }
     }
 
-    func context(_ line: String, on output: Paper) throws -> CommandContext {
+    func context(_ line: String, on output: CapturedOutput) throws -> CommandContext {
         guard case .run(let arguments) = try Raftctl.syntax.parse(words(line)) else {
             throw UsageError("it only prints something")
         }
@@ -260,23 +261,23 @@ extension FakePeers {
 }
 
 /// Provides a console for a command, and captures what the command writes to it.
-final class Paper: Sendable {
-    private let written = Mutex("")
-    private let warned = Mutex("")
+final class CapturedOutput: Sendable {
+    private let outputBuffer = Mutex("")
+    private let errorBuffer = Mutex("")
     private let isTerminal: Bool
 
     init(isTerminal: Bool = false) { self.isTerminal = isTerminal }
 
-    var text: String { written.withLock { $0 } }
+    var text: String { outputBuffer.withLock { $0 } }
 
     /// The standard error.
-    var notes: String { warned.withLock { $0 } }
+    var errorText: String { errorBuffer.withLock { $0 } }
 
     var console: Console {
         Console(isTerminal: isTerminal, environment: .init()) { [self] more in
-            written.withLock { $0 += String(decoding: more, as: UTF8.self) }
+            outputBuffer.withLock { $0 += String(decoding: more, as: UTF8.self) }
         } writeToStandardError: { [self] more in
-            warned.withLock { $0 += more }
+            errorBuffer.withLock { $0 += more }
         }
     }
 }

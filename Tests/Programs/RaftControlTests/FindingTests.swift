@@ -42,7 +42,7 @@ extension ClusterView {
 )
 struct FindingTests {
     /// Returns whether `raftctl check` passes, followed by whether `raftctl wait --ready` succeeds.
-    private func gates(_ view: ClusterView) -> [Bool] {
+    private func checkAndReadiness(_ view: ClusterView) -> [Bool] {
         [view.verdict.passesCheck, view.verdict.isReady]
     }
 
@@ -66,8 +66,11 @@ struct FindingTests {
         "raftctl check and wait --ready both fail while the service is starting or the leader has no lease"
     )
     func notYet() throws {
-        #expect(try gates(servingView { $0[0].command?.state = .starting }) == [false, false])
-        #expect(try gates(servingView { $0[0].holdsLease = false }) == [false, false])
+        #expect(
+            try checkAndReadiness(servingView { $0[0].command?.state = .starting }) == [
+                false, false,
+            ])
+        #expect(try checkAndReadiness(servingView { $0[0].holdsLease = false }) == [false, false])
     }
 
     @Test(
@@ -75,17 +78,17 @@ struct FindingTests {
     )
     func withoutCommand() throws {
         let view = try servingView { $0[2].command = nil }
-        #expect(gates(view) == [false, true])
+        #expect(checkAndReadiness(view) == [false, true])
         #expect(
             view.texts == [
                 "peer 3 has no command, and cannot run the service: give raftd the same command there, or priority 0"
             ])
-        #expect(try gates(servingView { $0[0].command = nil }) == [false, false])
+        #expect(try checkAndReadiness(servingView { $0[0].command = nil }) == [false, false])
         let withWitness = try servingView {
             $0[2].command = nil
             $0[2].priority = 0
         }
-        #expect(gates(withWitness) == [true, true])
+        #expect(checkAndReadiness(withWitness) == [true, true])
     }
 
     @Test(
@@ -94,12 +97,12 @@ struct FindingTests {
     func cutPath() throws {
         let three = try servingView { $0[1].silentMembers = [NodeID(3)] }
         #expect(three.sparePeerCount == 0)
-        #expect(gates(three) == [false, false])
+        #expect(checkAndReadiness(three) == [false, false])
         #expect(
             three.texts.map { $0.prefix(42) } == ["the path between peer 2 and peer 3 is cut:"])
         let five = try servingView(of: 5) { $0[1].silentMembers = [NodeID(3)] }
         #expect(five.sparePeerCount == 1)
-        #expect(gates(five) == [true, true])
+        #expect(checkAndReadiness(five) == [true, true])
         #expect(five.texts == three.texts)
     }
 
@@ -126,7 +129,7 @@ struct FindingTests {
             $0[2].command = nil
         }
         #expect(view.drainBlocker(for: [NodeID(1)])?.code == .commandMissing)
-        #expect(gates(view) == [false, true])
+        #expect(checkAndReadiness(view) == [false, true])
     }
 
     @Test(
@@ -139,8 +142,8 @@ struct FindingTests {
             return try servingView { for index in indices { $0[index].command = failed } }
         }
         #expect(try view(1, ago: 3_600).codes + view(1, 2, ago: 3_600).codes == [.failedBefore])
-        #expect(try gates(view(1, 2, ago: 9)) == [false, false])
-        #expect(try gates(view(1, 2, ago: 10)) == [true, true])
+        #expect(try checkAndReadiness(view(1, 2, ago: 9)) == [false, false])
+        #expect(try checkAndReadiness(view(1, 2, ago: 10)) == [true, true])
         #expect(
             try view(1, 2, ago: 10).codes == [.failedBefore])
         #expect(try view(1, ago: 0).codes + view(1, 2, status: 0, ago: 0).codes == [.failedBefore])
@@ -156,7 +159,7 @@ struct FindingTests {
                 "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
             ])
         #expect(view.sparePeerCount == 1)
-        #expect(gates(view) == [false, false])
+        #expect(checkAndReadiness(view) == [false, false])
         #expect(view.notReadyMessage(for: view.peers[2]) == "its path to the leader is cut")
     }
 
@@ -164,7 +167,10 @@ struct FindingTests {
         "a rolling restart waits while a peer is still probing its network paths to the other members"
     )
     func untriedPath() throws {
-        #expect(try gates(servingView { $0[1].membersBeingProbed = [NodeID(3)] }) == [true, false])
+        #expect(
+            try checkAndReadiness(servingView { $0[1].membersBeingProbed = [NodeID(3)] }) == [
+                true, false,
+            ])
     }
 
     @Test(
@@ -181,7 +187,7 @@ struct FindingTests {
         }
         let reverted = try view(of: 3, unheard: [3], replayed: [3])
         #expect(reverted.sparePeerCount == 0)
-        #expect(gates(reverted) == [false, false])
+        #expect(checkAndReadiness(reverted) == [false, false])
         #expect(
             reverted.texts == [
                 "peer 3 may have been reverted to a virtual machine's snapshot, because its datagrams "
@@ -245,7 +251,7 @@ struct FindingTests {
             reports[2].configuration?.membershipHeader = nil
         }
         #expect(view.sparePeerCount == 0)
-        #expect(gates(view) == [false, false])
+        #expect(checkAndReadiness(view) == [false, false])
         #expect(
             view.verdict.description.contains("; peer 3 runs an earlier version, which cannot join")
         )
@@ -263,7 +269,7 @@ struct FindingTests {
                 if index < earlier { reports[index].version = "0.2.0" }
             }
         }
-        #expect(gates(view) == [true, true])
+        #expect(checkAndReadiness(view) == [true, true])
         #expect(
             view.texts.map { $0.contains("no way back") } == (earlier == 1 ? [true] : []))
     }
@@ -271,7 +277,7 @@ struct FindingTests {
     @Test(
         "raftctl check fails if one follower's standby is still warming up and the other follower has no standby"
     )
-    func warmingBesideCold() throws {
+    func warmingAndMissingStandby() throws {
         let view = try servingView { $0[1].command?.standby = .warming }
         #expect(view.verdict.worstFinding(among: [.standbysWarming])?.peers == [NodeID(2)])
         #expect(!view.verdict.passesCheck)
@@ -292,9 +298,9 @@ struct FindingTests {
         "raftctl check needs one follower with a ready standby, but a rolling restart needs all standbys ready"
     )
     func warming() throws {
-        #expect(try gates(standbys(.ready, .ready)) == [true, true])
-        #expect(try gates(standbys(.ready, .warming)) == [true, false])
-        #expect(try gates(standbys(.warming, .warming)) == [false, false])
+        #expect(try checkAndReadiness(standbys(.ready, .ready)) == [true, true])
+        #expect(try checkAndReadiness(standbys(.ready, .warming)) == [true, false])
+        #expect(try checkAndReadiness(standbys(.warming, .warming)) == [false, false])
         let broken = try standbys(.warming, .warming, reason: "the standby exited with status 1")
         #expect(
             broken.codes == [.standbysFail])
@@ -313,27 +319,31 @@ struct FindingTests {
                 }
             }
         }
-        #expect(try gates(view(draining: 1)) == [true, true])
-        #expect(try gates(view(draining: 1, 2)) == [true, false])
+        #expect(try checkAndReadiness(view(draining: 1)) == [true, true])
+        #expect(try checkAndReadiness(view(draining: 1, 2)) == [true, false])
     }
 
     @Test(
         "a peer that may not vote yet fails raftctl check only if the cluster cannot lose another peer"
     )
     func withoutVote() throws {
-        #expect(try gates(servingView { $0[2].mayVote = false }) == [false, false])
-        #expect(try gates(servingView(of: 5) { $0[2].mayVote = false }) == [true, false])
+        #expect(try checkAndReadiness(servingView { $0[2].mayVote = false }) == [false, false])
+        #expect(
+            try checkAndReadiness(servingView(of: 5) { $0[2].mayVote = false }) == [true, false])
     }
 
     @Test("a rolling restart waits until the service has passed its health check")
     func unchecked() throws {
-        #expect(try gates(servingView { $0[0].command?.isUnchecked = true }) == [true, false])
+        #expect(
+            try checkAndReadiness(servingView { $0[0].command?.isUnchecked = true }) == [
+                true, false,
+            ])
     }
 
     @Test(
         "peers with new, empty disks are not reported as needing a recovery while the cluster has a leader"
     )
-    func newDisksBesideLeader() throws {
+    func newDisksWithLeader() throws {
         let view = try servingView { reports in
             for index in 1...2 {
                 reports[index].leader = nil
@@ -363,7 +373,8 @@ struct FindingTests {
 
     @Test("a membership change in progress blocks a rolling restart, but passes raftctl check")
     func changing() throws {
-        #expect(try gates(servingView { $0[0].isChangingMembers = true }) == [true, false])
+        #expect(
+            try checkAndReadiness(servingView { $0[0].isChangingMembers = true }) == [true, false])
     }
 
     @Test(
@@ -373,13 +384,13 @@ struct FindingTests {
         let refused = try servingView {
             for index in 0...1 { $0[index].reloadError = "line 2: bad" }
         }
-        #expect(gates(refused) == [false, false])
+        #expect(checkAndReadiness(refused) == [false, false])
         #expect(
             refused.texts == [
                 "peers 1 and 2 have refused a reload (line 2: bad): correct the file, and reload"
             ])
         let pending = try servingView { $0[2].restartKeys = "keyFile" }
-        #expect(gates(pending) == [true, true])
+        #expect(checkAndReadiness(pending) == [true, true])
         #expect(
             pending.texts == [
                 "peer 3 needs a restart to use the reloaded keyFile: restart raftd there"
@@ -402,7 +413,7 @@ struct FindingTests {
         let view = try servingView {
             $0[1].foreignPeer = ForeignPeer(.foreign, id: NodeID(1), at: "10.0.0.9:7001")
         }
-        #expect(gates(view) == [false, false])
+        #expect(checkAndReadiness(view) == [false, false])
         #expect(view.verdict.hasOneLeader)
         #expect(
             view.texts[0].hasPrefix(
@@ -414,7 +425,7 @@ struct FindingTests {
     )
     func mixedBootstrap() throws {
         let view = try servingView { $0[0].mayBootstrap = false }
-        #expect(gates(view) == [true, true])
+        #expect(checkAndReadiness(view) == [true, true])
         #expect(
             view.verdict.findings.map { view.verdict.sentence(for: $0).remedy } == [
                 "add it to the cluster.json of peers 2 and 3 and of this machine, and reload"
@@ -424,7 +435,7 @@ struct FindingTests {
     @Test(
         "if peers have no leader and may not bootstrap a cluster, the health verdict tells the operator what to do",
         arguments: [false, true])
-    func restrained(hasRecord: Bool) throws {
+    func bootstrapForbidden(hasRecord: Bool) throws {
         let view = try servingView { reports in
             for index in reports.indices {
                 reports[index].role = .follower

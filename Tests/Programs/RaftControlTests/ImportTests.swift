@@ -10,7 +10,7 @@ private final class LocalStore: StoreAccess {
     var store = Store()
 
     /// The changes of another client, which are applied just before the next change request.
-    var intrusion: [StoreChange] = []
+    var concurrentChanges: [StoreChange] = []
 
     /// How many more change requests are handled before the store reports that it is busy.
     var requestsLeft = Int.max
@@ -20,8 +20,8 @@ private final class LocalStore: StoreAccess {
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
         requestsLeft -= 1
         guard requestsLeft >= 0 else { throw StoreProblem(.busy, "busy") }
-        if !intrusion.isEmpty { _ = apply([], intrusion) }
-        intrusion = []
+        if !concurrentChanges.isEmpty { _ = apply([], concurrentChanges) }
+        concurrentChanges = []
         if let problem = apply(conditions, changes).problem { throw problem }
         return store.revision
     }
@@ -113,10 +113,10 @@ struct ImportTests {
     @Test(
         "an import succeeds if another client concurrently writes one of its keys with the same value"
     )
-    func intrusion() throws {
+    func concurrentWrite() throws {
         let local = LocalStore()
         let entries = try entries(0..<5)
-        local.intrusion = [.put(entries[1].key, value: entries[1].value)]
+        local.concurrentChanges = [.put(entries[1].key, value: entries[1].value)]
         #expect(try StoreImport(lines: entries).write(to: local) == 4)
         #expect(local.store.keys() == entries.map(\.key))
     }

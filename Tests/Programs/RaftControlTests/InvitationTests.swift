@@ -21,11 +21,11 @@ struct InvitationTests {
 
     /// Returns the installed state of a machine that has accepted the invitation and is peer 1 of
     /// `count` members.
-    private func member(of count: UInt64 = 3, histories: [UInt64] = [5, 7]) -> InstalledState {
+    private func member(of count: UInt64 = 3, clusterIDs: [UInt64] = [5, 7]) -> InstalledState {
         var record = MembershipRecord(
-            clusterID: histories.last ?? 0, version: .init(Term(1), 1),
+            clusterID: clusterIDs.last ?? 0, version: .init(Term(1), 1),
             members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
-        record.ancestors = histories.dropLast()
+        record.ancestors = clusterIDs.dropLast()
         var note = SetupNote(accepting: invitation)
         note.unfinishedCommand = nil
         return InstalledState(
@@ -106,8 +106,8 @@ struct InvitationTests {
         arguments: [
             ([5, 7], true), ([5], true), ([5, 7, 8], false), ([5, 6], false), ([9], false),
         ])
-    func histories(_ own: [UInt64], _ isAccepted: Bool) {
-        #expect((member(histories: own).reasonToReject(invitation) == nil) == isAccepted)
+    func clusterIDs(_ own: [UInt64], _ isAccepted: Bool) {
+        #expect((member(clusterIDs: own).reasonToReject(invitation) == nil) == isAccepted)
     }
 
     @Test(

@@ -25,7 +25,7 @@ struct LeaderTimelineTests {
             })
     }
 
-    private func story(_ histories: [RememberedChanges], at now: UInt64) -> String {
+    private func tableText(_ histories: [RememberedChanges], at now: UInt64) -> String {
         LeaderTimeline(histories).lines(TextPainter(isOn: false), machines, at: instant(now)) {
             "\($0.microseconds / 1_000)"
         }.joined(separator: "\n")
@@ -35,7 +35,7 @@ struct LeaderTimelineTests {
         "each row of the history shows a leader, when and how long it led, the preceding gap, and the election's cause"
     )
     func merged() {
-        let story = story(
+        let story = tableText(
             [
                 history(of: 1, [(100, 1, 1), (5_000, 1, nil), (5_075, 2, 2)]),
                 history(of: 2, [(102, 1, 1), (5_061, 2, 2)]),
@@ -51,7 +51,7 @@ struct LeaderTimelineTests {
     @Test(
         "while there is no leader, the last row of the history shows when the last leader was lost")
     func leaderless() {
-        let story = story([history(of: 1, [(100, 1, 1), (5_000, 1, nil)])], at: 7_500)
+        let story = tableText([history(of: 1, [(100, 1, 1), (5_000, 1, nil)])], at: 7_500)
         #expect(
             story == """
                 SINCE  TERM  LEADER  LED FOR  GAP BEFORE  WHY
@@ -93,7 +93,7 @@ struct LeaderTimelineTests {
 
     /// Returns a timeline in which each leader remembers only its own tenure and when it first
     /// started the service.
-    private func alone(
+    private func timelineOfOwnTenures(
         _ leaders: [(peer: UInt64, from: UInt64, to: UInt64?, command: UInt64?)]
     ) -> LeaderTimeline {
         LeaderTimeline(
@@ -116,7 +116,7 @@ struct LeaderTimelineTests {
         "the service's downtime is measured from the end of the last leader that actually ran the service"
     )
     func leaderWithoutService() {
-        let timeline = alone([
+        let timeline = timelineOfOwnTenures([
             (1, 100, 1_000, 200), (2, 1_050, 61_000, nil), (3, 61_040, nil, 61_100),
         ])
         #expect(
@@ -132,11 +132,11 @@ struct LeaderTimelineTests {
         func last(_ timeline: LeaderTimeline) -> String? {
             timeline.lines(TextPainter(isOn: false), machines, at: instant(5_000)) { _ in "x" }.last
         }
-        let led = last(alone([(1, 100, 1_000, 200), (2, 1_050, nil, nil)]))
+        let led = last(timelineOfOwnTenures([(1, 100, 1_000, 200), (2, 1_050, nil, nil)]))
         #expect(led?.contains("2    3.9 s       50 ms        4.0 s") == true, "\(led ?? "")")
-        let nobody = last(alone([(1, 100, 1_000, 200), (2, 1_050, 1_500, nil)]))
+        let nobody = last(timelineOfOwnTenures([(1, 100, 1_000, 200), (2, 1_050, 1_500, nil)]))
         #expect(nobody == "x         -  nobody    3.5 s           -        4.0 s  no leader now")
-        let known = last(alone([(1, 100, 1_000, 200), (2, 1_050, 1_500, 1_100)]))
+        let known = last(timelineOfOwnTenures([(1, 100, 1_000, 200), (2, 1_050, 1_500, 1_100)]))
         #expect(known == "x         -  nobody    3.5 s           -        3.5 s  no leader now")
     }
 
@@ -313,7 +313,7 @@ struct LeaderTimelineTests {
             (0, "0 ms"), (999, "999 ms"), (1_000, "1.0 s"), (59_999, "59.9 s"),
             (60_000, "1 min 0 s"), (3_600_000, "1 h 0 min"), (86_400_000, "1 d 0 h"), (-5, "0 ms"),
         ])
-    func spans(_ milliseconds: Int, _ words: String) {
+    func durations(_ milliseconds: Int, _ words: String) {
         #expect(Duration.milliseconds(milliseconds).inWords == words)
     }
 }

@@ -16,7 +16,7 @@ struct PrecedenceTests {
             Membership((1...count).map(NodeID.init)), Timing(shortestTimeout: timeout), layout: [])
     }
 
-    private func placed(_ view: ClusterView, on host: (Int) -> String) throws -> ClusterView {
+    private func withHosts(_ view: ClusterView, on host: (Int) -> String) throws -> ClusterView {
         ClusterView(of: view.reports, in: try cluster(of: view.peers.count, on: host))
     }
 
@@ -120,7 +120,7 @@ struct PrecedenceTests {
         #expect(view.verdict.passesCheck)
         #expect(view.verdict.isReady)
         #expect(
-            try placed(view) { "db\($0)" }.texts == [
+            try withHosts(view) { "db\($0)" }.texts == [
                 "a lapsed lease has ended the service on db1 4 times within an hour: type raftctl "
                     + "update demo --election-timeout 3000ms, or in cluster.json, "
                     + #"set "electionTimeoutMilliseconds": [3000, 4500]"#
@@ -144,11 +144,13 @@ struct PrecedenceTests {
         "the health verdict warns if a majority of the peers share one host, unless they use a loopback address"
     )
     func sharedHost() throws {
-        let view = try placed(servingView()) { $0 == 2 ? "db2" : "db1" }
+        let view = try withHosts(servingView()) { $0 == 2 ? "db2" : "db1" }
         #expect(
             view.verdict.findings == [Finding(.sharedHost, [NodeID(1), NodeID(3)], detail: "db1")])
-        #expect(try placed(servingView(of: 5)) { "db\($0 / 2)" }.codes == [])
-        for host in ["localhost", "[::1]"] { #expect(try placed(view) { _ in host }.codes == []) }
+        #expect(try withHosts(servingView(of: 5)) { "db\($0 / 2)" }.codes == [])
+        for host in ["localhost", "[::1]"] {
+            #expect(try withHosts(view) { _ in host }.codes == [])
+        }
     }
 
     @Test(

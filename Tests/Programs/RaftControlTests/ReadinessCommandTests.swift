@@ -10,9 +10,9 @@ import Testing
 
 @Suite("The raftctl commands that a rolling restart relies on")
 struct ReadinessCommandTests {
-    private func with(_ body: (FakePeers) throws -> Void) throws {
+    private func withPeers(_ body: (FakePeers) throws -> Void) throws {
         let peers = try FakePeers()
-        defer { peers.end() }
+        defer { peers.stop() }
         try body(peers)
     }
 
@@ -20,7 +20,7 @@ struct ReadinessCommandTests {
         "wait --ready prints the leader if the cluster can lose a peer, and otherwise fails with the reason"
     )
     func waitUntilReady() throws {
-        try with { peers in
+        try withPeers { peers in
             let ready = peers.run("wait --ready")
             #expect(ready.status == .done)
             #expect(ready.text.hasPrefix("1 127.0.0.1:"))
@@ -36,7 +36,7 @@ struct ReadinessCommandTests {
         "drain --all drains nothing while no follower has a standby that is ready to take over",
         arguments: [nil, CatchUpProgress.entries(missing: 600)])
     func drainWithoutWarmSuccessor(_ catchUp: CatchUpProgress?) throws {
-        try with { peers in
+        try withPeers { peers in
             var standby = CommandReport(state: .running, timeInState: .zero)
             standby.standby = .warming
             peers.change { [standby] state in
@@ -44,14 +44,14 @@ struct ReadinessCommandTests {
                 state.command = CommandReport(state: .running, timeInState: .zero)
                 state.standby = standby
             }
-            let context = try peers.context("drain 1 --timeout 2s", on: Paper())
+            let context = try peers.context("drain 1 --timeout 2s", on: CapturedOutput())
             let error = #expect(throws: CommandError.self) {
                 try Drain([NodeID(1)], context, context.makeClient()).vacateMachine()
             }
             #expect(
                 error.map { "\($0)" }
                     == "nothing was drained, because no standby is ready to take over: wait")
-            #expect(!peers.asked(of: 1).contains(.drain))
+            #expect(!peers.queries(receivedBy: 1).contains(.drain))
         }
     }
 
@@ -81,16 +81,17 @@ struct ReadinessCommandTests {
 
     @Test("wait --ready prints a summary of the ready cluster on standard error")
     func sentence() throws {
-        try with { peers in
-            let output = Paper()
+        try withPeers { peers in
+            let output = CapturedOutput()
             _ = try Command.wait.run(peers.context("wait --ready", on: output))
-            #expect(output.notes.hasPrefix("raftctl: demo is ready: peer 1 leads term 4; 3 of 3"))
+            #expect(
+                output.errorText.hasPrefix("raftctl: demo is ready: peer 1 leads term 4; 3 of 3"))
         }
     }
 
     @Test("check --json prints the findings as JSON, and exits with status 1 if there is a fault")
     func json() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.fullDisks = [3] }
             let outcome = peers.run("check --json --timeout 10s")
             #expect(outcome.status == .no)
@@ -107,10 +108,10 @@ struct ReadinessCommandTests {
         "a peer can be specified by its host instead of its id, unless several peers share that host"
     )
     func hosts() throws {
-        try with { peers in
+        try withPeers { peers in
             let client = try ClusterClient(
                 cluster(of: 3) { $0 == 2 ? "localhost" : "127.0.0.1" }, keys: nil)
-            let context = try peers.context("leader --here LocalHost", on: Paper())
+            let context = try peers.context("leader --here LocalHost", on: CapturedOutput())
             #expect(try context.peerID(from: .metricsHere, client) == NodeID(2))
             #expect(
                 peers.run("transfer --to 127.0.0.1").error
@@ -121,7 +122,7 @@ struct ReadinessCommandTests {
 
     @Test("raftctl check marks its summary line as a warning if a peer is drained")
     func checkWarns() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.drained = [3] }
             let outcome = peers.run("check --timeout 10s")
             #expect(outcome.text.split(separator: "\n").last?.hasPrefix("! peer 1 leads") == true)
@@ -130,7 +131,7 @@ struct ReadinessCommandTests {
 
     @Test("raftctl check fails and gives the reason while the service is not running on the leader")
     func check() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.command = CommandReport(state: .idle, timeInState: .zero) }
             let outcome = peers.run("check --timeout 10s")
             #expect(outcome.status == .no)

@@ -16,7 +16,7 @@ func faultyViews() throws -> [ClusterView] {
         seed = seed &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
         return Int(seed >> 33) % limit
     }
-    func give(_ peer: inout StateReport, ids: [NodeID], _ timing: Timing) {
+    func setConfiguration(_ peer: inout StateReport, ids: [NodeID], _ timing: Timing) {
         let membershipHeader = peer.configuration?.membershipHeader
         peer.configuration = ConfigurationDigest(Membership(ids), timing, layout: [])
         peer.configuration?.membershipHeader = membershipHeader
@@ -42,9 +42,9 @@ func faultyViews() throws -> [ClusterView] {
             $0.role = .leader
             $0.leader = $0.id
         },
-        { $0.members = [one, two] }, { give(&$0, ids: [one, two], Timing()) },
-        { give(&$0, ids: $0.members, Timing()) },
-        { give(&$0, ids: $0.members, Timing(shortestTimeout: .seconds(1))) },
+        { $0.members = [one, two] }, { setConfiguration(&$0, ids: [one, two], Timing()) },
+        { setConfiguration(&$0, ids: $0.members, Timing()) },
+        { setConfiguration(&$0, ids: $0.members, Timing(shortestTimeout: .seconds(1))) },
         {
             $0.version = "0.2.0"
             $0.configuration?.membershipHeader = nil

@@ -12,14 +12,14 @@ struct SetupPlanTests {
     private let gate = "/etc/systemd/system/app.service.d/raft-web.conf"
     private let bootLink = "/etc/systemd/system/multi-user.target.wants/app.service"
     private let app: UnitName
-    private let founding: InitRequest
+    private let initRequest: InitRequest
 
     init() throws {
         app = try #require(UnitName("app"))
-        founding = try Self.founding("")
+        initRequest = try Self.makeInitRequest("")
     }
 
-    private static func founding(_ options: String) throws -> InitRequest {
+    private static func makeInitRequest(_ options: String) throws -> InitRequest {
         let words = "init web db1 db2 db3 --unit app \(options)".split(separator: " ")
         guard case .run(let arguments) = try Raftctl.syntax.parse(words.map(String.init)) else {
             throw UsageError("it prints something instead")
@@ -28,7 +28,7 @@ struct SetupPlanTests {
     }
 
     private func setup(_ options: String = "") throws -> ValidatedSetup {
-        let request = try Self.founding(options)
+        let request = try Self.makeInitRequest(options)
         let files = SharedFiles(
             configuration: request.clusterFileText, keys: "secret", service: request.service)
         return ValidatedSetup(
@@ -65,8 +65,8 @@ struct SetupPlanTests {
             members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
         facts.gatedUnits = [app]
         facts.bootLinks[paths.peerUnit] = [.init(path: "/wants/raftd", target: "/lib/raftd")]
-        facts.peer = .init(service: founding.service)
-        facts.configuredService = founding.service
+        facts.peer = .init(service: initRequest.service)
+        facts.configuredService = initRequest.service
         facts.dataPaths = [
             paths.dataDirectory, "\(paths.dataDirectory)/identity", "\(paths.dataDirectory)/mine",
         ]
@@ -81,7 +81,7 @@ struct SetupPlanTests {
         "raftctl init first saves its undo commands, and restricts the unit to the leader before it starts the peer"
     )
     func initializing() throws {
-        let plan = SetupPlan.initializing(founding, try setup(), on: plainMachine)
+        let plan = SetupPlan.initializing(initRequest, try setup(), on: plainMachine)
         guard case .writeNote(let note) = plan.steps[0] else { throw UsageError("no note") }
         #expect(note.unfinishedCommand == .founding)
         #expect(note.undoCommands?.contains("ln -sfn /lib/app.service \(bootLink)") == true)
@@ -233,8 +233,8 @@ struct SetupPlanTests {
 
     @Test("raftctl init rejects a --timeout that is too short for the service to start")
     func shortTimeout() throws {
-        #expect(throws: UsageError.self) { try Self.founding("--grace 120 --timeout 120") }
-        _ = try Self.founding("--grace 120 --timeout 120s")
-        _ = try Self.founding("--election-timeout 300ms --timeout 2s")
+        #expect(throws: UsageError.self) { try Self.makeInitRequest("--grace 120 --timeout 120") }
+        _ = try Self.makeInitRequest("--grace 120 --timeout 120s")
+        _ = try Self.makeInitRequest("--election-timeout 300ms --timeout 2s")
     }
 }

@@ -12,10 +12,10 @@ import Testing
 /// It sends one prepared response on each connection.
 private final class FakeSocket: Sendable {
     let path = "\(NSTemporaryDirectory())raft-socket-\(UInt32.random(in: 0 ... .max))"
-    private let asked = Mutex<[String]>([])
+    private let receivedRequests = Mutex<[String]>([])
 
     /// All requests received so far.
-    var requests: [String] { asked.withLock { $0 } }
+    var requests: [String] { receivedRequests.withLock { $0 } }
 
     init(_ answers: [String]) throws {
         let listener = try UnixSocketListener(at: path)
@@ -32,7 +32,7 @@ private final class FakeSocket: Sendable {
                     }
                     request += String(decoding: bytes, as: UTF8.self)
                 }
-                asked.withLock { $0.append(request) }
+                receivedRequests.withLock { $0.append(request) }
                 _ = try? client.write(Array(answer.utf8)[...])
             }
         }
@@ -58,7 +58,7 @@ struct SocketStoreTests {
 
     init() throws { key = try #require(StoreKey("a/ü 1")) }
 
-    private func with<Result>(
+    private func withStore<Result>(
         _ answers: String..., body: (SocketStore) throws -> Result
     ) throws -> (Result, [String]) {
         let socket = try FakeSocket(answers)
@@ -69,7 +69,7 @@ struct SocketStoreTests {
     private func problem(_ answer: String, _ body: (SocketStore) throws -> Void) throws
         -> StoreProblem?
     {
-        try with(answer) { store in #expect(throws: StoreProblem.self) { try body(store) } }.0
+        try withStore(answer) { store in #expect(throws: StoreProblem.self) { try body(store) } }.0
     }
 
     @Test("the error message says so if the directory of RAFT_SOCKET is not visible to the process")
@@ -86,7 +86,7 @@ struct SocketStoreTests {
         "a read returns the value with its revision, or \"unchanged\" if the caller already has that revision"
     )
     func value() throws {
-        let (answers, requests) = try with(
+        let (answers, requests) = try withStore(
             FakeSocket.answer(200, "one\r\n\r\ntwo", revision: 7), FakeSocket.answer(304),
             FakeSocket.answer(404)
         ) { store in
@@ -102,7 +102,8 @@ struct SocketStoreTests {
     @Test("a read is retried while the leader replies that it is busy")
     func busy() throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
-        let (answer, requests) = try with(busy, busy, FakeSocket.answer(200, "1", revision: 3)) {
+        let (answer, requests) = try withStore(busy, busy, FakeSocket.answer(200, "1", revision: 3))
+        {
             try $0.read(.value(key, unless: nil))
         }
         #expect(answer == .value(Store.Entry(value: Array("1".utf8), revision: LogIndex(3))))
@@ -112,11 +113,11 @@ struct SocketStoreTests {
     @Test(
         "a write is not retried if too little time would remain to receive its outcome",
         arguments: [11, 21])
-    func busyUntilTheEnd(pause: Int) throws {
+    func busyUntilTheEnd(retryDelay: Int) throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
         let socket = try FakeSocket([busy, ""])
         let store = SocketStore(
-            path: socket.path, timeout: .seconds(20), retryDelay: .seconds(pause))
+            path: socket.path, timeout: .seconds(20), retryDelay: .seconds(retryDelay))
         let problem = #expect(throws: StoreProblem.self) {
             _ = try store.change(if: [], [.delete(key)])
         }
@@ -132,7 +133,7 @@ struct SocketStoreTests {
             {"revision":9,"keys":[{"key":"a","revision":2,"bytes":1,"value":"x"},\
             {"key":"b","revision":9,"bytes":1,"value64":"/w=="}]}
             """
-        let (listing, requests) = try with(FakeSocket.answer(200, json)) {
+        let (listing, requests) = try withStore(FakeSocket.answer(200, json)) {
             try $0.listKeys(withPrefix: "", hasValues: true)
         }
         #expect(listing.revision == LogIndex(9))
@@ -150,7 +151,7 @@ struct SocketStoreTests {
                 if: [StoreCondition(key, .revision(LogIndex(4)))],
                 [.put(key, value: [255]), .delete(other)])
         }
-        let (revision, requests) = try with(
+        let (revision, requests) = try withStore(
             FakeSocket.answer(200, #"{"revision":5}"#), body: change)
         #expect(revision == LogIndex(5))
         #expect(requests[0].hasPrefix("POST /store HTTP/1.1\r\n"))

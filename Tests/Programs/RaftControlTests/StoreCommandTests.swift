@@ -10,9 +10,9 @@ import Testing
 
 @Suite("raftctl reads and changes the store")
 struct StoreCommandTests {
-    private func with(_ body: (FakePeers) throws -> Void) throws {
+    private func withPeers(_ body: (FakePeers) throws -> Void) throws {
         let peers = try FakePeers()
-        defer { peers.end() }
+        defer { peers.stop() }
         try body(peers)
     }
 
@@ -25,7 +25,7 @@ struct StoreCommandTests {
     @Test(
         "put and delete print nothing, get prints only the value, and keys prints one key per line")
     func basics() throws {
-        try with { peers in
+        try withPeers { peers in
             #expect(peers.run("put a 1") == outcome())
             #expect(peers.run("put a/b 2 --json") == outcome(#"{"key":"a/b","revision":2}"# + "\n"))
             #expect(peers.run("get a") == outcome("1"))
@@ -57,7 +57,7 @@ struct StoreCommandTests {
     func errors(line: String, beginning: String, status: RaftPOSIX.ExitStatus) throws {
         let arguments = line.split(separator: " ").map(String.init)
         let error = try #require(throws: (any Error).self) {
-            try Raftctl.runCommand(arguments, on: Paper().console)
+            try Raftctl.runCommand(arguments, on: CapturedOutput().console)
         }
         #expect(Raftctl.errorMessage(for: error, arguments).hasPrefix(beginning))
         #expect(RaftPOSIX.ExitStatus(error) == status)
@@ -65,7 +65,7 @@ struct StoreCommandTests {
 
     @Test("raftctl put accepts a value that begins with a hyphen only after --")
     func hyphen() throws {
-        try with { peers in
+        try withPeers { peers in
             #expect(
                 peers.run("put a -5").error.hasPrefix(
                     "there is no flag -5; if it is a value, write --"))
@@ -82,7 +82,7 @@ struct StoreCommandTests {
         "a write that fails its condition, has an old term or overflows the store exits with a distinct status"
     )
     func refusals() throws {
-        try with { peers in
+        try withPeers { peers in
             #expect(peers.run("put a 1 --create") == outcome())
             let conflict = outcome(
                 "", .no, #"nothing was changed: the key "a" is there, with revision 1"#)
@@ -115,7 +115,7 @@ struct StoreCommandTests {
         "if the replies to a conditional write are lost, raftctl retries and reports the true outcome"
     )
     func lostReplies() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.lostReplies = 3 }
             #expect(peers.run("put a 1 --create") == outcome())
             peers.change { $0.lostReplies = 3 }
@@ -129,7 +129,7 @@ struct StoreCommandTests {
         "a store command that gets no reply exits with status 75, and says whether anything may have changed"
     )
     func silence() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.hasStore = false }
             let old = peers.run("put a 1 --timeout 800")
             #expect(old.status == .tryAgain)
@@ -150,7 +150,7 @@ struct StoreCommandTests {
                     "nothing was changed within 100 ms: "))
             peers.change {
                 $0.leader = 1
-                $0.isMute = true
+                $0.losesRepliesToChanges = true
             }
             let unknown = peers.run("put a 1 --timeout 1000")
             #expect(unknown.status == .tryAgain)
@@ -161,7 +161,7 @@ struct StoreCommandTests {
 
     @Test("if the peers run the RaftPeer library, raftctl get explains that they have no store")
     func library() throws {
-        try with { peers in
+        try withPeers { peers in
             peers.change { $0.isLibrary = true }
             let refused = peers.run("get a")
             #expect(refused.status == .tryAgain)
@@ -174,7 +174,7 @@ struct StoreCommandTests {
         "importing an export restores the keys, can be repeated, and refuses to overwrite a different value"
     )
     func importing() throws {
-        try with { peers in
+        try withPeers { peers in
             _ = peers.run("put a 1")
             _ = peers.run("put b/ü 2")
             let export = peers.run("export").text
@@ -204,7 +204,7 @@ struct StoreCommandTests {
 
     @Test("an import rejects an endless file instead of truncating it")
     func longImport() throws {
-        try with { peers in
+        try withPeers { peers in
             let rejected = peers.run("import /dev/zero")
             #expect(rejected.status == .usage)
             #expect(rejected.error.hasPrefix("/dev/zero, line 1: the line is longer"))
@@ -215,9 +215,9 @@ struct StoreCommandTests {
         "a write by the service is fenced with the term in RAFT_TERM, unless --term or --unfenced overrides it"
     )
     func inheritedTerm() throws {
-        try with { peers in
+        try withPeers { peers in
             func put(_ flags: String, _ variables: [String: String]) throws -> StoreProblem.Kind? {
-                let context = try peers.context("put a 1 \(flags)", on: Paper())
+                let context = try peers.context("put a 1 \(flags)", on: CapturedOutput())
                 let store = try context.openStore(in: Environment(variables))
                 let key = try #require(StoreKey("a"))
                 do {
@@ -241,7 +241,7 @@ struct StoreCommandTests {
             guard case .run(let arguments) = try Raftctl.syntax.parse(["put", "a", "1"]) else {
                 return
             }
-            let context = try CommandContext(arguments, Paper().console)
+            let context = try CommandContext(arguments, CapturedOutput().console)
             #expect(try context.openStore(in: Environment(socket)) is SocketStore)
             func usesSocket(named: String, passed: String) -> Bool {
                 var environment = Environment(socket)
@@ -260,9 +260,9 @@ struct StoreCommandTests {
     func watch() async {
         await #expect(processExitsWith: .success) {
             let peers = try FakePeers()
-            defer { peers.end() }
+            defer { peers.stop() }
             _ = peers.run("put a 1")
-            let output = Paper()
+            let output = CapturedOutput()
             Thread.detachNewThread {
                 let end = Instant.now + .seconds(20)
                 func waits(for text: String) {
@@ -289,7 +289,7 @@ struct StoreCommandTests {
     func standardInput() async {
         await #expect(processExitsWith: .success) {
             let peers = try FakePeers()
-            defer { peers.end() }
+            defer { peers.stop() }
             func run(_ line: String, reading bytes: [UInt8]) throws -> Outcome {
                 let path = "\(peers.path).input"
                 try FileUtilities.write(String(decoding: bytes, as: UTF8.self), to: path)

@@ -69,7 +69,7 @@ struct TransferTests {
     @Test(
         "the default timeout is extended by the service's longest stop and longest start, but not by repeated starts"
     )
-    func patience() throws {
+    func extendedTimeout() throws {
         #expect(try secondsWaited([(.running, 5)]) == 60)
         #expect(try secondsWaited([(.stopping, 70), (.starting, 80)]) == 210)
         #expect(try secondsWaited([(.starting, 70)], ["--timeout", "5s"]) == 5)
@@ -109,7 +109,7 @@ struct TransferTests {
     @Test(
         "if a peer refuses a request because it came from another machine, the error says where to run the command"
     )
-    func place() {
+    func refusalMessages() {
         func words(_ reason: String?) -> String {
             ControlReport(isAccepted: false, leader: nil, term: Term(4), reason: reason)
                 .refusalMessage(peerHost: "10.0.1.12")

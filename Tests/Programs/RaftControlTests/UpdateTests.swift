@@ -152,7 +152,7 @@ struct UpdateTests {
             "; --prefer db2 --witness db2", "; --floating_ip 10.0.1.9", "--unit a; --standby",
             "--floating-ip 10.0.1.9 --check-command 10.0.1.9; --floating-ip 10.0.1.8",
         ])
-    func mistakes(_ steps: String) {
+    func usageErrors(_ steps: String) {
         #expect(#expect(throws: UsageError.self) { try files(steps) }?.command == "update")
     }
 

@@ -88,7 +88,7 @@ struct VerdictTests {
     }
 
     @Test("if no peer replies, the health verdict says how long raftctl waited")
-    func patience() throws {
+    func replyTimeout() throws {
         var view = try view([.nothing, .nothing])
         view.replyTimeout = .milliseconds(5)
         #expect(

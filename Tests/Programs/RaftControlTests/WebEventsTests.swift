@@ -12,20 +12,20 @@ struct WebEventsTests {
         "a client of /events gets a state event when the state changes, but not when only time passes"
     )
     func events() throws {
-        var harness = try WebDesk()
-        let first = harness.ask("/events")
-        let hasWatcher = harness.service.answerImmediateRequests(at: instant(0))
+        var harness = try WebHarness()
+        let first = harness.request("/events")
+        let hasWatcher = harness.handler.answerImmediateRequests(at: instant(0))
         #expect(hasWatcher)
-        #expect(harness.service.neededQueries == [.state])
+        #expect(harness.handler.neededQueries == [.state])
 
         // Publishes a view, and returns whether the handler treats it as a possible leader change.
         func publish(_ term: UInt64, at time: UInt64) -> Bool {
             var report = report(NodeID(1), .leader, term, leader: NodeID(1))
             report.holdsLease = true
             report.command = CommandReport(state: .running, timeInState: .milliseconds(time))
-            let view = heard([report, nil, nil], at: time).view(
+            let view = answeredQuery([report, nil, nil], at: time).view(
                 of: harness.configuration, at: instant(time))
-            return harness.service.answer(view: view, at: instant(time))
+            return harness.handler.answer(view: view, at: instant(time))
         }
         let leaderChanges = [
             publish(4, at: 0),
@@ -40,17 +40,17 @@ struct WebEventsTests {
             report.command = CommandReport(
                 state: .backingOff, timeInState: .milliseconds(time),
                 timeUntilRestart: .milliseconds(left))
-            let view = heard([report, nil, nil], at: time).view(
+            let view = answeredQuery([report, nil, nil], at: time).view(
                 of: harness.configuration, at: instant(time))
-            return harness.service.answer(view: view, at: instant(time))
+            return harness.handler.answer(view: view, at: instant(time))
         }
         let changesDuringBackoff = [
             publish(nextTryIn: 400, at: 210), publish(nextTryIn: 310, at: 300),
         ]
         #expect(changesDuringBackoff == [true, false])
 
-        let second = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(300))
+        let second = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(300))
         let isForAll = publish(nextTryIn: 250, at: 360)
         #expect(!isForAll)
         #expect(harness.text(second).contains("event: state\ndata: [\n"))
@@ -63,12 +63,13 @@ struct WebEventsTests {
         "the verdict event precedes the state event, and is sent again whenever the verdict's text changes"
     )
     func verdict() throws {
-        var harness = try WebDesk()
-        let watcher = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(0))
+        var harness = try WebHarness()
+        let watcher = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(0))
         func publishView(_ reports: [StateReport?], at time: UInt64) {
-            let view = heard(reports, at: time).view(of: harness.configuration, at: instant(time))
-            _ = harness.service.answer(view: view, at: instant(time))
+            let view = answeredQuery(reports, at: time).view(
+                of: harness.configuration, at: instant(time))
+            _ = harness.handler.answer(view: view, at: instant(time))
         }
         func lastVerdictStarts(with verdict: String) -> Bool {
             let events = harness.text(watcher).components(after: "event: verdict\ndata: ")
@@ -126,26 +127,26 @@ struct WebEventsTests {
         "a new client of /events is noticed even if a HEAD request arrives in the same event loop iteration"
     )
     func watcherAndHead() throws {
-        var harness = try WebDesk()
-        let watcher = harness.ask("/events")
-        let head = harness.ask("/events", "HEAD")
-        let hasWatcher = harness.service.answerImmediateRequests(at: instant(0))
+        var harness = try WebHarness()
+        let watcher = harness.request("/events")
+        let head = harness.request("/events", "HEAD")
+        let hasWatcher = harness.handler.answerImmediateRequests(at: instant(0))
         #expect(hasWatcher)
         #expect(harness.text(watcher).contains("event: settings"))
         #expect(!harness.text(head).contains("event: settings"))
     }
 
     @Test("the first client of /events after an idle period gets no stale state or history")
-    func watchesAnew() throws {
-        var harness = try WebDesk()
-        let first = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(0))
-        _ = harness.service.answer(
+    func watchesAfterIdlePeriod() throws {
+        var harness = try WebHarness()
+        let first = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        _ = harness.handler.answer(
             view: try view([.leads(1), .follows(1, 1), .nothing]), at: instant(0))
-        harness.service.publish(history: "[1]", outages: "[2]", time: 1, at: instant(0))
-        harness.service.server.removeConnection(first)
-        let second = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(9_000))
+        harness.handler.publish(history: "[1]", outages: "[2]", time: 1, at: instant(0))
+        harness.handler.server.removeConnection(first)
+        let second = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(9_000))
         #expect(harness.text(second).contains("event: settings"))
         #expect(!harness.text(second).contains("event: state"))
         #expect(!harness.text(second).contains("event: history"))
@@ -155,18 +156,18 @@ struct WebEventsTests {
         "the headline says how long there has been no leader only if a client was watching the whole time"
     )
     func downtime() throws {
-        var harness = try WebDesk()
+        var harness = try WebHarness()
         func publishView(_ responses: [Saying], at time: UInt64) throws -> (Int, String) {
-            let watcher = harness.ask("/events")
-            _ = harness.service.answerImmediateRequests(at: instant(time))
-            _ = harness.service.answer(view: try view(responses), at: instant(time))
+            let watcher = harness.request("/events")
+            _ = harness.handler.answerImmediateRequests(at: instant(time))
+            _ = harness.handler.answer(view: try view(responses), at: instant(time))
             return (watcher, harness.text(watcher))
         }
         let down = [Saying.refuses, .refuses, .follows(1, 4)]
         let (first, _) = try publishView([.leads(4), .follows(1, 4), .follows(1, 4)], at: 1_000)
         let (second, known) = try publishView(down, at: 9_000)
         #expect(known.contains("demo has had no leader for {for}"))
-        for watcher in [first, second] { harness.service.server.removeConnection(watcher) }
+        for watcher in [first, second] { harness.handler.server.removeConnection(watcher) }
         #expect(try publishView(down, at: 9_001).1.contains("demo has no leader"))
     }
 
@@ -174,9 +175,9 @@ struct WebEventsTests {
         "a client of /events first gets the configured timing, and then election timers between state events"
     )
     func timers() throws {
-        var harness = try WebDesk()
-        let watcher = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(0))
+        var harness = try WebHarness()
+        let watcher = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(0))
         #expect(
             harness.text(watcher).contains(
                 """
@@ -188,8 +189,8 @@ struct WebEventsTests {
         func publishView(_ left: Int64, at time: UInt64) throws {
             var follower = follower(2, of: 1)
             follower.electionTimer = .milliseconds(left)
-            let answers = heard([leader(1), follower, nil], at: time)
-            _ = harness.service.answer(
+            let answers = answeredQuery([leader(1), follower, nil], at: time)
+            _ = harness.handler.answer(
                 view: answers.view(of: harness.configuration, at: instant(time + 2)),
                 at: instant(time + 2))
         }
@@ -204,15 +205,15 @@ struct WebEventsTests {
 
     @Test("a new commit index is sent to clients of /events, but does not count as a leader change")
     func writes() throws {
-        var harness = try WebDesk()
-        let watcher = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(0))
+        var harness = try WebHarness()
+        let watcher = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(0))
         let changes = try [0, 7, 7].enumerated().map { (time, index: UInt64) in
             let view = try changedView {
                 $0[0].commitIndex = LogIndex(index)
                 $0[0].term = Term(time < 2 ? 4 : 5)
             }
-            return harness.service.answer(view: view, at: instant(UInt64(time)))
+            return harness.handler.answer(view: view, at: instant(UInt64(time)))
         }
         #expect(changes == [true, false, true])
         #expect(harness.text(watcher).split(separator: "event: state").count == 4)
@@ -222,12 +223,13 @@ struct WebEventsTests {
         "the age of a frozen leader's last reply is sent to clients of /events before its successor's state"
     )
     func answers() throws {
-        var harness = try WebDesk()
-        let watcher = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(0))
+        var harness = try WebHarness()
+        let watcher = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(0))
         func publishView(_ reports: [StateReport?], asked: [UInt64?], at time: UInt64) {
-            let view = heard(reports, at: time).view(of: harness.configuration, at: instant(time))
-            _ = harness.service.answer(
+            let view = answeredQuery(reports, at: time).view(
+                of: harness.configuration, at: instant(time))
+            _ = harness.handler.answer(
                 view: view, asked: asked.map { $0.map(instant) }, at: instant(time))
         }
         let first = [leader(1), follower(2, of: 1), follower(3, of: 1)]
@@ -245,16 +247,16 @@ struct WebEventsTests {
         "the history event carries a timestamp, and a client that connects later gets no stale history"
     )
     func history() throws {
-        var harness = try WebDesk()
-        let first = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(0))
-        harness.service.publish(
+        var harness = try WebHarness()
+        let first = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        harness.handler.publish(
             history: "[1]", outages: "[2]", time: 1_764_455_000_000, at: instant(0))
         #expect(
             harness.text(first).contains(
                 "event: history\ndata: {\"now\":1764455000000,\"changes\":[1],\"outages\":[2]}\n"))
-        let second = harness.ask("/events")
-        _ = harness.service.answerImmediateRequests(at: instant(9_000))
+        let second = harness.request("/events")
+        _ = harness.handler.answerImmediateRequests(at: instant(9_000))
         #expect(!harness.text(second).contains("event: history"))
     }
 }

@@ -13,19 +13,20 @@ struct WebHealthTests {
             ([leader(1)], 200), ([leader(1, holdsLease: false)], 503),
             ([follower(1, of: 2)], 503), ([nil], 503),
         ] {
-            var harness = try WebDesk()
-            let number = harness.ask("/leader")
-            harness.service.answerHealthChecks(from: heard(peers + [nil, nil]), at: instant(0))
+            var harness = try WebHarness()
+            let number = harness.request("/leader")
+            harness.handler.answerHealthChecks(
+                from: answeredQuery(peers + [nil, nil]), at: instant(0))
             #expect(harness.status(number) == status)
         }
     }
 
     @Test("/leader returns 503 and the leader's address if the leader is on another machine")
     func leaderElsewhere() throws {
-        var harness = try WebDesk(peersHere: [1])
-        let number = harness.ask("/leader")
+        var harness = try WebHarness(peersHere: [1])
+        let number = harness.request("/leader")
         let peers = [leader(1), follower(2, of: 1), nil]
-        harness.service.answerHealthChecks(from: heard(peers), at: instant(0))
+        harness.handler.answerHealthChecks(from: answeredQuery(peers), at: instant(0))
         #expect(harness.status(number) == 503)
         #expect(
             harness.body(number) == """
@@ -39,10 +40,10 @@ struct WebHealthTests {
         "/leader returns 503 if the local leader's reply is too old to prove that it holds the lease"
     )
     func oldLease() throws {
-        var harness = try WebDesk()
-        let number = harness.ask("/leader")
-        let answers = heard([leader(1), nil, nil], at: 0)
-        harness.service.answerHealthChecks(from: answers, at: instant(101))
+        var harness = try WebHarness()
+        let number = harness.request("/leader")
+        let answers = answeredQuery([leader(1), nil, nil], at: 0)
+        harness.handler.answerHealthChecks(from: answers, at: instant(101))
         #expect(harness.status(number) == 503)
     }
 
@@ -53,9 +54,10 @@ struct WebHealthTests {
             (follower(1, of: nil), 503),
             (StateReport?.none, 503),
         ] {
-            var harness = try WebDesk()
-            let number = harness.ask("/health")
-            harness.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
+            var harness = try WebHarness()
+            let number = harness.request("/health")
+            harness.handler.answerHealthChecks(
+                from: answeredQuery([peer, nil, nil]), at: instant(0))
             #expect(harness.status(number) == status)
         }
     }
@@ -64,11 +66,11 @@ struct WebHealthTests {
         "/health returns 503 if the local peer no longer hears from its leader, as happens after its removal"
     )
     func silentLeader() throws {
-        var harness = try WebDesk()
+        var harness = try WebHarness()
         var peer = follower(1, of: 3)
         peer.silentMembers = [NodeID(3)]
-        let number = harness.ask("/health")
-        harness.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
+        let number = harness.request("/health")
+        harness.handler.answerHealthChecks(from: answeredQuery([peer, nil, nil]), at: instant(0))
         #expect(harness.status(number) == 503)
     }
 
@@ -77,16 +79,16 @@ struct WebHealthTests {
     )
     func ready() throws {
         func answer(_ change: (inout StateReport) -> Void) throws -> String {
-            var harness = try WebDesk()
+            var harness = try WebHarness()
             var own = follower(1, of: 2)
             var other = leader(2)
             other.commitIndex = LogIndex(7)
             own.lastLog = LogPosition(term: Term(4), index: LogIndex(7))
             change(&own)
-            let number = harness.ask("/ready")
-            let view = heard([own, other, follower(3, of: 2)])
+            let number = harness.request("/ready")
+            let view = answeredQuery([own, other, follower(3, of: 2)])
                 .view(of: harness.configuration, at: .zero)
-            _ = harness.service.answer(view: view, at: .zero)
+            _ = harness.handler.answer(view: view, at: .zero)
             return "\(harness.status(number) ?? 0) \(harness.body(number).dropLast())"
         }
         func refusal(_ reason: String) -> String { #"503 {"ready":false,"reason":"\#(reason)"}"# }
@@ -103,22 +105,22 @@ struct WebHealthTests {
         "/leader and /health return 200 as soon as one local peer qualifies, even if another local peer is silent"
     )
     func silentNeighbour() throws {
-        var harness = try WebDesk(peersHere: [0, 1])
-        let leads = harness.ask("/leader")
-        let healthy = harness.ask("/health")
-        let follows = heard([nil, follower(2, of: 3), nil])
+        var harness = try WebHarness(peersHere: [0, 1])
+        let leads = harness.request("/leader")
+        let healthy = harness.request("/health")
+        let follows = answeredQuery([nil, follower(2, of: 3), nil])
         #expect(
-            !harness.service.canAnswerHealthChecks(from: follows, at: instant(0)),
+            !harness.handler.canAnswerHealthChecks(from: follows, at: instant(0)),
             "the silent one may lead")
-        harness.service.answerIfHealthy(follows, at: instant(150))
+        harness.handler.answerIfHealthy(follows, at: instant(150))
         #expect(harness.status(healthy) == 200)
         #expect(harness.status(leads) == nil)
-        let leadsHere = heard([nil, leader(2), nil], at: 200)
-        #expect(harness.service.canAnswerHealthChecks(from: leadsHere, at: instant(200)))
+        let leadsHere = answeredQuery([nil, leader(2), nil], at: 200)
+        #expect(harness.handler.canAnswerHealthChecks(from: leadsHere, at: instant(200)))
         #expect(
-            !harness.service.canAnswerHealthChecks(from: leadsHere, at: instant(301)),
+            !harness.handler.canAnswerHealthChecks(from: leadsHere, at: instant(301)),
             "that is too old")
-        harness.service.answerHealthChecks(from: leadsHere, at: instant(200))
+        harness.handler.answerHealthChecks(from: leadsHere, at: instant(200))
         #expect(harness.status(leads) == 200)
     }
 
@@ -126,17 +128,18 @@ struct WebHealthTests {
         "health checks are answered once all local peers have replied, without waiting for remote peers"
     )
     func allKnown() throws {
-        let harness = try WebDesk(peersHere: [0, 1])
-        let all = heard([follower(1, of: 3), follower(2, of: 3), nil])
-        #expect(harness.service.canAnswerHealthChecks(from: all, at: instant(0)))
-        #expect(try WebDesk(peersHere: []).service.canAnswerHealthChecks(from: all, at: instant(0)))
+        let harness = try WebHarness(peersHere: [0, 1])
+        let all = answeredQuery([follower(1, of: 3), follower(2, of: 3), nil])
+        #expect(harness.handler.canAnswerHealthChecks(from: all, at: instant(0)))
+        #expect(
+            try WebHarness(peersHere: []).handler.canAnswerHealthChecks(from: all, at: instant(0)))
     }
 
     @Test("on a machine without a peer, /health returns 503 and gives that as the reason")
     func noPeerHere() throws {
-        var harness = try WebDesk(peersHere: [])
-        let number = harness.ask("/health")
-        harness.service.answerHealthChecks(from: heard([nil, nil, nil]), at: instant(0))
+        var harness = try WebHarness(peersHere: [])
+        let number = harness.request("/health")
+        harness.handler.answerHealthChecks(from: answeredQuery([nil, nil, nil]), at: instant(0))
         #expect(harness.status(number) == 503)
         #expect(
             harness.body(number).contains("\"reason\":\"no peer has an address of this machine\""))

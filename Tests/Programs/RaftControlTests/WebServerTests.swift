@@ -11,51 +11,51 @@ import Testing
 
 /// Runs the web server of `raftctl serve` on its own thread against fake peers, and sends it
 /// requests over real TCP connections.
-private final class Site: Sendable {
+private final class TestServer: Sendable {
     let peers: FakePeers
     private let port: UInt16
-    private let isOver = Atomic(false)
+    private let isStopped = Atomic(false)
     private let hasEnded = DispatchSemaphore(value: 0)
-    private let alarm: FileDescriptor
-    private let alarmReader: FileDescriptor
+    private let wakeUpWriter: FileDescriptor
+    private let wakeUpReader: FileDescriptor
 
     init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4)) throws {
         let peers = try FakePeers()
-        let client = try peers.context("serve", on: Paper()).makeClient()
+        let client = try peers.context("serve", on: CapturedOutput()).makeClient()
         if let here { client.designateLocalPeer(here) }
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let port = listener.localAddress.port
-        let running = Running(
+        let running = ServerBox(
             try WebServer(client, listener, hosts: AllowedHostNames(["a"]), timeout: timeout))
         var pipe = try RaftPOSIX.Pipe()
-        alarm = pipe.takeWriter()
-        alarmReader = pipe.takeReader()
+        wakeUpWriter = pipe.takeWriter()
+        wakeUpReader = pipe.takeReader()
         self.peers = peers
         self.port = port
         Thread.detachNewThread { [self] in
-            try? running.server.run(wakingOn: alarmReader.rawValue) {
-                isOver.load(ordering: .relaxed)
+            try? running.server.run(wakingOn: wakeUpReader.rawValue) {
+                isStopped.load(ordering: .relaxed)
             }
             hasEnded.signal()
         }
     }
 
     /// Carries the server to its thread, which is the only thread that uses it.
-    private final class Running: @unchecked Sendable {
+    private final class ServerBox: @unchecked Sendable {
         var server: WebServer
 
         init(_ server: consuming WebServer) { self.server = server }
     }
 
-    func end() {
-        isOver.store(true, ordering: .relaxed)
-        _ = try? alarm.write([0])
+    func stop() {
+        isStopped.store(true, ordering: .relaxed)
+        _ = try? wakeUpWriter.write([0])
         hasEnded.wait()
-        peers.end()
+        peers.stop()
     }
 
     /// Sends a request, and reads the response until the connection closes or `text` has arrived.
-    func ask(_ request: String, until text: String? = nil) throws -> String {
+    func response(to request: String, until text: String? = nil) throws -> String {
         let connection = try send(request)
         defer { close(connection) }
         return try read(connection, until: text)
@@ -63,7 +63,7 @@ private final class Site: Sendable {
 
     /// Sends several requests before it reads any response, so that they are all pending at the
     /// same time.
-    func answers(_ requests: [String], meanwhile: () throws -> Void = {}) throws -> [String] {
+    func responses(to requests: [String], meanwhile: () throws -> Void = {}) throws -> [String] {
         let connections = try requests.map(send)
         defer { for connection in connections { close(connection) } }
         try meanwhile()
@@ -107,8 +107,8 @@ private final class Site: Sendable {
 
 @Suite("raftctl serve on real connections")
 struct WebServerTests {
-    private func with(_ site: Site, _ body: (Site) throws -> Void) throws {
-        defer { site.end() }
+    private func withServer(_ site: TestServer, _ body: (TestServer) throws -> Void) throws {
+        defer { site.stop() }
         try body(site)
     }
 
@@ -116,29 +116,31 @@ struct WebServerTests {
         "/leader returns 200 to GET, HEAD and OPTIONS while the local peer leads, and 503 afterwards"
     )
     func leader() throws {
-        try with(Site()) { site in
+        try withServer(TestServer()) { site in
             for method in ["GET", "HEAD", "OPTIONS"] {
-                #expect(try site.ask("\(method) /leader").hasPrefix("HTTP/1.1 200 "), "\(method)")
+                #expect(
+                    try site.response(to: "\(method) /leader").hasPrefix("HTTP/1.1 200 "),
+                    "\(method)")
             }
-            #expect(site.peers.asked(of: 2) == [])
-            #expect(!site.peers.asked(of: 1).contains(.lease))
+            #expect(site.peers.queries(receivedBy: 2) == [])
+            #expect(!site.peers.queries(receivedBy: 1).contains(.lease))
             site.peers.change { $0.leader = 2 }
             let isGone = try (0..<50).contains { _ in
                 usleep(20_000)
-                return try site.ask("OPTIONS /leader").hasPrefix("HTTP/1.1 503 ")
+                return try site.response(to: "OPTIONS /leader").hasPrefix("HTTP/1.1 503 ")
             }
             #expect(isGone)
-            #expect(try site.ask("GET /health").hasPrefix("HTTP/1.1 200 "))
+            #expect(try site.response(to: "GET /health").hasPrefix("HTTP/1.1 200 "))
         }
     }
 
     @Test("concurrent requests for /state and /metrics cause only one query of each kind to a peer")
     func once() throws {
-        try with(Site()) { site in
+        try withServer(TestServer()) { site in
             // The peers answer only when the server has seen every request.
             site.peers.change { $0.isCutOff = true }
-            let answers = try site.answers(["GET /state", "GET /state", "GET /metrics"]) {
-                let last = try site.ask("GET /none")
+            let answers = try site.responses(to: ["GET /state", "GET /state", "GET /metrics"]) {
+                let last = try site.response(to: "GET /none")
                 #expect(last.hasPrefix("HTTP/1.1 404 "))
                 site.peers.change { $0.isCutOff = false }
             }
@@ -146,16 +148,16 @@ struct WebServerTests {
             #expect(answers[0] == answers[1])
             #expect(answers[2].contains(#"raft_term{peer="3"} 4"#))
             #expect(answers[2].contains(#"raft_healthy{cluster="demo"} 1"#))
-            #expect(site.peers.asked(of: 3).count { $0 == .paths } == 1)
-            #expect(site.peers.asked(of: 3).count { $0 == .metrics(after: 0) } == 1)
+            #expect(site.peers.queries(receivedBy: 3).count { $0 == .paths } == 1)
+            #expect(site.peers.queries(receivedBy: 3).count { $0 == .metrics(after: 0) } == 1)
         }
     }
 
     @Test("if no peer replies, raftctl serve still responds once its timeout expires")
     func silence() throws {
-        try with(Site(timeout: .milliseconds(100))) { site in
+        try withServer(TestServer(timeout: .milliseconds(100))) { site in
             site.peers.change { $0.silent = [1, 2, 3] }
-            let answers = try site.answers(["GET /leader", "GET /metrics", "GET /state"])
+            let answers = try site.responses(to: ["GET /leader", "GET /metrics", "GET /state"])
             #expect(answers[0].hasPrefix("HTTP/1.1 503 "))
             #expect(answers[1].hasPrefix("HTTP/1.1 503 "))
             #expect(answers[2].contains("no answer in time"))
@@ -166,8 +168,8 @@ struct WebServerTests {
         "/events sends the settings, the verdict, the state and the history, followed by later changes"
     )
     func events() throws {
-        try with(Site()) { site in
-            let first = try site.ask("GET /events", until: "event: history")
+        try withServer(TestServer()) { site in
+            let first = try site.response(to: "GET /events", until: "event: history")
             for name in ["settings", "verdict", "state", "history"] {
                 #expect(first.contains("event: \(name)\n"), "\(name)")
             }
@@ -183,15 +185,15 @@ struct WebServerTests {
             }
             #expect(try site.read(stream, until: after).contains(after))
             let past = #"{"term":5,"leader":3,"#
-            #expect(try site.ask("GET /events", until: past).contains(past))
+            #expect(try site.response(to: "GET /events", until: past).contains(past))
         }
     }
 
     @Test("without --here, /leader reports on the peers whose addresses belong to this machine")
-    func found() throws {
-        try with(Site(here: nil)) { site in
+    func detectsLocalPeers() throws {
+        try withServer(TestServer(here: nil)) { site in
             site.peers.change { $0.leader = 3 }
-            let answer = try site.ask("GET /leader")
+            let answer = try site.response(to: "GET /leader")
             #expect(answer.contains(#""id":3"#))
         }
     }

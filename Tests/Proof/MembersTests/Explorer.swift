@@ -28,7 +28,7 @@ struct Explorer {
         /// stalls.
         case deaf(host: Int), late(host: Int), stall(host: Int)
         /// All machines get their original cluster file back.
-        case goBack
+        case revertClusterFile
         /// All machines lose power, and only the given hosts restart.
         ///
         /// These hosts are a majority according to the newest membership record among them.
@@ -36,7 +36,7 @@ struct Explorer {
     }
 
     /// A fault, and the number of events after which it is injected.
-    typealias Strike = (events: Int, fault: Fault)
+    typealias ScheduledFault = (events: Int, fault: Fault)
 
     let change: Change
     private(set) var runs = 0
@@ -51,9 +51,9 @@ struct Explorer {
     /// Tries all runs with at most the given number of faults, and returns a description of the
     /// first failure.
     mutating func explore(faults: Int) -> String? {
-        var paths: [[Strike]] = [[]]
+        var paths: [[ScheduledFault]] = [[]]
         for count in 0...faults {
-            var next: [[Strike]] = []
+            var next: [[ScheduledFault]] = []
             for path in paths {
                 let run = Run(change)
                 let failure = run.follow(path) { state in
@@ -62,7 +62,7 @@ struct Explorer {
                 }
                 runs += 1
                 if case .majority = path.last?.fault { majorities += 1 }
-                if let failure { return "\(failure), after \(path)\n\(run.world.story)" }
+                if let failure { return "\(failure), after \(path)\n\(run.world.recentTrace)" }
             }
             paths = next
         }
@@ -72,21 +72,21 @@ struct Explorer {
 
 /// A single run, which starts a cluster, changes its members and injects some faults.
 private final class Run {
-    let world = Stage(seed: 1)
+    let world = ClusterFixture(seed: 1)
     private(set) var events = 0
-    private let first: File
-    private var wanted: File
+    private let originalFile: File
+    private var targetFile: File
 
     /// The time at which the last fault ends.
-    private var calmFrom = Instant.zero
+    private var faultsEndTime = Instant.zero
 
-    private static let long = Duration.seconds(1)
+    private static let longFaultDuration = Duration.seconds(1)
 
     init(_ change: Explorer.Change) {
-        first = file(change == .oneToTwo ? 1...1 : change == .diskOfThree ? 1...3 : 1...2)
-        wanted = first
-        world.start(first.keys.sorted(), with: first)
-        _ = world.settles(on: first)
+        originalFile = file(change == .oneToTwo ? 1...1 : change == .diskOfThree ? 1...3 : 1...2)
+        targetFile = originalFile
+        world.start(originalFile.keys.sorted(), with: originalFile)
+        _ = world.settles(on: originalFile)
         world.propose()
         world.run(for: .milliseconds(20))
         // Propose a command whenever the leader writes a membership record, so that an entry races
@@ -94,9 +94,9 @@ private final class Run {
         world.onRecord = { [unowned world] in if $0.isLeader { world.propose() } }
         let leader = world.leader?.id ?? 1
         switch change {
-        case .oneToTwo: roll(file(1...2))
-        case .followerLeavesTwo: roll(file([leader]))
-        case .leaderLeavesTwo: roll(file([3 - leader]))
+        case .oneToTwo: rollOut(file(1...2))
+        case .followerLeavesTwo: rollOut(file([leader]))
+        case .leaderLeavesTwo: rollOut(file([3 - leader]))
         case .diskOfTwo, .diskOfThree:
             world.wipe(world[leader])
             world.start(world[leader])
@@ -106,8 +106,8 @@ private final class Run {
     deinit { world.end() }
 
     /// Gives every machine a cluster file, and starts the peers that the file adds.
-    private func roll(_ file: File) {
-        wanted = file
+    private func rollOut(_ file: File) {
+        targetFile = file
         for machine in world.machines { world.reload(machine, with: file) }
         for id in file.keys.sorted() where id > world.machines.count {
             world.start([id], with: file)
@@ -118,10 +118,10 @@ private final class Run {
     /// any failure.
     ///
     /// It calls `visit` for each state after the last fault.
-    func follow(_ path: [Explorer.Strike], visit: (_ state: () -> Int) -> Void) -> String? {
+    func follow(_ path: [Explorer.ScheduledFault], visit: (_ state: () -> Int) -> Void) -> String? {
         for scheduled in path {
             while events < scheduled.events { step() }
-            inflict(scheduled.fault)
+            inject(scheduled.fault)
         }
         if case .majority = path.last?.fault {
             guard world.run(until: { world.leader != nil }) else {
@@ -130,7 +130,7 @@ private final class Run {
             return world.violations.first
         }
         let limit = world.now + .seconds(20)
-        while world.now < calmFrom || !world.hasSettled(on: wanted) {
+        while world.now < faultsEndTime || !world.hasSettled(on: targetFile) {
             guard world.now < limit else { return "the cluster does not settle" }
             visit { state }
             step()
@@ -154,7 +154,7 @@ private final class Run {
 
     /// The faults that can be injected in the current state.
     var faults: [Explorer.Fault] {
-        var faults: [Explorer.Fault] = wanted == first ? [] : [.goBack]
+        var faults: [Explorer.Fault] = targetFile == originalFile ? [] : [.revertClusterFile]
         for machine in world.running {
             let host = machine.host
             for keepsWrite in machine.peer.writeInProgress == nil ? [false] : [false, true] {
@@ -181,8 +181,8 @@ private final class Run {
         } ?? false
     }
 
-    private func inflict(_ fault: Explorer.Fault) {
-        var duration = Self.long
+    private func inject(_ fault: Explorer.Fault) {
+        var duration = Self.longFaultDuration
         switch fault {
         case .crash(let host, let keepsWrite, let isLong):
             if !isLong { duration = .milliseconds(1) }
@@ -191,12 +191,12 @@ private final class Run {
         case .deaf(let host): world[host].deafUntil = world.now + duration
         case .late(let host): world[host].lateUntil = world.now + duration
         case .stall(let host): world[host].stalledUntil = world.now + duration
-        case .goBack: roll(first)
+        case .revertClusterFile: rollOut(originalFile)
         case .majority(let hosts):
             for machine in world.machines { world.crash(machine, keepsWrite: false) }
             for host in hosts { restart(world[host], after: .zero) }
         }
-        calmFrom = max(calmFrom, world.now + duration)
+        faultsEndTime = max(faultsEndTime, world.now + duration)
         world.propose()
     }
 
@@ -216,7 +216,7 @@ private final class Run {
     private var state: Int {
         var hasher = Hasher()
         let newest = world.machines.map { $0.node?.log.last ?? $0.directory.log.last }.max()
-        hasher.combine(wanted == first)
+        hasher.combine(targetFile == originalFile)
         for machine in world.machines {
             let node = machine.node
             let disk = machine.directory

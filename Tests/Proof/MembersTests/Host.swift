@@ -18,73 +18,75 @@ extension NodeID {
 /// Gives a test access to one machine of the simulated cluster.
 final class Host {
     let index: Int
-    private unowned let stage: Stage
+    private unowned let fixture: ClusterFixture
 
     /// The time until which the machine receives no datagrams.
     var deafUntil = Instant.zero
     /// The time until which the datagrams that the machine sends are held back.
     var lateUntil = Instant.zero
 
-    init(_ index: Int, on fixture: Stage) {
+    init(_ index: Int, on fixture: ClusterFixture) {
         self.index = index
-        self.stage = fixture
+        self.fixture = fixture
     }
 
-    var peer: SimulatedPeer { stage.cluster.peers[index] }
-    var id: Int { Int(stage.cluster.peers[index].id.number) }
+    var peer: SimulatedPeer { fixture.cluster.peers[index] }
+    var id: Int { Int(fixture.cluster.peers[index].id.number) }
 
     var host: Int {
-        get { stage.cluster.network.addresses.host(of: index) }
-        set { stage.cluster.network.addresses.move(index, to: newValue) }
+        get { fixture.cluster.network.addresses.host(of: index) }
+        set { fixture.cluster.network.addresses.move(index, to: newValue) }
     }
 
     /// The machine's `cluster.json`.
     ///
     /// A change takes effect at the next reload or start.
     var file: SimulatedClusterFile {
-        get { stage.cluster.peers[index].file }
-        set { stage.cluster.peers[index].file = newValue }
+        get { fixture.cluster.peers[index].file }
+        set { fixture.cluster.peers[index].file = newValue }
     }
 
     /// The machine's disk, which a test may replace while the machine is off.
     var directory: SimulatedDisk {
-        get { stage.cluster.peers[index].disk }
-        set { stage.cluster.mount(newValue, at: index) }
+        get { fixture.cluster.peers[index].disk }
+        set { fixture.cluster.mount(newValue, at: index) }
     }
 
     /// Whether the machine runs an earlier version, which has no disk id and no membership record.
     var isEarlierVersion: Bool {
         get { directory.id == nil }
         set {
-            let id = newValue ? nil : directory.id ?? stage.cluster.newDiskID(at: index)
-            stage.cluster.peers[index].disk.id = id
+            let id = newValue ? nil : directory.id ?? fixture.cluster.newDiskID(at: index)
+            fixture.cluster.peers[index].disk.id = id
         }
     }
 
     /// Whether the disk has no room for a membership record.
     var isFull: Bool {
-        get { stage.cluster.peers[index].refusesRecords }
-        set { stage.cluster.peers[index].refusesRecords = newValue }
+        get { fixture.cluster.peers[index].refusesRecords }
+        set { fixture.cluster.peers[index].refusesRecords = newValue }
     }
 
     /// The time until which the machine's disk completes no write.
     var stalledUntil: Instant {
-        get { Instant(microseconds: UInt64(stage.cluster.peers[index].stalledUntil.microseconds)) }
-        set { stage.cluster.peers[index].stalledUntil = .zero + Int64(newValue.microseconds) }
+        get {
+            Instant(microseconds: UInt64(fixture.cluster.peers[index].stalledUntil.microseconds))
+        }
+        set { fixture.cluster.peers[index].stalledUntil = .zero + Int64(newValue.microseconds) }
     }
 
-    var isUp: Bool { stage.cluster.peers[index].isUp }
+    var isUp: Bool { fixture.cluster.peers[index].isUp }
     var server: RaftServer<SimulatedStateMachine>? { isUp ? peer.server.peer : nil }
-    var node: RaftNode? { isUp ? stage.cluster.peers[index].node : nil }
+    var node: RaftNode? { isUp ? fixture.cluster.peers[index].node : nil }
     var isLeader: Bool { node?.isLeader == true }
 
     /// Whether the service's command is running on the machine.
-    var isWorking: Bool { stage.cluster.peers[index].command != nil }
+    var isWorking: Bool { fixture.cluster.peers[index].command != nil }
 
     /// The membership record on the machine's disk.
-    var record: MembershipRecord? { stage.cluster.peers[index].disk.record }
+    var record: MembershipRecord? { fixture.cluster.peers[index].disk.record }
 
-    var lines: [LogLine] { stage.cluster.peers[index].log }
+    var lines: [LogLine] { fixture.cluster.peers[index].log }
 
     func logged(_ event: String) -> Bool { lines.contains { $0.event == event } }
 }

@@ -11,13 +11,13 @@ import Testing
 /// `deinit` checks that the simulator has found no violation.
 @Suite("Membership change scenarios")
 final class StoryTests {
-    var world = Stage(seed: 1)
+    var world = ClusterFixture(seed: 1)
     let one = file([1])
     let three = file(1...3)
     let five = file(1...5)
 
     deinit {
-        #expect(world.violations == [], "\(world.story)")
+        #expect(world.violations == [], "\(world.recentTrace)")
         world.end()
     }
 
@@ -29,7 +29,7 @@ final class StoryTests {
         throws
     {
         world.end()
-        world = Stage(seed: 1, hasKeys: hasKeys, usesNames: usesNames, adjust: adjust)
+        world = ClusterFixture(seed: 1, hasKeys: hasKeys, usesNames: usesNames, adjust: adjust)
         world.isWriting = isWriting
         world.start(file.keys.sorted(), with: file)
         try settle(on: file)
@@ -42,7 +42,8 @@ final class StoryTests {
         on file: File, upTo limit: Duration = .seconds(10),
         at line: SourceLocation = #_sourceLocation
     ) throws {
-        try #require(world.settles(on: file, upTo: limit), "\(world.story)", sourceLocation: line)
+        try #require(
+            world.settles(on: file, upTo: limit), "\(world.recentTrace)", sourceLocation: line)
     }
 
     /// Reloads every machine with a cluster file, and starts the peers of that file.
@@ -54,9 +55,10 @@ final class StoryTests {
     /// Makes the peer on the given host the leader, and waits until it runs the service.
     func lead(by host: Int) throws {
         if let leader = world.leader, leader !== world[host] {
-            world.ask(leader, .transfer(to: NodeID(world[host].id)))
+            world.sendQuery(leader, .transfer(to: NodeID(world[host].id)))
         }
-        try #require(world.run { world[host].isLeader && world[host].isWorking }, "\(world.story)")
+        try #require(
+            world.run { world[host].isLeader && world[host].isWorking }, "\(world.recentTrace)")
     }
 
     var follower: Host { world.running.first { !$0.isLeader } ?? world[1] }
@@ -68,7 +70,7 @@ final class StoryTests {
         let before = world.confirmedCount
         world.isWriting = true
         #expect(
-            world.run { world.confirmedCount > before }, "\(world.story)",
+            world.run { world.confirmedCount > before }, "\(world.recentTrace)",
             sourceLocation: line)
     }
 }

@@ -32,7 +32,7 @@ struct ExplorerBugTests {
     }
 
     @Test("the explorer catches a peer that takes over from a dead leader in the same term")
-    func orderOfTheDead() {
+    func takeoverInSameTerm() {
         let bug = Explorer.Transition(handle: { node, event, now in
             if case .received(.timeoutNow(let order), _, _) = event, order.term == node.durable.term
             {

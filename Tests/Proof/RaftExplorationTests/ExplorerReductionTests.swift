@@ -18,7 +18,7 @@ struct ExplorerReductionTests {
     @Test(
         "the explorer finds the same number of states whether timers expire together or independently",
         .long)
-    func commonDates() {
+    func timersExpiringTogether() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
         var thoroughBounds = bounds
         thoroughBounds.isThorough = true

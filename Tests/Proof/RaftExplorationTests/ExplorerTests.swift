@@ -40,7 +40,7 @@ struct ExplorerTests {
     @Test(
         "a TimeoutNow sent on behalf of a dead leader never creates a second leader, no matter when it arrives",
         .long)
-    func will() {
+    func lastWill() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 2, crashes: 1))
         #expect(report.conclusion == .exhausted)
     }
@@ -95,9 +95,9 @@ struct ExplorerTests {
     }
 
     @Test("the explorer's report does not depend on the random numbers that the peers draw")
-    func blindToChance() {
+    func independentOfRandomNumbers() {
         let transition = Explorer.Transition(handle: { node, event, now in
-            var generator = Luck()
+            var generator = OtherConstantGenerator()
             return node.handle(event, at: now, using: &generator)
         })
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
@@ -105,7 +105,7 @@ struct ExplorerTests {
     }
 
     /// A generator that returns a different constant than the explorer's own generator.
-    private struct Luck: RandomNumberGenerator {
+    private struct OtherConstantGenerator: RandomNumberGenerator {
         func next() -> UInt64 { 0xDEAD_BEEF_CAFE_F00D }
     }
 }

@@ -9,7 +9,7 @@ struct AdversaryTests {
     private let addresses = SimulatedAddresses(peers: 3)
 
     /// The recorded traffic: a heartbeat from each peer to every other peer.
-    private var heard: [InFlightPacket] {
+    private var capturedPackets: [InFlightPacket] {
         (0..<6).map { number in
             let sender = number % 3
             let receiver = (number % 3 + 1 + number / 3) % 3
@@ -34,9 +34,10 @@ struct AdversaryTests {
         var generator = SeededGenerator(seed: 5)
         let nothing = adversary.makeAttack(addresses, using: &generator)
         #expect(nothing == nil, "the attacker has captured nothing yet")
-        for packet in heard { adversary.captured.add(packet) }
+        for packet in capturedPackets { adversary.captured.add(packet) }
         let known = Dictionary(
-            heard.map { ($0.bytes, ($0.sender, $0.receiver)) }, uniquingKeysWith: { one, _ in one })
+            capturedPackets.map { ($0.bytes, ($0.sender, $0.receiver)) },
+            uniquingKeysWith: { one, _ in one })
         var repeated = 0
         var misdirected = 0
         var changed = 0
@@ -63,10 +64,10 @@ struct AdversaryTests {
     func forwarded() {
         var adversary = Adversary()
         var generator = SeededGenerator(seed: 5)
-        var misaddressed = heard[0]
+        var misaddressed = capturedPackets[0]
         misaddressed.receiver = 2
         adversary.captured.add(misaddressed)
-        adversary.captured.add(heard[5])
+        adversary.captured.add(capturedPackets[5])
         let forwarded = (0..<900).compactMap { _ in
             adversary.makeAttack(addresses, using: &generator)
         }

@@ -21,7 +21,7 @@ struct AgingTests {
     @Test(
         "the checker reports a term or an entry that a peer considers saved but that is not on its disk"
     )
-    func beliefs() throws {
+    func unsavedState() throws {
         var (cluster, leader) = try settled()
         cluster.propose(1, at: leader.node.id.index)
         cluster.run(for: .seconds(1))
@@ -42,7 +42,8 @@ struct AgingTests {
     /// timing.
     ///
     /// The followers' disks say that their promises to the leader last for `duration`.
-    private func shortened(leaving duration: Duration?) throws -> SimulatedCluster {
+    private func clusterWithShortenedTimeout(leaving duration: Duration?) throws -> SimulatedCluster
+    {
         var settings = Settings(peers: 3, seed: 1)
         settings.timing = Timing(electionTimeout: .seconds(3) ... .milliseconds(4_500))
         var run = Operator(settings)
@@ -63,7 +64,7 @@ struct AgingTests {
         "followers that restart with a shorter election timeout elect a leader only after the old lease ends",
         arguments: [Duration.seconds(3), nil])
     func shorterTimeout(duration: Duration?) throws {
-        let cluster = try shortened(leaving: duration)
+        let cluster = try clusterWithShortenedTimeout(leaving: duration)
         #expect(cluster.violations == [])
         #expect(cluster.peers.contains { $0.isLeading && $0.node.timing == Timing() })
     }
@@ -72,7 +73,7 @@ struct AgingTests {
         "the simulator reports overlapping leases if restarted followers forget their longer election timeout"
     )
     func forgottenTimeout() throws {
-        let cluster = try shortened(leaving: .milliseconds(300))
+        let cluster = try clusterWithShortenedTimeout(leaving: .milliseconds(300))
         #expect(cluster.violations.first?.text.hasPrefix("its lease begins") == true)
     }
 }

@@ -161,7 +161,7 @@ struct LeaseCheckerTests {
     @Test(
         "a dead leader's last-will message ends its lease, except for the time already promised to a client"
     )
-    func will() throws {
+    func lastWill() throws {
         let (cluster, leader) = try settled()
         let now = cluster.now
         let term = leader.node.durable.term
@@ -177,11 +177,11 @@ struct LeaseCheckerTests {
 }
 
 @Suite("The simulator's checks of accepted messages")
-struct BeliefCheckerTests {
+struct AcceptedMessageCheckerTests {
     private let message = Message.appendEntries(
         AppendEntries(term: Term(1), leader: NodeID(2), previous: .zero, commit: .zero))
 
-    private func flight(
+    private func packet(
         from sender: Int = 1, serial: Int, of senderIncarnation: Int = 0, to incarnation: Int = 0
     ) -> InFlightPacket {
         InFlightPacket(
@@ -196,28 +196,28 @@ struct BeliefCheckerTests {
     }
 
     @Test("the checker reports a peer that accepts a message that no other peer sent to it")
-    func said() {
+    func forgedMessages() {
         var checker = AcceptedMessageChecker(hasKeys: false)
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1)) == [])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [],
+            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1)) == [],
             "without keys, a replay is allowed")
         let forged = "it accepts a message that peer 2 did not send to it"
         #expect(
-            checker.checkReceived(events(sequence: 8), of: 0, in: 0, from: flight(serial: 2)) == [
+            checker.checkReceived(events(sequence: 8), of: 0, in: 0, from: packet(serial: 2)) == [
                 forged
             ])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: flight(from: 2, serial: 3)) == [
+            checker.checkReceived(events(), of: 0, in: 0, from: packet(from: 2, serial: 3)) == [
                 forged
             ])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: flight(from: -1, serial: 4))
+            checker.checkReceived(events(), of: 0, in: 0, from: packet(from: -1, serial: 4))
                 == ["it acts on a stranger's datagram", forged])
-        #expect(checker.checkReceived([], of: 0, in: 0, from: flight(from: -1, serial: 5)) == [])
+        #expect(checker.checkReceived([], of: 0, in: 0, from: packet(from: -1, serial: 5)) == [])
         checker.recordStart(of: 1, in: 3, isStale: true)
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 6, of: 3))
+            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 6, of: 3))
                 == ["it accepts a message from peer 2, whose configuration differs"])
     }
 
@@ -226,19 +226,19 @@ struct BeliefCheckerTests {
     )
     func signed() {
         var checker = AcceptedMessageChecker(hasKeys: true)
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1)) == [])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1))
+            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1))
                 == ["it accepts a datagram twice"])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 1, from: flight(serial: 2))
+            checker.checkReceived(events(), of: 0, in: 1, from: packet(serial: 2))
                 == ["it accepts a datagram that was sent before it restarted"])
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 3, of: 2)) == [])
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 3, of: 2)) == [])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 4, of: 1))
+            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 4, of: 1))
                 == ["it accepts a datagram from an earlier incarnation of peer 2 after a later one"]
         )
         checker.recordStart(of: 0, in: 1, isStale: false)
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 5, of: 1)) == [])
     }
 }

@@ -168,10 +168,10 @@ struct HookCheckerTests {
     /// Passes one step of the daemon to the checker, and returns the violations.
     ///
     /// In that step, the leader may change in `term`, and the hook may be run for `reportedTerm`.
-    private func note(
+    private func checkStep(
         _ checker: inout HookChecker, _ input: ServiceInput = .peer(.tick),
         changeIn term: UInt64? = nil,
-        telling reportedTerm: UInt64? = nil, exitStatus: Int32? = nil
+        reporting reportedTerm: UInt64? = nil, exitStatus: Int32? = nil
     ) -> [String] {
         if let term { checker.recordLeaderChange(to: nil, in: Term(term)) }
         var actions = ServiceActions()
@@ -185,17 +185,17 @@ struct HookCheckerTests {
     )
     func order() {
         var checker = HookChecker(isEnabled: true)
-        #expect(note(&checker, changeIn: 1, telling: 1) == [])
+        #expect(checkStep(&checker, changeIn: 1, reporting: 1) == [])
         // The first run of the hook is still waiting for a write to the disk.
-        for term: UInt64 in 2...4 { #expect(note(&checker, changeIn: term) == []) }
+        for term: UInt64 in 2...4 { #expect(checkStep(&checker, changeIn: term) == []) }
         #expect(checker.checkStart(at: .zero) == [])
         #expect(checker.checkEnd(at: instant(1)) == [])
         var wrong = checker
         #expect(
-            note(&wrong, .hookEnded, telling: 4)
+            checkStep(&wrong, .hookEnded, reporting: 4)
                 == ["its hook is notified of term 4 out of order"])
-        #expect(note(&checker, .hookEnded, telling: 2) == [])
-        #expect(note(&checker, .hookEnded, telling: 4) == [])
+        #expect(checkStep(&checker, .hookEnded, reporting: 2) == [])
+        #expect(checkStep(&checker, .hookEnded, reporting: 4) == [])
     }
 
     @Test("the checker reports two hooks that run at once, and a hook that runs for too long")
@@ -210,17 +210,17 @@ struct HookCheckerTests {
     @Test(
         "the checker requires a peer to run its hook promptly after a leader change, and before exiting"
     )
-    func untold() {
+    func unreportedChange() {
         var checker = HookChecker(isEnabled: true)
         #expect(
-            note(&checker, changeIn: 1) == [
+            checkStep(&checker, changeIn: 1) == [
                 "its hook is idle, but is not notified of a leader change"
             ])
         #expect(
-            note(&checker, exitStatus: 0) == [
+            checkStep(&checker, exitStatus: 0) == [
                 "it exits without notifying its hook of a leader change"
             ])
-        #expect(note(&checker, telling: 1) == [])
-        #expect(note(&checker, .hookEnded, exitStatus: 0) == [])
+        #expect(checkStep(&checker, reporting: 1) == [])
+        #expect(checkStep(&checker, .hookEnded, exitStatus: 0) == [])
     }
 }

@@ -50,7 +50,7 @@ struct InvariantTests {
     }
 
     @Test("the invariants catch a vote for a peer that is not a member")
-    func strangersVote() {
+    func voteForNonMember() {
         #expect(
             broken(from: node(term: 5, vote: nil), to: node(term: 5, vote: 9))
                 == ["a vote is cast for a member (§5.2)"])
@@ -105,7 +105,7 @@ struct InvariantTests {
     }
 
     @Test("the invariants catch a heartbeat from a peer that is not the leader")
-    func usurper() {
+    func heartbeatFromNonLeader() {
         let request = AppendEntries(
             term: Term(5), leader: NodeID(0), previous: .zero, commit: .zero)
         #expect(

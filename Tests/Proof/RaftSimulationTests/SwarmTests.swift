@@ -120,7 +120,7 @@ struct SwarmTests {
     @Test(
         "a leader whose disk fails stops its service in time, even if its guard process is suspended",
         .long)
-    func failedDiskBesideStoppedGuard() throws {
+    func failedDiskWithSuspendedGuard() throws {
         for seed in UInt64(0)..<10 {
             var settings = Settings(peers: 3, seed: seed)
             settings.hasGuards = true

@@ -133,7 +133,7 @@ struct VoteStories {
     }
 
     @Test("one of five peers does not elect itself when it can reach no other peer (pitfall 8)")
-    func loneliness() {
+    func isolatedPeer() {
         var cluster = fivePeers()
         for peer in 2...4 { cluster.kill(peer) }
         cluster.isolate(5)

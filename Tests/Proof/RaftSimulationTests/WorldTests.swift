@@ -29,7 +29,7 @@ struct NetworkTests {
     private let latency = TrueTime(microseconds: 100)...TrueTime(microseconds: 200)
 
     @Test("without faults, every datagram arrives once, within the latency range")
-    func sound() {
+    func withoutFaults() {
         var network = network()
         let arrivals = network.arrivals()
         #expect(arrivals.allSatisfy { $0.count == 1 && latency.contains($0[0]) })
@@ -248,7 +248,7 @@ struct ProcessTests {
     }
 
     @Test("the simulator reports a liveness violation if a healed cluster elects no leader")
-    func nobody() {
+    func noLeader() {
         var settings = Settings(peers: 3, seed: 1)
         settings.mix[.priority] = 1
         settings.priorities = [0, 0, 0]

@@ -7,7 +7,7 @@ import Testing
 @Suite("The proxy that forwards datagrams between real processes")
 struct DatagramProxyTests {
     /// Two sockets that stand in for two peers, and the proxy between them.
-    private struct Stage: ~Copyable {
+    private struct Fixture: ~Copyable {
         let one: UDPSocket, two: UDPSocket
         let proxy: DatagramProxy
         private let codec = DatagramCodec(cluster: "test")
@@ -24,7 +24,7 @@ struct DatagramProxyTests {
             self.two = two
         }
 
-        static let way = Route(from: NodeID(1), to: NodeID(2))
+        static let route = Route(from: NodeID(1), to: NodeID(2))
 
         func bytes(term: UInt64) throws -> [UInt8] {
             let probe = Message.probe(Probe(term: Term(term)))
@@ -61,21 +61,21 @@ struct DatagramProxyTests {
     @Test(
         "the proxy records a datagram, and forwards it from the address that the receiver expects")
     func forwards() throws {
-        let fixture = try Stage()
+        let fixture = try Fixture()
         try fixture.send(term: 3)
         let arrived = try #require(try fixture.arrival(within: .seconds(5)))
         #expect(arrived.bytes == (try fixture.bytes(term: 3)))
         #expect(arrived.source == fixture.proxy.addresses(seenBy: NodeID(2))[0])
         let captured = fixture.proxy.takeCaptured()
         #expect(captured.map(\.message) == [.probe(Probe(term: Term(3)))])
-        #expect(captured.map(\.route) == [Stage.way])
+        #expect(captured.map(\.route) == [Fixture.route])
         #expect(captured.map(\.isForwarded) == [true])
         #expect(fixture.proxy.takeCaptured() == [])
     }
 
     @Test("the proxy drops a datagram on a cut route, and records it as lost")
     func cut() throws {
-        let fixture = try Stage()
+        let fixture = try Fixture()
         fixture.proxy.isolate([NodeID(2)])
         try fixture.send(term: 3)
         #expect(try fixture.arrival(within: .milliseconds(20)) == nil)
@@ -88,9 +88,9 @@ struct DatagramProxyTests {
 
     @Test("the proxy holds a datagram back for the configured delay")
     func delay() throws {
-        let fixture = try Stage()
+        let fixture = try Fixture()
         let duration = Duration.milliseconds(30)
-        fixture.proxy[Stage.way] = LinkQuality(delay: duration...duration)
+        fixture.proxy[Fixture.route] = LinkQuality(delay: duration...duration)
         let began = Instant.now
         try fixture.send(term: 3)
         #expect(fixture.proxy.nextDeliveryTime.map { $0 >= began + .milliseconds(30) } == true)
@@ -99,8 +99,8 @@ struct DatagramProxyTests {
     }
 
     @Test("the proxy does not forward a datagram from an unknown address")
-    func strangers() throws {
-        let fixture = try Stage()
+    func unknownSender() throws {
+        let fixture = try Fixture()
         let unknown = try UDPSocket(boundTo: fixture.one.localAddress.withPort(0))
         _ = unknown.send(
             try fixture.bytes(term: 3), to: fixture.proxy.addresses(seenBy: NodeID(1))[1])

@@ -14,7 +14,7 @@ struct StatisticsTests {
     }
 
     @Test("a percentile of a small sample is always one of the sampled durations")
-    func fewSpans() {
+    func smallSample() {
         let sample = DurationSample([.milliseconds(30), .milliseconds(10), .milliseconds(20)])
         #expect(sample.median == .milliseconds(20))
         #expect(sample.percentile(33) == .milliseconds(10))

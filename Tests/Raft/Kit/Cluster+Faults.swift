@@ -68,7 +68,7 @@ extension Cluster {
 
     /// Returns the observations since `start`, one per line, each with the elapsed milliseconds and
     /// the peer's id.
-    func story(since start: Instant) -> String {
+    func formattedTrace(since start: Instant) -> String {
         trace.filter { $0.at >= start }.map { entry in
             "\((entry.at - start).milliseconds) \(entry.id) \(entry.what)"
         }.joined(separator: "\n")

@@ -49,14 +49,14 @@ struct Cluster {
     /// The number of requests that have been sent so far.
     private(set) var requests = 0
 
-    private var flights: [Flight] = []
+    private var deliveries: [Delivery] = []
     private var generator: SplitMix64
-    private var turns = 0
+    private var iterationsInInstant = 0
 
     /// The maximum number of iterations without the clock advancing.
     ///
     /// Any more mean that a peer's deadline is stuck.
-    private static let turnsAtOnce = 10_000
+    private static let maxIterationsPerInstant = 10_000
 
     /// The one-way delay of a datagram.
     let delay: Duration
@@ -67,7 +67,7 @@ struct Cluster {
     var flush: ClosedRange<Duration>?
 
     /// A datagram or a connection-refused error that is on its way to a peer.
-    private struct Flight {
+    private struct Delivery {
         let arrival: Instant
         let to: NodeID
         let event: Event
@@ -111,13 +111,13 @@ struct Cluster {
                 now = end
                 return isDone(self)
             }
-            turns = next > now ? 0 : turns + 1
-            guard turns < Cluster.turnsAtOnce else {
+            iterationsInInstant = next > now ? 0 : iterationsInInstant + 1
+            guard iterationsInInstant < Cluster.maxIterationsPerInstant else {
                 Issue.record("time stands still at \(now)")
                 return false
             }
             now = max(now, next)
-            turn()
+            runIteration()
         }
         return true
     }
@@ -125,12 +125,12 @@ struct Cluster {
     private var nextInstant: Instant? {
         let deadlines = machines.compactMap { $0.node?.deadline }
         let writes = machines.compactMap { $0.writes.first?.end }
-        return (deadlines + writes + flights.map(\.arrival)).min()
+        return (deadlines + writes + deliveries.map(\.arrival)).min()
     }
 
-    private mutating func turn() {
-        if let index = flights.indices.first(where: { flights[$0].arrival <= now }) {
-            let delivery = flights.remove(at: index)
+    private mutating func runIteration() {
+        if let index = deliveries.indices.first(where: { deliveries[$0].arrival <= now }) {
+            let delivery = deliveries.remove(at: index)
             handle(delivery.event, at: delivery.to)
         } else if let id = machines.first(where: { $0.writes.first.map { $0.end <= now } ?? false }
         )?
@@ -149,7 +149,7 @@ struct Cluster {
         guard var node = self[id].node else { return }
         let output = node.handle(event, at: now, using: &generator)
         self[id].node = node
-        for observation in output.observations { note(observation, at: id) }
+        for observation in output.observations { record(observation, at: id) }
         requests += output.requests.count
         for request in output.requests { send(request, from: id) }
         var change: DurableChange?
@@ -189,8 +189,8 @@ struct Cluster {
         }
         let isRefused = self[envelope.to].node == nil
         guard !isRefused || self[envelope.to].isHostUp else { return }
-        flights.append(
-            Flight(
+        deliveries.append(
+            Delivery(
                 arrival: now + delay, to: isRefused ? id : envelope.to,
                 event: isRefused
                     ? .connectionRefused(by: envelope.to)
@@ -199,7 +199,7 @@ struct Cluster {
 
     /// Adds an observation to the trace, and checks that "at most one leader can be elected in a
     /// given term" (Figure 3).
-    private mutating func note(_ observation: Observation, at id: NodeID) {
+    private mutating func record(_ observation: Observation, at id: NodeID) {
         trace.append((now, id, observation))
         guard case .leadershipWon(let term, _, _, _) = observation else { return }
         #expect(winners[term] == nil, "term \(term) has two leaders")

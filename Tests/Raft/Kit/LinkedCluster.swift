@@ -23,7 +23,7 @@ struct LinkedCluster {
 
     /// The shortest remaining lease that the leader has had since the setup ended, minus
     /// `Timing.leaseNotice`.
-    private(set) var leastLease = Duration.seconds(1)
+    private(set) var minimumLeaseMargin = Duration.seconds(1)
 
     /// The number of requests that have been sent with entries or with a piece of a snapshot.
     private(set) var dataRequests = 0
@@ -58,7 +58,7 @@ struct LinkedCluster {
         run(for: .seconds(5)) { $0.nodes[0].lease(at: $0.now) != nil }
         propose(1)
         run(for: .seconds(1))
-        leastLease = .seconds(1)
+        minimumLeaseMargin = .seconds(1)
         dataRequests = 0
     }
 
@@ -104,7 +104,7 @@ struct LinkedCluster {
             let due = deadlines.reduce(start + duration, min)
             now = max(now, min(due, events.last?.at ?? due))
             let lease = nodes[0].lease(at: now) ?? .zero
-            leastLease = min(leastLease, lease - nodes[0].timing.leaseNotice)
+            minimumLeaseMargin = min(minimumLeaseMargin, lease - nodes[0].timing.leaseNotice)
             if let next = events.last, next.at <= now {
                 events.removeLast()
                 handle(next.event, at: next.peer)
@@ -126,7 +126,7 @@ struct LinkedCluster {
             let start = max(now, flushes[peer].end)
             flushes[peer] = (start, start + .microseconds(network.flush))
         }
-        plan(.persisted(change), for: peer, at: flushes[peer].end)
+        schedule(.persisted(change), for: peer, at: flushes[peer].end)
     }
 
     private mutating func send(_ envelope: Envelope, from peer: Int) {
@@ -147,13 +147,13 @@ struct LinkedCluster {
         }
         for _ in 0..<(generator.next() % 1_000 < network.duplicatedPerMille ? 2 : 1) {
             let delay = network.roundTrip / 2 + Int64(generator.next() % UInt64(network.jitter + 1))
-            plan(
+            schedule(
                 .received(envelope.message, from: nodes[peer].id, sequence: envelope.sequence),
                 for: receiver, at: linkFree[peer] + .microseconds(delay))
         }
     }
 
-    private mutating func plan(_ event: Event, for peer: Int, at time: Instant) {
+    private mutating func schedule(_ event: Event, for peer: Int, at time: Instant) {
         var low = 0
         var high = events.count
         while low < high {

@@ -57,7 +57,7 @@ extension Message {
         .probe(Probe(term: term, isLeaderLate: isLeaderLate))
     }
 
-    static func told(
+    static func probeReply(
         _ term: Term, isLeader: Bool = false, isEmpty: Bool = false, log: LogPosition = .zero,
         isLeaderless: Bool = false
     ) -> Message {

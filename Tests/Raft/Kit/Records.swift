@@ -23,7 +23,7 @@ extension MembershipRecord {
     }
 
     /// Returns the header that a member attaches to its messages after it has saved this record.
-    func standing(of id: NodeID) -> MembershipHeader {
+    func membershipHeader(of id: NodeID) -> MembershipHeader {
         MembershipHeader(
             disk: self[id]?.disk ?? Self.disk(of: id), clusterID: clusterID, version: version)
     }

@@ -40,7 +40,7 @@ extension Scenario {
     }
 
     /// Returns a follower in `term - 1` that has just requested pre-votes.
-    static func asking(
+    static func requestingPreVotes(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
     ) -> Scenario {
@@ -52,11 +52,11 @@ extension Scenario {
     }
 
     /// Returns a candidate in the given term that has only its own vote.
-    static func standing(
+    static func campaigning(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
     ) -> Scenario {
-        var scenario = asking(
+        var scenario = requestingPreVotes(
             id, peers: peers, priorities: priorities, term: term, log: log, timing: timing,
             seed: seed)
         for peer in scenario.supporters {
@@ -71,7 +71,7 @@ extension Scenario {
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
     ) -> Scenario {
-        var scenario = standing(
+        var scenario = campaigning(
             id, peers: peers, priorities: priorities, term: term, log: log, timing: timing,
             seed: seed)
         for peer in scenario.supporters { scenario.receive(.voted(true, term), from: peer) }

@@ -32,12 +32,12 @@ struct Scenario {
     /// The remaining lease time that the peer reported with its last vote.
     ///
     /// It is stripped from the messages in an `Outcome`.
-    private(set) var toldLease: Duration?
+    private(set) var reportedLease: Duration?
 
     /// The match index that the peer reported in its last AppendEntries reply.
     ///
     /// It is stripped from the messages in an `Outcome`.
-    private(set) var toldMatch: LogIndex?
+    private(set) var reportedMatch: LogIndex?
 
     /// The time at which the peer starts.
     static let start = Instant(microseconds: 10_000_000)
@@ -73,7 +73,7 @@ struct Scenario {
 
     /// Simulates a cluster file that lists other members than the peer remembers, which stops the
     /// peer from voting.
-    mutating func doubtMembers(_ mismatch: MembershipMismatch = .resolvedByAllReplies) {
+    mutating func suspendVoting(_ mismatch: MembershipMismatch = .resolvedByAllReplies) {
         node.suspendVoting(for: mismatch, at: now)
         step(.clockAdvanced)
     }
@@ -89,28 +89,30 @@ struct Scenario {
     /// By default, the header has the disk id and the version that the receiver's own membership
     /// record expects.
     @discardableResult
-    mutating func hear(
+    mutating func receiveWithHeader(
         _ message: Message, from peer: NodeID, _ header: MembershipHeader? = nil,
         asked: Instant? = nil
     ) -> Outcome {
         let output = node.receive(
-            message, from: peer, header ?? node.record?.standing(of: peer),
+            message, from: peer, header ?? node.record?.membershipHeader(of: peer),
             sequence: node.sequence(at: asked ?? now), at: now, using: &generator)
         return saving(outcome(of: output))
     }
 
-    mutating func keepEarlierPromises(of duration: Duration?) {
+    mutating func restoreEarlierPromise(savedTimeout duration: Duration?) {
         node.restoreEarlierPromise(savedTimeout: duration, at: now)
     }
 
     /// Sets how soon the service would be available on this peer.
-    mutating func become(_ readiness: Fitness.Readiness) { node.fitness.readiness = readiness }
+    mutating func setReadiness(_ readiness: Fitness.Readiness) {
+        node.fitness.readiness = readiness
+    }
 
-    mutating func fail(_ failure: Fitness.Failure) { node.fitness.failure = failure }
+    mutating func setFailure(_ failure: Fitness.Failure) { node.fitness.failure = failure }
 
-    mutating func noteFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
+    mutating func setFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
 
-    mutating func useLease(_ use: LeaseUse) { node.leaseUse = use }
+    mutating func setLeaseUse(_ use: LeaseUse) { node.leaseUse = use }
 
     /// Takes one step, saves its change, and notifies the peer of the save.
     @discardableResult
@@ -152,22 +154,23 @@ struct Scenario {
         outcome.committed = promises.committed
         outcome.messages = (requests + promises.replies).map { envelope in
             Envelope(
-                to: envelope.to, sequence: envelope.sequence, message: noting(envelope.message))
+                to: envelope.to, sequence: envelope.sequence,
+                message: strippingRarelyCheckedFields(envelope.message))
         }
         return outcome
     }
 
     /// Strips the fields that few tests check, and records them separately.
-    private mutating func noting(_ message: Message) -> Message {
+    private mutating func strippingRarelyCheckedFields(_ message: Message) -> Message {
         switch message {
         case .requestVoteReply(let reply):
-            toldLease = reply.lease
+            reportedLease = reply.lease
             return .requestVoteReply(
                 .init(
                     term: reply.term, isGranted: reply.isGranted, isPreVote: reply.isPreVote,
                     isLeader: reply.isLeader))
         case .appendEntriesReply(let reply):
-            toldMatch = reply.match
+            reportedMatch = reply.match
             return .appended(
                 reply.isSuccess, reply.term, conflict: reply.conflict, isWilling: reply.isWilling)
         default: return message
@@ -201,7 +204,7 @@ struct Scenario {
     }
 
     /// The time until the peer's deadline.
-    var patience: Duration { node.deadline - now }
+    var timeUntilDeadline: Duration { node.deadline - now }
 
     /// Returns the expected reply to `peer`, with the request's sequence number.
     func reply(_ message: Message, to peer: NodeID) -> [Envelope] {

@@ -15,7 +15,7 @@ struct AddressWatchTests {
         return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
     }
 
-    private static func place(_ text: String) throws -> ListenAddresses {
+    private static func listenAddresses(_ text: String) throws -> ListenAddresses {
         ListenAddresses([try #require(SocketAddress(text: text))])
     }
 
@@ -43,31 +43,31 @@ struct AddressWatchTests {
     )
     func moved() throws {
         let findings = Self.findings(
-            try Self.configuration(Self.here, Self.other), at: try Self.place(Self.gone),
+            try Self.configuration(Self.here, Self.other), at: try Self.listenAddresses(Self.gone),
             2_999, 3_000)
-        #expect(findings == [nil, .moved(try Self.place(Self.here))])
+        #expect(findings == [nil, .moved(try Self.listenAddresses(Self.here))])
     }
 
     @Test("an isolated peer checks for a change of its own address only once every three seconds")
-    func pause() throws {
+    func searchInterval() throws {
         let findings = Self.findings(
-            try Self.configuration(Self.here, Self.other), at: try Self.place(Self.gone),
+            try Self.configuration(Self.here, Self.other), at: try Self.listenAddresses(Self.gone),
             3_000, 5_999, 6_000)
-        let moved = AddressWatch.Finding.moved(try Self.place(Self.here))
+        let moved = AddressWatch.Finding.moved(try Self.listenAddresses(Self.here))
         #expect(findings == [moved, nil, moved])
     }
 
     @Test("a peer does not start listening on an address that its machine does not have")
     func foreign() throws {
         let findings = Self.findings(
-            try Self.configuration(Self.gone, Self.other), at: try Self.place(Self.here),
+            try Self.configuration(Self.gone, Self.other), at: try Self.listenAddresses(Self.here),
             3_000, 3_000)
         #expect(findings == [nil, nil])
     }
 
     @Test("a peer whose address was removed from the machine reports the loss only once")
     func lost() throws {
-        let current = try Self.place(Self.gone)
+        let current = try Self.listenAddresses(Self.gone)
         let findings = Self.findings(
             try Self.configuration(Self.gone, Self.other), at: current,
             3_000, 3_000, 6_000)
@@ -78,17 +78,20 @@ struct AddressWatchTests {
         "a peer keeps its listen address if the address still exists, or if there are no other peers"
     )
     func unchanged() throws {
-        let here = try Self.place(Self.here)
+        let here = try Self.listenAddresses(Self.here)
         let both = try Self.configuration(Self.here, Self.other)
         #expect(Self.findings(both, at: here, 3_000, 3_000) == [nil, nil])
         let alone = try Self.configuration(Self.here)
-        #expect(Self.findings(alone, at: try Self.place(Self.gone), 3_000, 3_000) == [nil, nil])
+        #expect(
+            Self.findings(alone, at: try Self.listenAddresses(Self.gone), 3_000, 3_000) == [
+                nil, nil,
+            ])
     }
 
     private static func watch(at address: String) throws -> AddressWatch {
         AddressWatch(
             id: NodeID(1), configuration: try configuration(here), listenAddress: nil,
-            currentAddresses: try Self.place(address))
+            currentAddresses: try Self.listenAddresses(address))
     }
 
     @Test("when a peer is added to the cluster, a peer rechecks its own listen addresses at once")
@@ -104,7 +107,7 @@ struct AddressWatchTests {
             let now = Instant.now
             try change(&watch)
             let findings = [0, 0, 3].map { watch.poll(lastHeard: now, at: now + .seconds($0)) }
-            let addresses = try Self.place(Self.here)
+            let addresses = try Self.listenAddresses(Self.here)
             #expect(findings == [[.needed(addresses)], [], [.moved(addresses)]])
         }
     }
@@ -112,7 +115,7 @@ struct AddressWatchTests {
     @Test(
         "after a reload of the cluster file, a new problem with the peers' addresses is reported only once"
     )
-    func mistakes() throws {
+    func newProblem() throws {
         var watch = try Self.watch(at: Self.here)
         let findings = try [Self.other, "[::1]:7001", "[::1]:7001"].map { other in
             watch.updatePeers(from: try Self.configuration(Self.here, other))

@@ -51,9 +51,9 @@ final class DaemonDirectory {
 /// A test that runs in its own process throws this error instead of calling `exit`, which would
 /// leave its directory behind.
 struct Unexpected: Error {
-    let place: String
+    let location: String
 
-    init(file: String = #fileID, line: Int = #line) { place = "\(file):\(line)" }
+    init(file: String = #fileID, line: Int = #line) { location = "\(file):\(line)" }
 }
 
 /// Runs these steps while this process cannot open any file descriptor.

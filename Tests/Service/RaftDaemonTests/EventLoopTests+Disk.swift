@@ -73,10 +73,10 @@ extension EventLoopTests {
         let append = AppendEntries(
             term: Term(4), leader: NodeID(2), previous: .zero, entries: [entry], commit: .zero)
         var offers: [Bool] = []
-        func heartbeats(_ count: Int, then change: @escaping (ScriptedMachine.Script) -> Void)
-            -> [(ScriptedMachine.Script) -> Void]
+        func heartbeats(_ count: Int, then change: @escaping (ScriptedHost.Script) -> Void)
+            -> [(ScriptedHost.Script) -> Void]
         {
-            let beat = { (script: ScriptedMachine.Script) in
+            let beat = { (script: ScriptedHost.Script) in
                 script.now = script.now + .milliseconds(100)
                 script.inbox = [Fixture.heartbeat]
             }
@@ -90,7 +90,7 @@ extension EventLoopTests {
                         }
                     }
                     offers += replies.suffix(1).map(\.isWilling)
-                    script.diary.append("after \(count)")
+                    script.trace.append("after \(count)")
                     change(script)
                 }
             ]

@@ -13,22 +13,22 @@ struct EventLoopTests {
     /// Runs the event loop with one scripted step for each time that it waits, and returns a trace
     /// of its actions.
     func run(
-        isDiskFull: Bool = false, _ waits: [(ScriptedMachine.Script) -> Void]
+        isDiskFull: Bool = false, _ waits: [(ScriptedHost.Script) -> Void]
     ) throws -> [String] {
-        let script = ScriptedMachine.Script()
+        let script = ScriptedHost.Script()
         script.waits = waits
         script.isDiskFull = isDiskFull
         var loop = EventLoop(Fixture.server(at: script.now))
-        var host = ScriptedMachine(script: script)
+        var host = ScriptedHost(script: script)
         var generator = SplitMix64(seed: 3)
         loop.add(.started(StartupInfo(at: Fixture.endpoint(1))))
         do {
             let status = try host.run(&loop, using: &generator)
-            script.diary.append("exits with \(status)")
+            script.trace.append("exits with \(status)")
         } catch {
-            script.diary.append("fails with \(error.exitStatus.rawValue)")
+            script.trace.append("fails with \(error.exitStatus.rawValue)")
         }
-        return script.diary
+        return script.trace
     }
 
     @Test("a frozen peer that resumes with heartbeats in its inbox sends no pre-vote")
@@ -36,7 +36,7 @@ struct EventLoopTests {
         let trace = try run([
             { script in
                 script.inbox = [Fixture.heartbeat]
-                script.diary = []
+                script.trace = []
             },
             { script in
                 script.now = script.now + .seconds(30)
@@ -62,7 +62,7 @@ struct EventLoopTests {
                 script.now = script.now + .seconds(30)
                 script.inbox = Array(repeating: .tick, count: 64)
                 script.inbox += Array(repeating: Fixture.heartbeat, count: 10)
-                script.elsewhere = [.signal(.hangUp)]
+                script.localInputs = [.signal(.hangUp)]
             }
         ])
         let signal = trace.firstIndex(of: "logs signalReceived")
@@ -143,7 +143,7 @@ struct EventLoopTests {
 
     @Test("a peer responds to a client's read of the store even if it is not the leader")
     func client() throws {
-        let trace = try run([{ $0.elsewhere = [.read(ticket: 5)] }])
+        let trace = try run([{ $0.localInputs = [.read(ticket: 5)] }])
         #expect(trace.contains("answers ticket 5"))
     }
 }

@@ -183,7 +183,7 @@ struct GuardProcessTests {
     @Test(
         "after raftd dies, the guard kills the service and sends raftd's last will (its death notice) to the peers"
     )
-    func will() async {
+    func lastWill() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
             let changeDirectory = "cd \(directory.path);"

@@ -36,7 +36,7 @@ struct GuardTasksTests {
     }
 
     /// Collects the events of these tasks until all their processes are gone.
-    private static func ends(
+    private static func collectEvents(
         _ tasks: inout GuardTasks, killing isKilling: Bool = false
     ) throws -> [GuardInput] {
         if isKilling { _ = tasks.killAll() }
@@ -67,7 +67,7 @@ struct GuardTasksTests {
             let check = "sleep 1000 & exit 3"
             var tasks = try GuardTasks(GuardOptions(command: ["true"], check: check))
             guard case .spawned = tasks.spawn(.check, in: Term(1)) else { throw Unexpected() }
-            let inputs = try Self.ends(&tasks)
+            let inputs = try Self.collectEvents(&tasks)
             #expect(inputs == [.taskEnded(.check, .status(3)), .descendantsGone])
         }
     }
@@ -85,7 +85,7 @@ struct GuardTasksTests {
                 """
             var tasks = try GuardTasks(
                 GuardOptions(command: ["sleep", "1000"], cleanup: script, check: script))
-            defer { _ = try? Self.ends(&tasks, killing: true) }
+            defer { _ = try? Self.collectEvents(&tasks, killing: true) }
             guard case .spawned(_, let command) = tasks.spawnStandby(run: 1),
                 case .spawned = tasks.spawn(task, in: Term(1)),
                 ["orphan", "step"].allSatisfy({ Self.wait(for: $0, in: directory) })
@@ -113,7 +113,7 @@ struct GuardTasksTests {
                     #"head -c 200000 /dev/zero; echo; printf "one\\n\\033[2Jtwo" >&2; exit 22"#
                 var tasks = try GuardTasks(GuardOptions(command: ["true"], check: check))
                 guard case .spawned = tasks.spawn(.check, in: Term(1)) else { throw Unexpected() }
-                guard try Self.ends(&tasks).first == .taskEnded(.check, .status(22)) else {
+                guard try Self.collectEvents(&tasks).first == .taskEnded(.check, .status(22)) else {
                     throw Unexpected()
                 }
                 let failure = GuardReport.checked(.failing(inARow: 1, .ended(.status(22))))
@@ -173,7 +173,9 @@ struct GuardTasksTests {
                     }
                     try directory.write("", to: "end")
                 }
-                guard try Self.ends(&tasks).last == .descendantsGone else { throw Unexpected() }
+                guard try Self.collectEvents(&tasks).last == .descendantsGone else {
+                    throw Unexpected()
+                }
                 #expect(directory.has("asked") != isMainFirst)
             }
         }
@@ -191,7 +193,10 @@ struct GuardTasksTests {
                 GuardOptions(command: ["/bin/sh", "-c", script], cleanup: script, check: script))
             for task in [GuardTask.command, .check, .cleanup] {
                 _ = tasks.spawn(task, in: Term(7))
-                #expect(try Self.ends(&tasks) == [.taskEnded(task, .status(0)), .descendantsGone])
+                #expect(
+                    try Self.collectEvents(&tasks) == [
+                        .taskEnded(task, .status(0)), .descendantsGone,
+                    ])
             }
             #expect(directory.read("told") == "7 /sockets/7\n7 /sockets/7\n7\n")
         }
@@ -206,7 +211,7 @@ struct GuardTasksTests {
             var first: GuardInput?
             while first == nil, Instant.now < end { first = try tasks.nextEvent() }
             #expect(first == .taskEnded(.command, .status(0), leavingOthers: false))
-            _ = try Self.ends(&tasks, killing: true)
+            _ = try Self.collectEvents(&tasks, killing: true)
         }
     }
 
@@ -226,7 +231,10 @@ struct GuardTasksTests {
             while command.state != .ended, Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
             #expect(try tasks.nextEvent() == .taskEnded(.command, .signal(15)))
             tasks.kill(.check)
-            #expect(try Self.ends(&tasks) == [.taskEnded(.check, .signal(9)), .descendantsGone])
+            #expect(
+                try Self.collectEvents(&tasks) == [
+                    .taskEnded(.check, .signal(9)), .descendantsGone,
+                ])
         }
     }
 
@@ -249,7 +257,9 @@ struct GuardTasksTests {
                 try #require(Instant.now < end)
             }
             _ = tasks.killAll()
-            guard try Self.ends(&tasks).last == .descendantsGone else { throw Unexpected() }
+            guard try Self.collectEvents(&tasks).last == .descendantsGone else {
+                throw Unexpected()
+            }
         }
     }
 
@@ -268,7 +278,7 @@ struct GuardTasksTests {
             let reason = "process \(process) (sleep) has not ended yet"
             #expect(
                 tasks.addingDetails(to: .lingers(Term(1))) == .lingers(Term(1), because: reason))
-            _ = try Self.ends(&tasks, killing: true)
+            _ = try Self.collectEvents(&tasks, killing: true)
         }
     }
 

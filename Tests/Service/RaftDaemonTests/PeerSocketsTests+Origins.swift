@@ -34,15 +34,15 @@ extension PeerSocketsTests {
             let asked = try #require(SocketAddress(host: "127.0.0.2", port: port))
             var sockets = PeerSockets(common, and: [.loopback(.ipv4, port: 0)])
             for address in [asked, .loopback(.ipv4, port: port)] {
-                #expect(stranger.send([1], to: address) == .sent)
+                #expect(outsider.send([1], to: address) == .sent)
                 let ports = try sources(&sockets, atMost: 1)
-                #expect(ports == [stranger.localAddress.port])
+                #expect(ports == [outsider.localAddress.port])
                 let reply = OutgoingDatagram(
-                    bytes: [2], destination: stranger.localAddress, envelope: nil)
+                    bytes: [2], destination: outsider.localAddress, envelope: nil)
                 let outcome = sockets.send(reply)
                 #expect(outcome == .sent)
-                _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
-                #expect(try stranger.receive(maximumBytes: 9)?.source == address)
+                _ = try Poll.wait(for: [outsider.descriptor], until: .now + .seconds(5))
+                #expect(try outsider.receive(maximumBytes: 9)?.source == address)
             }
         }
     }
@@ -55,15 +55,15 @@ extension PeerSocketsTests {
         let port = common.localAddress.port
         let asked = try #require(SocketAddress(host: "127.0.0.2", port: port))
         var sockets = PeerSockets(common)
-        #expect(stranger.send([1], to: asked) == .sent)
+        #expect(outsider.send([1], to: asked) == .sent)
         #expect(other.send([1], to: .loopback(.ipv4, port: port)) == .sent)
         let ports = try sources(&sockets, atMost: 2)
-        #expect(ports == [stranger.localAddress.port, other.localAddress.port])
-        let reply = OutgoingDatagram(bytes: [2], destination: stranger.localAddress, envelope: nil)
+        #expect(ports == [outsider.localAddress.port, other.localAddress.port])
+        let reply = OutgoingDatagram(bytes: [2], destination: outsider.localAddress, envelope: nil)
         let outcome = sockets.send(reply)
         #expect(outcome == .sent)
-        _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
-        #expect(try stranger.receive(maximumBytes: 9)?.source == asked)
+        _ = try Poll.wait(for: [outsider.descriptor], until: .now + .seconds(5))
+        #expect(try outsider.receive(maximumBytes: 9)?.source == asked)
     }
 
     @Test("a datagram from ::ffff:127.0.0.1 to [::] is not trusted as coming from this machine")
@@ -71,14 +71,14 @@ extension PeerSocketsTests {
         let everywhere = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))
         let port = everywhere.localAddress.port
         var sockets = PeerSockets(everywhere)
-        #expect(stranger.send([1], to: .loopback(.ipv4, port: port)) == .sent)
+        #expect(outsider.send([1], to: .loopback(.ipv4, port: port)) == .sent)
         var ready = try sockets.wait()
         let input = try sockets.nextInput(&ready)
         guard case .datagram(let datagram)? = input else {
             Issue.record("nothing came in")
             return
         }
-        #expect(datagram.source == stranger.localAddress)
+        #expect(datagram.source == outsider.localAddress)
         #expect(!datagram.isLocal)
     }
 
@@ -122,7 +122,7 @@ extension PeerSocketsTests {
         #expect(other.send([3], to: second) == .sent)
         _ = try sources(&sockets, atMost: 1)
         // The peer moves away and back, so that it gets a new socket.
-        _ = sockets.send(datagram(to: stranger.localAddress))
+        _ = sockets.send(datagram(to: outsider.localAddress))
         origins.append(try origin(of: &sockets))
         try await Task.sleep(for: .milliseconds(1_050))
         origins.append(try origin(of: &sockets))
@@ -132,7 +132,7 @@ extension PeerSocketsTests {
     @Test(
         "after the listen addresses change, the old source address is kept only for a peer that has responded to it",
         arguments: [(true, true), (true, false), (false, true)])
-    func newPlace(hasAnswered: Bool, keepingOrigins: Bool) throws {
+    func changedAddresses(hasAnswered: Bool, keepingOrigins: Bool) throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress
         let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
@@ -148,7 +148,7 @@ extension PeerSocketsTests {
     }
 
     @Test("if the new listen address is already in use, the peer keeps its old address")
-    func takenPlace() throws {
+    func addressInUse() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress
         let taken = try UDPSocket(
@@ -167,10 +167,10 @@ extension PeerSocketsTests {
         let first = common.localAddress
         let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
         var sockets = PeerSockets(common, and: [second])
-        let address = stranger.localAddress
+        let address = outsider.localAddress
         _ = sockets.send(OutgoingDatagram(bytes: [1], destination: address, envelope: nil))
-        _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
-        #expect(try stranger.receive(maximumBytes: 9)?.source == first)
+        _ = try Poll.wait(for: [outsider.descriptor], until: .now + .seconds(5))
+        #expect(try outsider.receive(maximumBytes: 9)?.source == first)
     }
 
     @Test(

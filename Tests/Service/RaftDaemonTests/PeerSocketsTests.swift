@@ -11,12 +11,12 @@ import Testing
 @Suite("The sockets of a peer")
 final class PeerSocketsTests {
     /// A socket that stands in for a client, or any other sender that is not a peer.
-    let stranger: UDPSocket
+    let outsider: UDPSocket
     /// A socket that stands in for peer 2.
     let other: UDPSocket
 
     init() throws {
-        stranger = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        outsider = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         other = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
     }
 
@@ -54,7 +54,7 @@ final class PeerSocketsTests {
         #expect(outcome == .sent)
         let count = sockets.descriptors.count
         #expect(count == 2)
-        for _ in 1...50 { _ = stranger.send([2], to: address) }
+        for _ in 1...50 { _ = outsider.send([2], to: address) }
         _ = other.send([3], to: address)
         let ports = try sources(&sockets, atMost: 60)
         #expect(ports.count == 51)
@@ -69,17 +69,17 @@ final class PeerSocketsTests {
         let address = common.localAddress
         var sockets = PeerSockets(common)
         _ = sockets.send(datagram(to: other.localAddress))
-        _ = sockets.send(datagram(to: stranger.localAddress))
+        _ = sockets.send(datagram(to: outsider.localAddress))
         let count = sockets.descriptors.count
         #expect(count == 2)
-        _ = stranger.send([3], to: address)
+        _ = outsider.send([3], to: address)
         let states = try Poll.wait(
             for: sockets.descriptors, until: .now + .seconds(5))
         #expect(states.map(\.isEmpty) == [true, false])
         try waitForSockets(2, at: address.port)
         _ = other.send([3], to: address)
         let ports = try sources(&sockets, atMost: 2)
-        #expect(Set(ports) == [other.localAddress.port, stranger.localAddress.port])
+        #expect(Set(ports) == [other.localAddress.port, outsider.localAddress.port])
     }
 
     @Test(
@@ -94,7 +94,7 @@ final class PeerSocketsTests {
         #expect(outcome == .sent)
         #expect(count == 2)
         let long = [UInt8](repeating: 0, count: 60_000)
-        for _ in 1...100 { _ = stranger.send(long, to: address) }
+        for _ in 1...100 { _ = outsider.send(long, to: address) }
         _ = other.send([3], to: address)
         let ports = try sources(&sockets, atMost: 2)
         #expect(ports.contains(other.localAddress.port))
@@ -108,12 +108,12 @@ final class PeerSocketsTests {
         let address = SocketAddress.loopback(.ipv4, port: common.localAddress.port)
         var sockets = PeerSockets(common)
         _ = sockets.send(datagram(to: other.localAddress))
-        try pause(milliseconds: 1_100)
+        try sleep(milliseconds: 1_100)
         // A datagram from an outsider causes all sockets to be polled, but does not count as
         // hearing from the peer.
-        _ = stranger.send([2], to: address)
+        _ = outsider.send([2], to: address)
         let outsiderPorts = try sources(&sockets, atMost: 2)
-        #expect(outsiderPorts == [stranger.localAddress.port])
+        #expect(outsiderPorts == [outsider.localAddress.port])
         _ = sockets.send(datagram(to: other.localAddress))
         let without = sockets.descriptors.count
         #expect(without == 1)
@@ -122,7 +122,7 @@ final class PeerSocketsTests {
         _ = other.send([3], to: address)
         let ports = try sources(&sockets, atMost: 1)
         #expect(ports == [other.localAddress.port])
-        try pause(milliseconds: 1_100)
+        try sleep(milliseconds: 1_100)
         _ = sockets.send(datagram(to: other.localAddress))
         let again = sockets.descriptors.count
         #expect(again == 2)
@@ -157,12 +157,12 @@ final class PeerSocketsTests {
             if lines.count(where: { $0.split(separator: " ")[1].hasSuffix(mark) }) == count {
                 return
             }
-            try pause(milliseconds: 10)
+            try sleep(milliseconds: 10)
         }
         Issue.record("the closed socket at port \(port) is still there")
     }
 
-    private func pause(milliseconds: UInt64) throws {
+    private func sleep(milliseconds: UInt64) throws {
         Poll.sleep(for: .milliseconds(milliseconds))
     }
 
@@ -222,13 +222,13 @@ final class PeerSocketsTests {
         "a 'connection refused' error does not hide a datagram that is waiting on the same socket")
     func refusalAndDatagram() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        #expect(stranger.send([2], to: common.localAddress) == .sent)
+        #expect(outsider.send([2], to: common.localAddress) == .sent)
         _ = try Poll.wait(for: [common.descriptor], until: .now + .seconds(5))
         var sockets = PeerSockets(common)
         let gone = SocketAddress.loopback(.ipv4, port: 1)
         _ = sockets.send(OutgoingDatagram(bytes: [1], destination: gone, envelope: nil))
         let ports = try sources(&sockets, atMost: 2)
-        #expect(ports == [stranger.localAddress.port])
+        #expect(ports == [outsider.localAddress.port])
     }
 
     @Test(
@@ -273,7 +273,7 @@ final class PeerSocketsTests {
         for isPeer in [false, true, true] {
             _ = sockets.send(datagram(to: other.localAddress))
             let outcome =
-                isPeer ? other.send([3], to: second) : stranger.send([3], to: address)
+                isPeer ? other.send([3], to: second) : outsider.send([3], to: address)
             #expect(outcome == .sent)
             let ports = try sources(&sockets, atMost: 1)
             #expect(ports.count == 1)

@@ -50,7 +50,7 @@ struct SettingsFilesTests {
 
     /// Advances the reader to this time, waits for the read to finish, and returns the files that
     /// it reports.
-    private func news(
+    private func nextUpdate(
         _ reader: inout SettingsReader, _ files: SettingsFiles, after seconds: Int64
     ) throws -> SettingsFiles.Contents? {
         let now = Instant.zero + .seconds(seconds)
@@ -74,13 +74,13 @@ struct SettingsFilesTests {
                 directory: "data", configurationPath: try directory.write(json, to: "cluster.json"),
                 keyFile: try writeKey("1")))
         var reader = SettingsReader(watching: files.read())
-        #expect(try news(&reader, files, after: 1) == SettingsFiles.Contents())
+        #expect(try nextUpdate(&reader, files, after: 1) == SettingsFiles.Contents())
         _ = try writeKey("2")
         guard case .usable? = files.read().keys else { throw Unexpected() }
-        #expect(try news(&reader, files, after: 2) == .init(keys: files.read().keys))
-        #expect(try news(&reader, files, after: 3) == SettingsFiles.Contents())
+        #expect(try nextUpdate(&reader, files, after: 2) == .init(keys: files.read().keys))
+        #expect(try nextUpdate(&reader, files, after: 3) == SettingsFiles.Contents())
         reader.requestReload()
-        #expect(try news(&reader, files, after: 3) == files.read())
+        #expect(try nextUpdate(&reader, files, after: 3) == files.read())
     }
 
     @Test("a cluster file whose read hangs does not block the event loop during a reload")

@@ -12,7 +12,7 @@ import Testing
 @Suite("The store's Unix socket for one leader's term")
 struct StoreSocketTests {
     /// Waits until the socket has received a request.
-    private static func hear(_ socket: StoreSocket) throws -> [ServiceInput] {
+    private static func waitForRequest(_ socket: StoreSocket) throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             _ = try Poll.wait(for: [socket.descriptor], until: end)
@@ -42,7 +42,7 @@ struct StoreSocketTests {
     }
 
     /// Connects to the socket at this path, sends an HTTP request, and returns the connection.
-    static func ask(
+    static func sendRequest(
         _ line: String, fields: String = "", at path: String
     ) throws -> FileDescriptor {
         let client = try FileDescriptor(connectedTo: path)
@@ -52,7 +52,7 @@ struct StoreSocketTests {
     }
 
     /// Serves the socket until the connection ends, and returns everything that the client got.
-    private static func everything(
+    private static func readToEnd(
         for client: borrowing FileDescriptor, from socket: StoreSocket
     ) throws -> [UInt8] {
         var received: [UInt8] = []
@@ -74,8 +74,8 @@ struct StoreSocketTests {
     func answer() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
-        let client = try Self.ask("GET /store/a", at: directory.file("3"))
-        guard case .read(let ticket)? = try Self.hear(socket).first else {
+        let client = try Self.sendRequest("GET /store/a", at: directory.file("3"))
+        guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
@@ -89,8 +89,8 @@ struct StoreSocketTests {
         let directory = try DaemonDirectory()
         let path = directory.file("3")
         var socket: StoreSocket? = try StoreSocket(at: path, in: Term(3))
-        let client = try Self.ask("DELETE /store/a", at: path)
-        _ = try socket.map { try Self.hear($0) }
+        let client = try Self.sendRequest("DELETE /store/a", at: path)
+        _ = try socket.map { try Self.waitForRequest($0) }
         socket?.endAllRequests(at: .now)
         socket = nil
         #expect(try Self.status(client) == "HTTP/1.1 504 Gateway Timeout")
@@ -103,7 +103,7 @@ struct StoreSocketTests {
     @Test(
         "an unauthorized client gets status 403 and no connection reset, whenever it sends its request",
         arguments: [true, false])
-    func stranger(asksFirst: Bool) async {
+    func unauthorizedClient(asksFirst: Bool) async {
         // A child that another test is starting would keep a closed connection open.
         await #expect(processExitsWith: .success) { [asksFirst = asksFirst as Bool] in
             SignalPipe.ignoreBrokenPipes()
@@ -125,7 +125,7 @@ struct StoreSocketTests {
     }
 
     @Test("at most the last 16 unauthorized clients stay connected, and only for five seconds")
-    func manyStrangers() async {
+    func manyUnauthorizedClients() async {
         await #expect(processExitsWith: .success) {
             SignalPipe.ignoreBrokenPipes()
             let directory = try DaemonDirectory()
@@ -151,8 +151,8 @@ struct StoreSocketTests {
     func listing() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
-        let client = try Self.ask("GET /store", at: directory.file("3"))
-        guard case .read(let ticket)? = try Self.hear(socket).first else {
+        let client = try Self.sendRequest("GET /store", at: directory.file("3"))
+        guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
         let listing = try Self.allow(ticket, on: socket, from: Store())
@@ -165,9 +165,9 @@ struct StoreSocketTests {
     func longAnswer() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
-        let client = try Self.ask(
+        let client = try Self.sendRequest(
             "GET /store?values=1", fields: "Connection: close\r\n", at: directory.file("3"))
-        guard case .read(let ticket)? = try Self.hear(socket).first else {
+        guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
         // The response is larger than the socket's buffer.
@@ -181,7 +181,7 @@ struct StoreSocketTests {
         }
         let listing = try Self.allow(ticket, on: socket, from: store)
         _ = socket.respond(with: [], listings: [listing], from: store, at: .now)
-        let answer = String(decoding: try Self.everything(for: client, from: socket), as: UTF8.self)
+        let answer = String(decoding: try Self.readToEnd(for: client, from: socket), as: UTF8.self)
         #expect(answer.hasPrefix("HTTP/1.1 200 OK"))
         #expect(answer.hasSuffix("}\n"))
         #expect(answer.count { $0 == "x" } >= 1_000_000)
@@ -194,7 +194,7 @@ struct StoreSocketTests {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
             let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
-            let client = try Self.ask("GET /store/a", at: directory.file("3"))
+            let client = try Self.sendRequest("GET /store/a", at: directory.file("3"))
             let now = Instant.now
             let inputs = try withoutDescriptors { try socket.receive(from: { _ in true }, at: now) }
             #expect(inputs == [])
@@ -203,7 +203,7 @@ struct StoreSocketTests {
             #expect(try Poll.wait(for: [socket.descriptor], until: now) == [[]])
             _ = try socket.receive(from: { _ in true }, at: deadline)
             #expect(socket.deadline != deadline)
-            #expect(try Self.hear(socket).count == 1)
+            #expect(try Self.waitForRequest(socket).count == 1)
             _ = client
         }
     }
@@ -214,16 +214,16 @@ struct StoreSocketTests {
     func halfClosed() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
-        let client = try Self.ask("GET /store/a", at: directory.file("3"))
+        let client = try Self.sendRequest("GET /store/a", at: directory.file("3"))
         client.endWriting()
-        guard case .read(let ticket)? = try Self.hear(socket).first else {
+        guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
         _ = try socket.receive(from: { _ in true }, at: .now)
         #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
         _ = socket.respond(
             with: [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
-        let answer = try Self.everything(for: client, from: socket)
+        let answer = try Self.readToEnd(for: client, from: socket)
         #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))
     }
 
@@ -246,8 +246,8 @@ struct StoreSocketTests {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
         do {
-            let client = try Self.ask("GET /store/a", at: directory.file("3"))
-            _ = try Self.hear(socket)
+            let client = try Self.sendRequest("GET /store/a", at: directory.file("3"))
+            _ = try Self.waitForRequest(socket)
             #expect(socket.deadline != nil)
             _ = client
         }

@@ -8,121 +8,121 @@ import Testing
 
     /// Returns a guard whose service is running with the floating address, under a lease that ends
     /// at `until`.
-    private func holder(until: UInt64) -> GuardStory {
-        var rig = GuardStory(GuardPlan(holdsAddress: true))
-        #expect(rig.ordered(.start(Term(7), leaseUntil: instant(until))) == [.holdAddress])
+    private func holder(until: UInt64) -> GuardRig {
+        var rig = GuardRig(GuardPlan(holdsAddress: true))
+        #expect(rig.order(.start(Term(7), leaseUntil: instant(until))) == [.holdAddress])
         #expect(
-            rig.happens(.addressHeld(isNew: true)) == [
+            rig.handle(.addressHeld(isNew: true)) == [
                 .announceAddress, .report(.address(isHeld: true)), .spawn(.command, Term(7)),
             ])
-        rig.happens(.spawned(.command, process: 812))
+        rig.handle(.spawned(.command, process: 812))
         return rig
     }
 
     @Test(
         "a new floating address is renewed every second, and is announced repeatedly for five seconds"
     )
-    func theAddressIsRenewedEachSecondAndAnnouncedForFiveSeconds() {
+    func renewalsAndAnnouncements() {
         var rig = holder(until: 60_000)
-        rig.passes(to: 6_500)
+        rig.advance(to: 6_500)
         #expect(
-            rig.deeds.filter { $0.action == .announceAddress }.map(\.at)
+            rig.timeline.filter { $0.action == .announceAddress }.map(\.at)
                 == [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900])
         #expect(
-            rig.deeds.filter { $0.action == .holdAddress }.map(\.at)
+            rig.timeline.filter { $0.action == .holdAddress }.map(\.at)
                 == [0, 1_000, 2_000, 3_000, 4_000, 5_000, 6_000])
-        #expect(rig.happens(.addressHeld(isNew: true)).first == .announceAddress)
+        #expect(rig.handle(.addressHeld(isNew: true)).first == .announceAddress)
     }
 
     @Test("the floating address is announced every ten seconds for as long as it is held")
-    func theAddressIsAnnouncedEveryTenSecondsWhileItIsHeld() {
+    func periodicAnnouncements() {
         var rig = holder(until: 40_000)
-        rig.passes(to: 60_000)
+        rig.advance(to: 60_000)
         #expect(
-            rig.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
+            rig.timeline.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
                 == [14_900, 24_900, 34_900])
     }
 
     @Test(
         "an early renewal of the address happens at once, but at most every 50 ms and not after the lease ends"
     )
-    func aDisturbedAddressIsRenewedAtOnceButNotInALoopNorAfterTheLease() {
+    func earlyRenewal() {
         var rig = holder(until: 300)
-        rig.passes(to: 100)
-        for _ in 1...3 { rig.happens(.addressNeedsRenewal) }
-        rig.passes(to: 295)
-        rig.happens(.addressNeedsRenewal)
-        #expect(rig.deeds.filter { $0.action == .holdAddress }.map(\.at) == [0, 100, 150])
+        rig.advance(to: 100)
+        for _ in 1...3 { rig.handle(.addressNeedsRenewal) }
+        rig.advance(to: 295)
+        rig.handle(.addressNeedsRenewal)
+        #expect(rig.timeline.filter { $0.action == .holdAddress }.map(\.at) == [0, 100, 150])
     }
 
     @Test(
         "the floating address is released after the service has ended and before its end is reported"
     )
-    func theAddressGoesAfterTheCommandAndBeforeTheReportOfItsEnd() {
+    func releaseOrder() {
         var rig = holder(until: 300)
-        #expect(rig.ordered(.stop(by: instant(100))) == [.terminateAll])
-        rig.happens(.taskEnded(.command, .status(0)))
+        #expect(rig.order(.stop(by: instant(100))) == [.terminateAll])
+        rig.handle(.taskEnded(.command, .status(0)))
         let end = CommandEnd(.status(0), because: .ordered)
-        #expect(rig.happens(.descendantsGone) == release + [.report(.ended(Term(7), end))])
+        #expect(rig.handle(.descendantsGone) == release + [.report(.ended(Term(7), end))])
     }
 
     @Test(
         "the floating address is released before the lease ends, even if the service has not exited"
     )
-    func theAddressGoesBeforeTheLeaseEndsEvenIfTheCommandLingers() {
+    func releaseBeforeLeaseEnd() {
         var rig = holder(until: 300)
-        rig.passes(to: 400)
+        rig.advance(to: 400)
         #expect(rig.time(of: .releaseAddress) == 290)
     }
 
     @Test("a released floating address is neither renewed nor announced while the service stops")
-    func aReleasedAddressIsNeitherRenewedNorAnnouncedWhileTheCommandStops() {
+    func releasedAddress() {
         var rig = holder(until: 3_000)
-        #expect(rig.ordered(.releaseAddress) == release)
-        rig.ordered(.stop(by: instant(2_000)))
-        rig.ordered(.announceAddress)
-        rig.happens(.addressNeedsRenewal)
-        rig.passes(to: 3_000)
-        #expect(rig.deeds.count { [.holdAddress, .announceAddress].contains($0.action) } == 2)
+        #expect(rig.order(.releaseAddress) == release)
+        rig.order(.stop(by: instant(2_000)))
+        rig.order(.announceAddress)
+        rig.handle(.addressNeedsRenewal)
+        rig.advance(to: 3_000)
+        #expect(rig.timeline.count { [.holdAddress, .announceAddress].contains($0.action) } == 2)
     }
 
     @Test("an order to announce the floating address repeats the initial burst of announcements")
-    func anOrderToAnnounceRepeatsTheAnnouncementsOfANewAddress() {
+    func announceOrder() {
         var rig = holder(until: 60_000)
-        rig.passes(to: 7_000)
-        rig.ordered(.announceAddress)
-        rig.passes(to: 8_500)
+        rig.advance(to: 7_000)
+        rig.order(.announceAddress)
+        rig.advance(to: 8_500)
         #expect(
-            rig.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
+            rig.timeline.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
                 == [7_000, 7_050, 7_250, 8_000])
     }
 
     @Test("the service is not started if its floating address cannot be added")
-    func aCommandDoesNotStartWithoutItsAddress() {
-        var rig = GuardStory(GuardPlan(holdsAddress: true))
-        rig.ordered(.start(Term(7), leaseUntil: instant(300)))
+    func addressRefused() {
+        var rig = GuardRig(GuardPlan(holdsAddress: true))
+        rig.order(.start(Term(7), leaseUntil: instant(300)))
         let end = CommandEnd(nil, because: .address, cause: "was not started: no eth0")
         #expect(
-            rig.happens(.addressRefused("no eth0")) == release + [.report(.ended(Term(7), end))])
+            rig.handle(.addressRefused("no eth0")) == release + [.report(.ended(Term(7), end))])
         #expect(
             GuardReport(line: GuardReport.ended(Term(7), end).line[...]) == .ended(Term(7), end))
     }
 
     @Test("a standby is promoted only after the floating address has been added")
-    func aStandbyIsAnsweredOnlyWhenTheMachineHasTheAddress() {
-        var rig = GuardStory(GuardPlan(holdsAddress: true))
-        rig.ordered(.standBy(run: 1))
-        rig.happens(.spawned(.command, process: 812))
-        #expect(rig.ordered(.lead(Term(7), leaseUntil: instant(300))) == [.holdAddress])
+    func standbyNeedsAddress() {
+        var rig = GuardRig(GuardPlan(holdsAddress: true))
+        rig.order(.standBy(run: 1))
+        rig.handle(.spawned(.command, process: 812))
+        #expect(rig.order(.lead(Term(7), leaseUntil: instant(300))) == [.holdAddress])
         #expect(
-            rig.happens(.addressHeld(isNew: true)).last
+            rig.handle(.addressHeld(isNew: true)).last
                 == .report(.started(Term(7), process: 812)))
     }
 
     @Test(
         "raftd kills a guard process that no longer renews the floating address, and releases the address"
     )
-    func theDaemonReplacesAGuardThatNoLongerRenewsTheAddress() {
+    func missedRenewal() {
         var supervisor = GuardSupervisor(GuardPlan(holdsAddress: true), at: .zero)
         let inputs: [GuardSupervisor.Input] = [
             .report(.ready), .order(.start(Term(7), leaseUntil: instant(60_000))),

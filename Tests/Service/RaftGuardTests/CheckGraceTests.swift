@@ -10,48 +10,48 @@ import Testing
     /// The kinds of service that can have a health check.
     enum Kind: CaseIterable { case command, standby, unit, address }
 
-    private var story = GuardStory()
+    private var rig = GuardRig()
 
     private mutating func start(_ kind: Kind, keepingGrace: Bool = false) {
         let check = HealthCheckPlan(grace: .seconds(20))
         let leaseEnd = instant(600_000)
         switch kind {
-        case .command, .standby: story = GuardStory(GuardPlan(check: check))
-        case .unit: story = GuardStory(GuardPlan(check: check, service: .units))
+        case .command, .standby: rig = GuardRig(GuardPlan(check: check))
+        case .unit: rig = GuardRig(GuardPlan(check: check, service: .units))
         case .address:
-            story = GuardStory(GuardPlan(check: check, service: .nothing, holdsAddress: true))
+            rig = GuardRig(GuardPlan(check: check, service: .nothing, holdsAddress: true))
         }
-        story.ordered(.keepGrace(keepingGrace))
-        story.ordered(kind == .standby ? .standBy(run: 1) : .start(Term(7), leaseUntil: leaseEnd))
+        rig.order(.keepGrace(keepingGrace))
+        rig.order(kind == .standby ? .standBy(run: 1) : .start(Term(7), leaseUntil: leaseEnd))
         switch kind {
-        case .command, .standby: story.happens(.spawned(.command, process: 812))
+        case .command, .standby: rig.handle(.spawned(.command, process: 812))
         case .unit: showUnit(.active, process: 812)
-        case .address: story.happens(.addressHeld(isNew: true))
+        case .address: rig.handle(.addressHeld(isNew: true))
         }
-        if kind == .standby { story.ordered(.lead(Term(7), leaseUntil: leaseEnd)) }
+        if kind == .standby { rig.order(.lead(Term(7), leaseUntil: leaseEnd)) }
     }
 
     /// Makes systemd report this state of the unit.
     private mutating func showUnit(_ state: UnitStatus.State, process: UInt32 = 0) {
         var status = UnitStatus("app.service", state, hasJob: state == .changing)
         status.process = process
-        if story.deeds.last?.action != .unit(.sendRequest(.start)) {
-            story.happens(.unit(.changed))
+        if rig.timeline.last?.action != .unit(.sendRequest(.start)) {
+            rig.handle(.unit(.changed))
         }
-        story.happens(.unit(.replied([status], isShuttingDown: false)))
+        rig.handle(.unit(.replied([status], isShuttingDown: false)))
     }
 
     /// Advances time by `count` seconds, and ends the health check of each second with this status.
     private mutating func runChecks(_ count: Int, status: UInt32) {
         for _ in 0..<count {
-            story.passes(to: story.now + 1_000)
-            story.happens(.taskEnded(.check, .status(status)))
+            rig.advance(to: rig.now + 1_000)
+            rig.handle(.taskEnded(.check, .status(status)))
         }
     }
 
     /// The check results that the guard has reported, each with the second of its report.
     private var reports: [String] {
-        story.deeds.compactMap { deed in
+        rig.timeline.compactMap { deed in
             switch deed.action {
             case .report(.checked(.passing)): "\(deed.at / 1_000): pass"
             case .report(.checked(.failing(let count, _, _))): "\(deed.at / 1_000): fail \(count)"
@@ -60,12 +60,12 @@ import Testing
         }
     }
 
-    private var isRunning: Bool { if case .running = story.subject.phase { true } else { false } }
+    private var isRunning: Bool { if case .running = rig.subject.phase { true } else { false } }
 
     @Test(
         "the first passing health check ends the grace period, so later failures count",
         arguments: Kind.allCases)
-    mutating func theFirstPassEndsTheGracePeriod(kind: Kind) {
+    mutating func firstPass(kind: Kind) {
         start(kind)
         runChecks(4, status: 1)
         runChecks(1, status: 0)
@@ -77,11 +77,11 @@ import Testing
     @Test(
         "if the grace period is kept after a pass, failed checks are reported but count only once it is over",
         arguments: Kind.allCases)
-    mutating func aKeptGracePeriodReportsAFailureAfterAPassButDoesNotCountIt(kind: Kind) {
+    mutating func keptGracePeriod(kind: Kind) {
         start(kind, keepingGrace: true)
         runChecks(1, status: 0)
         // `raftd` sends this order because the pass has cleared the peer's own failure.
-        story.ordered(.keepGrace(false))
+        rig.order(.keepGrace(false))
         runChecks(20, status: 1)
         #expect(reports == ["1: pass", "2: fail 0", "20: fail 1", "21: fail 2"])
         #expect(isRunning)
@@ -92,7 +92,7 @@ import Testing
     @Test(
         "a restarted unit gets a new grace period, but is no longer reported as passing while its check fails",
         arguments: [true, false])
-    mutating func aUnitGetsANewGracePeriodButIsNotLeftPassing(staysActive: Bool) {
+    mutating func restartedUnit(staysActive: Bool) {
         start(.unit)
         runChecks(1, status: 0)
         if !staysActive { showUnit(.changing) }
@@ -108,12 +108,12 @@ import Testing
     @Test(
         "a health check that began before a unit restarted does not end the unit's new grace period"
     )
-    mutating func aCheckFromBeforeTheRestartOfAUnitDoesNotEndItsNewGracePeriod() {
+    mutating func checkFromBeforeRestart() {
         start(.unit)
-        story.passes(to: 1_000)
+        rig.advance(to: 1_000)
         showUnit(.changing)
         showUnit(.active, process: 813)
-        story.happens(.taskEnded(.check, .status(0)))
+        rig.handle(.taskEnded(.check, .status(0)))
         runChecks(5, status: 1)
         #expect(reports == [])
     }

@@ -10,19 +10,20 @@ struct CheckTests {
             interval: .milliseconds(100), timeout: .milliseconds(50), failures: 2,
             grace: .milliseconds(250)), grace: .milliseconds(300))
 
-    private func started() -> GuardStory {
-        var rig = GuardStory(plan)
-        rig.runs(until: 100_000)
+    private func started() -> GuardRig {
+        var rig = GuardRig(plan)
+        rig.startService(leaseUntil: 100_000)
         return rig
     }
 
     /// Runs the check that is due at `time` and ends it with `end`.
     private func check(
-        _ rig: inout GuardStory, at time: UInt64, _ end: ProcessEnd
+        _ rig: inout GuardRig, at time: UInt64, _ end: ProcessEnd
     ) -> [GuardAction] {
-        rig.passes(to: time)
-        #expect(rig.deeds.last == GuardStory.Deed(at: time, action: .spawn(.check, Term(7))))
-        return rig.happens(.taskEnded(.check, end))
+        rig.advance(to: time)
+        #expect(
+            rig.timeline.last == GuardRig.TimedAction(at: time, action: .spawn(.check, Term(7))))
+        return rig.handle(.taskEnded(.check, end))
     }
 
     @Test(
@@ -47,18 +48,18 @@ struct CheckTests {
         #expect(
             check(&rig, at: 400, .signal(11))
                 == [.report(.checked(.failing(inARow: 2, .ended(.signal(11))))), .terminateAll])
-        rig.passes(to: 700)
+        rig.advance(to: 700)
         #expect(rig.time(of: .killAll) == 700)
-        rig.happens(.taskEnded(.command, .signal(9)))
+        rig.handle(.taskEnded(.command, .signal(9)))
         #expect(
-            rig.happens(.descendantsGone)
+            rig.handle(.descendantsGone)
                 == [.report(.ended(Term(7), CommandEnd(.signal(9), because: .check)))])
     }
 
     @Test("a passing check resets the failure count")
     func row() {
         var rig = started()
-        rig.passes(to: 50)
+        rig.advance(to: 50)
         for time: UInt64 in [100, 200] { _ = check(&rig, at: time, .status(0)) }
         _ = check(&rig, at: 300, .status(1))
         #expect(check(&rig, at: 400, .status(0)) == [.report(.checked(.passing))])
@@ -72,7 +73,7 @@ struct CheckTests {
         var rig = started()
         _ = check(&rig, at: 100, .status(0))
         _ = check(&rig, at: 200, .status(0))
-        rig.passes(to: 450)
+        rig.advance(to: 450)
         let times = (UInt32(1)...2).map { count in
             rig.time(of: .report(.checked(.failing(inARow: count, .tookTooLong))))
         }
@@ -86,10 +87,10 @@ struct CheckTests {
         var rig = started()
         _ = check(&rig, at: 100, .status(0))
         _ = check(&rig, at: 200, .status(0))
-        rig.passes(to: 351)
+        rig.advance(to: 351)
         #expect(rig.time(of: .kill(.check)) == 350)
         #expect(rig.time(of: .report(.checked(.failing(inARow: 1, .tookTooLong)))) == 350)
-        #expect(rig.happens(.taskEnded(.check, .status(0))) == [])
+        #expect(rig.handle(.taskEnded(.check, .status(0))) == [])
     }
 
     @Test("a check that cannot start is reported as a start failure, not a timeout")
@@ -97,17 +98,17 @@ struct CheckTests {
         var rig = started()
         _ = check(&rig, at: 100, .status(0))
         _ = check(&rig, at: 200, .status(0))
-        rig.passes(to: 300)
+        rig.advance(to: 300)
         #expect(
-            rig.happens(.spawnFailed(.check, errno: 11))
+            rig.handle(.spawnFailed(.check, errno: 11))
                 == [.report(.checked(.failing(inARow: 1, .couldNotStart(errno: 11))))])
     }
 
     @Test("the result of a health check that ends after the service has exited is ignored")
     func late() {
         var rig = started()
-        rig.passes(to: 100)
-        rig.happens(.taskEnded(.command, .status(0)))
-        #expect(rig.happens(.taskEnded(.check, .status(1))) == [])
+        rig.advance(to: 100)
+        rig.handle(.taskEnded(.command, .status(0)))
+        #expect(rig.handle(.taskEnded(.check, .status(1))) == [])
     }
 }

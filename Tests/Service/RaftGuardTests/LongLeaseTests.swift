@@ -7,26 +7,26 @@ import Testing
 struct LongLeaseTests {
     private let withAddress = GuardPlan(holdsAddress: true, electionTimeout: .seconds(3))
 
-    private func running(check: HealthCheckPlan? = nil, until: UInt64 = 3_000) -> GuardStory {
-        var rig = GuardStory(GuardPlan(check: check, electionTimeout: .seconds(3)))
-        rig.ordered(.lastWill(.example()))
-        rig.runs(until: until)
+    private func running(check: HealthCheckPlan? = nil, until: UInt64 = 3_000) -> GuardRig {
+        var rig = GuardRig(GuardPlan(check: check, electionTimeout: .seconds(3)))
+        rig.order(.lastWill(.example()))
+        rig.startService(leaseUntil: until)
         return rig
     }
 
     /// Refuses each renewal of the floating address within this range of milliseconds.
-    private func refuse(_ rig: inout GuardStory, _ times: ClosedRange<UInt64>) {
+    private func refuse(_ rig: inout GuardRig, _ times: ClosedRange<UInt64>) {
         for time in stride(from: times.lowerBound, through: times.upperBound, by: 50) {
-            rig.passes(to: time)
-            #expect(rig.deeds.contains(.init(at: time, action: .holdAddress)))
-            rig.happens(.addressRefused("no network"))
+            rig.advance(to: time)
+            #expect(rig.timeline.contains(.init(at: time, action: .holdAddress)))
+            rig.handle(.addressRefused("no network"))
         }
     }
 
     @Test("the service gets a sixth of the election timeout between SIGTERM and SIGKILL")
     func notice() {
         var rig = running()
-        rig.passes(to: 3_000)
+        rig.advance(to: 3_000)
         #expect(rig.time(of: .terminateAll) == 2_490)
         #expect(rig.time(of: .killAll) == 2_990)
     }
@@ -36,11 +36,11 @@ struct LongLeaseTests {
     )
     func slowDeath() {
         var rig = running()
-        rig.happens(.daemonDied)
-        rig.passes(to: 500)
+        rig.handle(.daemonDied)
+        rig.advance(to: 500)
         #expect(rig.sent == ["40: wait to 2", "45: wait to 2", "80: wait to 3"])
-        rig.happens(.taskEnded(.command, .signal(9)))
-        rig.happens(.descendantsGone)
+        rig.handle(.taskEnded(.command, .signal(9)))
+        rig.handle(.descendantsGone)
         #expect(rig.sent.last == "500: free to 2")
     }
 
@@ -49,21 +49,21 @@ struct LongLeaseTests {
     )
     func quit() {
         var rig = running()
-        rig.ordered(.quit)
-        rig.passes(to: 3_000)
+        rig.order(.quit)
+        rig.advance(to: 3_000)
         #expect(rig.time(of: .killAll) == 600)
     }
 
     @Test("the last will does not release the lease if the cleanup was killed for taking too long")
     func slowCleanup() {
-        var rig = GuardStory(GuardPlan(hasCleanup: true, electionTimeout: .seconds(3)))
-        rig.ordered(.lastWill(.example()))
-        rig.runs(until: 3_000)
-        rig.happens(.daemonDied)
-        rig.happens(.taskEnded(.command, .signal(9)))
-        rig.happens(.descendantsGone)
-        rig.passes(to: 891)
-        #expect(rig.happens(.descendantsGone).last == .exit)
+        var rig = GuardRig(GuardPlan(hasCleanup: true, electionTimeout: .seconds(3)))
+        rig.order(.lastWill(.example()))
+        rig.startService(leaseUntil: 3_000)
+        rig.handle(.daemonDied)
+        rig.handle(.taskEnded(.command, .signal(9)))
+        rig.handle(.descendantsGone)
+        rig.advance(to: 891)
+        #expect(rig.handle(.descendantsGone).last == .exit)
         #expect(rig.sent == ["100: wait to 2", "105: wait to 2", "140: wait to 3"])
     }
 
@@ -71,13 +71,13 @@ struct LongLeaseTests {
         "the service is stopped only after renewals of its floating address have failed for 2.5 s in a row"
     )
     func refusedRenewal() {
-        var rig = GuardStory(withAddress)
-        rig.ordered(.start(Term(7), leaseUntil: instant(60_000)))
-        rig.happens(.addressHeld(isNew: true))
-        rig.happens(.spawned(.command, process: 812))
+        var rig = GuardRig(withAddress)
+        rig.order(.start(Term(7), leaseUntil: instant(60_000)))
+        rig.handle(.addressHeld(isNew: true))
+        rig.handle(.spawned(.command, process: 812))
         refuse(&rig, 1_000...2_950)
-        rig.passes(to: 3_000)
-        #expect(rig.happens(.addressHeld(isNew: false)).first == .announceAddress)
+        rig.advance(to: 3_000)
+        #expect(rig.handle(.addressHeld(isNew: false)).first == .announceAddress)
         refuse(&rig, 4_000...6_500)
         #expect(rig.time(of: .terminateAll) == 6_500)
     }
@@ -98,12 +98,12 @@ struct LongLeaseTests {
     @Test(
         "a health check that times out does not count as a failure if the machine was frozen",
         arguments: [1_300, 3_000] as [UInt64])
-    func pausedCheck(until end: UInt64) {
+    func frozenCheck(until end: UInt64) {
         var rig = running(check: HealthCheckPlan(failures: 1, grace: .zero), until: 60_000)
-        rig.passes(to: 1_000)
-        rig.pauses(to: end)
-        rig.passes(to: max(end, 2_000))
-        #expect(rig.deeds.last?.action == .kill(.check))
+        rig.advance(to: 1_000)
+        rig.freeze(until: end)
+        rig.advance(to: max(end, 2_000))
+        #expect(rig.timeline.last?.action == .kill(.check))
         #expect(rig.time(of: .terminateAll) == nil)
     }
 
@@ -111,10 +111,10 @@ struct LongLeaseTests {
     func shortTimeout() {
         let check = HealthCheckPlan(timeout: .milliseconds(100), failures: 1, grace: .zero)
         var rig = running(check: check, until: 60_000)
-        rig.passes(to: 1_000)
-        rig.pauses(to: 1_150)
-        rig.passes(to: 1_150)
-        #expect(rig.deeds.last?.action == .kill(.check))
+        rig.advance(to: 1_000)
+        rig.freeze(until: 1_150)
+        rig.advance(to: 1_150)
+        #expect(rig.timeline.last?.action == .kill(.check))
         #expect(rig.time(of: .terminateAll) == nil)
     }
 
@@ -122,9 +122,9 @@ struct LongLeaseTests {
     func stalls() {
         var rig = running(check: HealthCheckPlan(failures: 1, grace: .zero), until: 60_000)
         for status: UInt32 in [1, 0, 1, 1, 1, 1, 1, 1] {
-            rig.passes(to: rig.now + 1_000)
-            rig.pauses(to: rig.now + 500)
-            rig.happens(.taskEnded(.check, .status(status)))
+            rig.advance(to: rig.now + 1_000)
+            rig.freeze(until: rig.now + 500)
+            rig.handle(.taskEnded(.check, .status(status)))
         }
         #expect(rig.time(of: .terminateAll) == 12_000)
     }

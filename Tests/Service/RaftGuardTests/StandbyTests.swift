@@ -7,12 +7,12 @@ import Testing
 struct StandbyTests {
     private let cleanup = GuardAction.spawn(.cleanup, Term(6))
 
-    private func standingBy(_ plan: GuardPlan = GuardPlan()) -> GuardStory {
-        var rig = GuardStory(plan)
-        rig.ordered(.lastWill(.example()))
-        #expect(rig.ordered(.standBy(run: 9)) == [.spawnStandby(run: 9)])
+    private func standingBy(_ plan: GuardPlan = GuardPlan()) -> GuardRig {
+        var rig = GuardRig(plan)
+        rig.order(.lastWill(.example()))
+        #expect(rig.order(.standBy(run: 9)) == [.spawnStandby(run: 9)])
         #expect(
-            rig.happens(.spawned(.command, process: 812))
+            rig.handle(.spawned(.command, process: 812))
                 == [.report(.started(.zero, process: 812))])
         return rig
     }
@@ -29,15 +29,15 @@ struct StandbyTests {
     )
     func unchecked() {
         var rig = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
-        let count = rig.deeds.count
-        rig.passes(to: 3_000)
+        let count = rig.timeline.count
+        rig.advance(to: 3_000)
         #expect(
-            rig.deeds.dropFirst(count).map(\.action) == [
+            rig.timeline.dropFirst(count).map(\.action) == [
                 .findSuspendedProcess, .findSuspendedProcess, .findSuspendedProcess,
             ])
-        rig.happens(.taskEnded(.command, .status(3)))
+        rig.handle(.taskEnded(.command, .status(3)))
         #expect(
-            rig.happens(.descendantsGone)
+            rig.handle(.descendantsGone)
                 == [.report(.ended(.zero, CommandEnd(.status(3), because: .itself)))])
     }
 
@@ -46,15 +46,15 @@ struct StandbyTests {
     )
     func leads() {
         var rig = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
-        rig.passes(to: 500)
+        rig.advance(to: 500)
         #expect(
-            rig.ordered(.lead(Term(7), leaseUntil: instant(2_000)))
+            rig.order(.lead(Term(7), leaseUntil: instant(2_000)))
                 == [.report(.started(Term(7), process: 812))])
-        rig.passes(to: 1_940)
+        rig.advance(to: 1_940)
         #expect(rig.time(of: .spawn(.check, Term(7))) == 1_500)
         #expect(rig.time(of: .terminateAll) == 1_890)
         #expect(rig.time(of: .killAll) == 1_940)
-        #expect(rig.happens(.descendantsGone).last == .spawn(.cleanup, Term(7)))
+        #expect(rig.handle(.descendantsGone).last == .spawn(.cleanup, Term(7)))
     }
 
     @Test(
@@ -62,18 +62,18 @@ struct StandbyTests {
     )
     func unconfirmed() {
         var late = standingBy()
-        #expect(late.ordered(.lead(Term(7), leaseUntil: instant(60))) == [.terminateAll])
+        #expect(late.order(.lead(Term(7), leaseUntil: instant(60))) == [.terminateAll])
         var ended = standingBy()
-        ended.happens(.taskEnded(.command, .status(1)))
-        #expect(ended.ordered(.lead(Term(7), leaseUntil: instant(300))) == [])
-        ended.happens(.descendantsGone)
-        #expect(ended.ordered(.lead(Term(7), leaseUntil: instant(300))) == [])
+        ended.handle(.taskEnded(.command, .status(1)))
+        #expect(ended.order(.lead(Term(7), leaseUntil: instant(300))) == [])
+        ended.handle(.descendantsGone)
+        #expect(ended.order(.lead(Term(7), leaseUntil: instant(300))) == [])
     }
 
     @Test("when raftd dies, the guard kills the standby and sends the last will without waiting")
     func will() {
         var rig = standingBy()
-        #expect(rig.happens(.daemonDied).first == .killAll)
+        #expect(rig.handle(.daemonDied).first == .killAll)
         #expect(rig.sent == ["0: free to 2"])
     }
 
@@ -82,20 +82,20 @@ struct StandbyTests {
     )
     func laterWill() {
         var rig = standingBy()
-        rig.ordered(.lead(Term(7), leaseUntil: instant(300)))
+        rig.order(.lead(Term(7), leaseUntil: instant(300)))
         var endless = rig
-        rig.happens(.daemonDied)
-        rig.passes(to: 90)
-        rig.happens(.descendantsGone)
-        rig.passes(to: 1_000)
+        rig.handle(.daemonDied)
+        rig.advance(to: 90)
+        rig.handle(.descendantsGone)
+        rig.advance(to: 1_000)
         #expect(
             rig.sent == [
                 "40: wait to 2", "45: wait to 2", "80: wait to 3", "90: free to 2", "95: free to 2",
                 "130: free to 3",
             ])
         #expect(rig.time(of: .exit) == 130)
-        endless.happens(.daemonDied)
-        endless.passes(to: 1_000)
+        endless.handle(.daemonDied)
+        endless.advance(to: 1_000)
         #expect(endless.time(of: .closeSocket) == 300)
     }
 
@@ -104,20 +104,20 @@ struct StandbyTests {
     )
     func repeated() {
         var rig = standingBy(GuardPlan(hasCleanup: true))
-        #expect(rig.ordered(.cleanUp(after: Term(6))) == [cleanup])
-        #expect(rig.ordered(.lead(Term(7), leaseUntil: instant(300))) == [])
-        rig.passes(to: 10_000)
+        #expect(rig.order(.cleanUp(after: Term(6))) == [cleanup])
+        #expect(rig.order(.lead(Term(7), leaseUntil: instant(300))) == [])
+        rig.advance(to: 10_000)
         #expect(rig.time(of: .kill(.cleanup)) == 10_000)
         #expect(
-            rig.happens(.taskEnded(.cleanup, .signal(9))) == [
+            rig.handle(.taskEnded(.cleanup, .signal(9))) == [
                 .report(.cleanupFailed(.tookTooLong)),
                 .report(.cleanupRetryEnded(hasSucceeded: false)),
             ])
-        #expect(rig.ordered(.cleanUp(after: Term(6))) == [cleanup])
+        #expect(rig.order(.cleanUp(after: Term(6))) == [cleanup])
         #expect(
-            rig.happens(.taskEnded(.cleanup, .status(0)))
+            rig.handle(.taskEnded(.cleanup, .status(0)))
                 == [.report(.cleanupRetryEnded(hasSucceeded: true))])
-        #expect(rig.killedOutright == [])
+        #expect(rig.killAllTimes == [])
     }
 
     @Test(

@@ -7,24 +7,24 @@ import Testing
 ///
 /// A spared unit is never killed, because only its `ExecStop=` can end its work.
 @Suite struct UnitFailureTests {
-    private var story = GuardStory(GuardPlan(service: .units))
+    private var rig = GuardRig(GuardPlan(service: .units))
 
-    init() { story.ordered(.start(Term(7), leaseUntil: instant(900_000))) }
+    init() { rig.order(.start(Term(7), leaseUntil: instant(900_000))) }
 
     /// Makes systemd signal a change, and reply to the resulting query with this status.
-    private mutating func answer(_ status: UnitStatus) {
-        story.happens(.unit(.changed))
-        story.happens(.unit(.replied([status])))
+    private mutating func reportStatus(_ status: UnitStatus) {
+        rig.handle(.unit(.changed))
+        rig.handle(.unit(.replied([status])))
     }
 
     private mutating func wait(_ milliseconds: UInt64) {
-        story.pauses(to: story.now + milliseconds)
+        rig.freeze(until: rig.now + milliseconds)
     }
 
-    private var hasEnded: Bool { story.time(of: .report(.deactivating)) != nil }
+    private var hasEnded: Bool { rig.time(of: .report(.deactivating)) != nil }
 
     private var reportedCrashes: Int {
-        story.deeds.count { if case .report(.crashed) = $0.action { true } else { false } }
+        rig.timeline.count { if case .report(.crashed) = $0.action { true } else { false } }
     }
 
     private func active(_ processes: UnitStatus.ProcessSummary, isForking: Bool = true)
@@ -37,16 +37,16 @@ import Testing
     }
 
     /// Reports an empty control group twice, far enough apart for the guard to confirm it.
-    private mutating func staysEmpty(isForking: Bool = true) {
-        answer(active(.empty, isForking: isForking))
+    private mutating func reportEmptyGroupTwice(isForking: Bool = true) {
+        reportStatus(active(.empty, isForking: isForking))
         wait(250)
-        answer(active(.empty, isForking: isForking))
+        reportStatus(active(.empty, isForking: isForking))
     }
 
     @Test(
         "an active unit with an empty control group counts as exited only if it had a daemon or long-lived process"
     )
-    mutating func anEmptyControlGroupIsAnExitOnlyAfterALastingProcess() {
+    mutating func emptyControlGroup() {
         let cases: [(UnitStatus.ProcessSummary, isForking: Bool, lifetime: UInt64, isExit: Bool)] =
             [
                 (.daemon, true, 10, true), (.other, true, 5_000, true),
@@ -56,9 +56,9 @@ import Testing
             ]
         for (processes, isForking, lifetime, isExit) in cases {
             self = Self()
-            answer(active(processes, isForking: isForking))
+            reportStatus(active(processes, isForking: isForking))
             wait(lifetime)
-            staysEmpty(isForking: isForking)
+            reportEmptyGroupTwice(isForking: isForking)
             #expect(hasEnded == isExit, "\(processes) for \(lifetime) ms, forking: \(isForking)")
         }
     }
@@ -66,83 +66,83 @@ import Testing
     @Test(
         "with a health check, an empty control group counts as an exit only if the unit's daemon was long-lived",
         arguments: [(500, false), (11_000, true)] as [(UInt64, Bool)])
-    mutating func aHealthCheckDecidesAboutAShortLivedProcess(lifetime: UInt64, isExit: Bool) {
-        story = GuardStory(GuardPlan(check: HealthCheckPlan(), service: .units))
-        story.ordered(.start(Term(7), leaseUntil: instant(900_000)))
-        answer(active(.daemon))
+    mutating func emptyControlGroupWithCheck(lifetime: UInt64, isExit: Bool) {
+        rig = GuardRig(GuardPlan(check: HealthCheckPlan(), service: .units))
+        rig.order(.start(Term(7), leaseUntil: instant(900_000)))
+        reportStatus(active(.daemon))
         wait(lifetime)
-        staysEmpty()
+        reportEmptyGroupTwice()
         #expect(hasEnded == isExit)
     }
 
     @Test(
         "a unit that systemd restarts because it reached RuntimeMaxSec= does not count as crashed")
-    mutating func aRunThatReachesItsTimeLimitIsNoCrash() {
+    mutating func runtimeLimit() {
         var status = UnitStatus("app.service", .active)
-        answer(status)
+        reportStatus(status)
         status.state = .awaitingRestart
         status.failure = "timeout"
         status.hasRuntimeLimit = true
-        answer(status)
+        reportStatus(status)
         #expect(reportedCrashes == 0)
     }
 
     @Test(
         "a unit whose main process succeeds after 30 s is treated as a setup script, not as a dead daemon"
     )
-    mutating func aSetupScriptThatSucceedsIsNoDaemon() {
+    mutating func setupScript() {
         var status = active(.other, isForking: false)
         status.process = 812
-        answer(status)
+        reportStatus(status)
         wait(30_000)
-        staysEmpty(isForking: false)
+        reportEmptyGroupTwice(isForking: false)
         #expect(!hasEnded)
     }
 
     @Test(
         "an empty control group is tolerated while a unit restarts, but counts as an exit afterwards"
     )
-    mutating func aRestartMayEmptyTheControlGroupButMustBringTheDaemonBack() {
-        answer(active(.daemon))
-        answer(active(.empty))
+    mutating func emptyDuringRestart() {
+        reportStatus(active(.daemon))
+        reportStatus(active(.empty))
         var restarting = active(.empty)
         restarting.hasJob = true
         for state in [UnitStatus.State.active, .changing] {
             wait(1_000)
             restarting.state = state
-            answer(restarting)
+            reportStatus(restarting)
         }
         #expect(!hasEnded)
-        staysEmpty()
+        reportEmptyGroupTwice()
         #expect(hasEnded)
     }
 
     @Test("the death of a unit's daemon does not count as an exit until the operator's pause ends")
-    mutating func aDeadDaemonIsNoExitUntilThePauseEnds() {
-        answer(active(.daemon))
-        story.ordered(.pause(true))
-        staysEmpty()
-        let reports = story.deeds.filter { if case .report = $0.action { true } else { false } }
+    mutating func deadDaemonDuringPause() {
+        reportStatus(active(.daemon))
+        rig.order(.pause(true))
+        reportEmptyGroupTwice()
+        let reports = rig.timeline.filter { if case .report = $0.action { true } else { false } }
         #expect(reports.last == .init(at: 250, action: .report(.activating(Term(7)))))
         #expect(!hasEnded)
-        story.ordered(.pause(false))
-        staysEmpty()
+        rig.order(.pause(false))
+        reportEmptyGroupTwice()
         #expect(hasEnded)
     }
 
     @Test("the guard inspects control groups at growing intervals without querying systemd")
-    mutating func controlGroupsAreInspectedWithoutAskingSystemd() {
+    mutating func inspectionSchedule() {
         var status = active(.other)
         status.needsInspection = true
-        story.happens(.unit(.replied([status])))
-        story.passes(to: 1_200)
-        let inspections = story.deeds.filter { $0.action == .unit(.inspectControlGroups) }
+        rig.handle(.unit(.replied([status])))
+        rig.advance(to: 1_200)
+        let inspections = rig.timeline.filter { $0.action == .unit(.inspectControlGroups) }
         #expect(inspections.map(\.at) == [20, 60, 140, 300, 620, 1_120])
-        #expect(story.time(of: .unit(.sendRequest(.queryStatus))) == nil)
+        #expect(rig.time(of: .unit(.sendRequest(.queryStatus))) == nil)
     }
 
     @Test("consecutive crashes of a unit end the service, and each crash is counted only once")
-    mutating func crashesInARowEndTheServiceAndEachIsCountedOnce() {
+    mutating func consecutiveCrashes() {
         // `lastRun` is the number of the run that ends the service, or 0 if the service survives
         // all five runs.
         let cases: [(run: UInt64, delay: UInt64, crashes: Bool, lastRun: Int, reported: Int)] = [
@@ -156,12 +156,12 @@ import Testing
                 var status = UnitStatus("app.service", .active)
                 status.restarts = UInt32(runs)
                 status.restartDelay = .milliseconds(delay)
-                answer(status)
+                reportStatus(status)
                 wait(run)
                 status.state = .awaitingRestart
                 status.failure = crashes ? "signal" : nil
-                answer(status)
-                answer(status)
+                reportStatus(status)
+                reportStatus(status)
                 wait(delay)
                 runs += 1
             }
@@ -171,12 +171,12 @@ import Testing
     }
 
     @Test("a crash is counted even if systemd has restarted the unit before it reports the status")
-    mutating func aCrashCountsEvenIfTheRestartIsOverBeforeSystemdAnswers() {
+    mutating func quickRestart() {
         var status = UnitStatus("app.service", .active)
         status.restartsOnlyAfterFailure = true
-        answer(status)
+        reportStatus(status)
         status.restarts = 1
-        answer(status)
+        reportStatus(status)
         #expect(reportedCrashes == 1)
         #expect(!hasEnded)
     }
@@ -190,31 +190,31 @@ import Testing
     @Test(
         "the last will is not sent until a unit that must not be killed has stopped",
         arguments: [true, false])
-    mutating func noWillIsSentBeforeASparedUnitHasStopped(stopsInTime: Bool) {
-        story.happens(.unit(.replied([spared(.active)])))
-        story.ordered(.lastWill(.example()))
-        story.happens(.daemonDied)
-        answer(spared(.changing, hasJob: true))
-        story.passes(to: 500)
-        #expect(story.sent == [])
+    mutating func lastWillWaitsForSparedUnit(stopsInTime: Bool) {
+        rig.handle(.unit(.replied([spared(.active)])))
+        rig.order(.lastWill(.example()))
+        rig.handle(.daemonDied)
+        reportStatus(spared(.changing, hasJob: true))
+        rig.advance(to: 500)
+        #expect(rig.sent == [])
         if stopsInTime {
-            story.happens(.unit(.replied([UnitStatus("app.service", .inactive)])))
-            story.happens(.unit(.killed(isEmpty: true)))
-            story.happens(.descendantsGone)
+            rig.handle(.unit(.replied([UnitStatus("app.service", .inactive)])))
+            rig.handle(.unit(.killed(isEmpty: true)))
+            rig.handle(.descendantsGone)
         }
-        story.passes(to: 1_000)
-        #expect(story.sent.contains { $0.hasSuffix("free to 2") } == stopsInTime)
-        #expect(story.sent.isEmpty != stopsInTime)
-        #expect(story.time(of: .exit) != nil)
+        rig.advance(to: 1_000)
+        #expect(rig.sent.contains { $0.hasSuffix("free to 2") } == stopsInTime)
+        #expect(rig.sent.isEmpty != stopsInTime)
+        #expect(rig.time(of: .exit) != nil)
     }
 
     @Test("the guard repeats the stop request if a unit that must not be killed is still active")
-    mutating func theStopOfASparedUnitIsRepeatedIfAStartHasCancelledIt() {
-        story.happens(.unit(.replied([spared(.active)])))
-        story.ordered(.stop(by: instant(100)))
-        story.happens(.unit(.replied([spared(.active)])))
-        story.passes(to: 300)
-        let stops = story.deeds.filter { $0.action == .unit(.sendRequest(.stop(resets: true))) }
+    mutating func cancelledStopOfSparedUnit() {
+        rig.handle(.unit(.replied([spared(.active)])))
+        rig.order(.stop(by: instant(100)))
+        rig.handle(.unit(.replied([spared(.active)])))
+        rig.advance(to: 300)
+        let stops = rig.timeline.filter { $0.action == .unit(.sendRequest(.stop(resets: true))) }
         #expect(stops.map(\.at) == [0, 250])
     }
 }

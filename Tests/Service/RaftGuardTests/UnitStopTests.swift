@@ -5,15 +5,15 @@ import Testing
 
 /// Tests of stop requests that systemd accepts, but would never finish.
 @Suite struct UnitStopTests {
-    private var story = GuardStory(GuardPlan(service: .units))
+    private var rig = GuardRig(GuardPlan(service: .units))
 
     init() {
-        story.ordered(.start(Term(7), leaseUntil: instant(900_000)))
-        story.happens(.unit(.replied([UnitStatus("app.service", .active)])))
+        rig.order(.start(Term(7), leaseUntil: instant(900_000)))
+        rig.handle(.unit(.replied([UnitStatus("app.service", .active)])))
     }
 
     private var requests: [UnitRequest] {
-        story.deeds.compactMap {
+        rig.timeline.compactMap {
             if case .unit(.sendRequest(let request)) = $0.action { request } else { nil }
         }
     }
@@ -28,13 +28,13 @@ import Testing
 
     /// Replies to the pending request with these statuses, and advances time until the next
     /// request.
-    private mutating func answer(_ units: UnitStatus...) {
-        story.happens(.unit(.replied(units)))
-        story.passes(to: story.now + 250)
+    private mutating func reply(_ units: UnitStatus...) {
+        rig.handle(.unit(.replied(units)))
+        rig.advance(to: rig.now + 250)
     }
 
     @Test("the guard repeats a stop request only if another systemd job has cancelled the stop")
-    mutating func aStopIsRepeatedOnlyIfAnotherJobHasCancelledIt() {
+    mutating func cancelledStop() {
         let cases: [(UnitStatus, isRepeated: Bool)] = [
             (UnitStatus("app.service", .active), true),
             (UnitStatus("app.service", .active, hasJob: true), true),
@@ -45,8 +45,8 @@ import Testing
         ]
         for (status, isRepeated) in cases {
             self = Self()
-            story.ordered(.stop(by: instant(90_000)))
-            answer(status)
+            rig.order(.stop(by: instant(90_000)))
+            reply(status)
             let expected: UnitRequest =
                 isRepeated ? .stop(resets: true) : .queryStopProgress(resets: true)
             #expect(requests == [.start, .stop(resets: true), expected], "\(status)")
@@ -56,11 +56,11 @@ import Testing
     @Test(
         "change notifications from systemd do not make the guard repeat its stop request more often"
     )
-    mutating func signalsDoNotSpeedUpTheRepeats() {
-        story.ordered(.stop(by: instant(90_000)))
+    mutating func retryRate() {
+        rig.order(.stop(by: instant(90_000)))
         for _ in 1...5 {
-            story.happens(.unit(.replied([UnitStatus("app.service", .active)])))
-            story.happens(.unit(.changed))
+            rig.handle(.unit(.replied([UnitStatus("app.service", .active)])))
+            rig.handle(.unit(.changed))
         }
         #expect(requests.count { $0 == .stop(resets: true) } == 2)
     }
@@ -68,25 +68,25 @@ import Testing
     @Test(
         "if a stop stays deadlocked, the guard bypasses systemd's ordering but stops its own units in order"
     )
-    mutating func onlyALastingDeadlockIsBrokenAndTheUnitsKeepTheirOwnOrder() {
+    mutating func lastingDeadlock() {
         var database = stopping("db.service", isDeadlocked: true)
         database.stopsAfter = ["app.service", "network.target"]
         let app = stopping(isDeadlocked: true)
-        story.ordered(.stop(by: instant(90_000)))
-        answer(database, app)
-        answer(stopping("db.service"), stopping())
-        answer(database, app)
+        rig.order(.stop(by: instant(90_000)))
+        reply(database, app)
+        reply(stopping("db.service"), stopping())
+        reply(database, app)
         #expect(requests.dropFirst(2).allSatisfy { $0 == .queryStopProgress(resets: true) })
-        answer(database, app)
+        reply(database, app)
         #expect(requests.last == .stopIgnoringOrder(["app.service"], resets: true))
-        for _ in 1...2 { answer(database, UnitStatus("app.service", .inactive)) }
+        for _ in 1...2 { reply(database, UnitStatus("app.service", .inactive)) }
         #expect(requests.last == .stopIgnoringOrder(["db.service"], resets: true))
     }
 
     @Test(
         "a waiting stop job counts as deadlocked if the only running stop jobs are those of raftd units"
     )
-    func aStopIsDeadlockedIfOnlyPeersAreStopping() {
+    func deadlockDetection() {
         let cases: [(running: [String], isDeadlocked: Bool)] = [
             (["own.service"], true), (["raftd@mail.service", "own.service"], true),
             (["own.service", "dependent.service"], false), (["dependent.service"], false),
@@ -105,11 +105,11 @@ import Testing
     @Test(
         "a queued stop job is reported as the service stopping only if the machine is shutting down"
     )
-    mutating func aStopIsReportedAsSoonAsTheShutdownOrdersIt() {
+    mutating func stopAtShutdown() {
         for isShuttingDown in [false, true] {
-            story.happens(.unit(.changed))
-            story.happens(.unit(.replied([stopping()], isShuttingDown: isShuttingDown)))
-            #expect((story.time(of: .report(.deactivating)) != nil) == isShuttingDown)
+            rig.handle(.unit(.changed))
+            rig.handle(.unit(.replied([stopping()], isShuttingDown: isShuttingDown)))
+            #expect((rig.time(of: .report(.deactivating)) != nil) == isShuttingDown)
         }
     }
 }

@@ -133,7 +133,7 @@ struct GatedUnitTests {
     @Test(
         "the reason why a unit would fail to start is reported, such as a masked unit or a missing program"
     )
-    func obstacles() throws {
+    func startBlockers() throws {
         let gone = "/opt/no-such-app/server"
         let cases: [(Settings, String)] = [
             (["LoadState": .text("masked")], "app.service is masked"),

@@ -21,7 +21,7 @@ import Testing
     @Test(
         "a floating address prints as the text from which it was parsed",
         arguments: ["10.0.1.99", "10.0.1.99/24", "10.0.1.99%eth0", "fd00::9/64%bond0.7"])
-    func anAddressIsWrittenAsItIsRead(text: String) {
+    func addressRoundTrip(text: String) {
         #expect(FloatingAddress(text)?.description == text)
     }
 
@@ -37,12 +37,12 @@ import Testing
             "--check-command true --check-on all --unit a",
             "--check-command true --check-on all -- sleep",
         ])
-    func aMistakeIsAUsageError(words commandLine: String) {
+    func invalidFlags(words commandLine: String) {
         #expect(throws: UsageError.self) { try options(commandLine) }
     }
 
     @Test("only the leader runs the health check unless --check-on all is given")
-    func onlyTheLeaderRunsTheCheckByDefault() throws {
+    func checkScope() throws {
         #expect(try options("--check-command true")?.checkScope == .leader)
         #expect(try options("--check-command true --check-on all")?.checkScope == .all)
     }
@@ -50,27 +50,27 @@ import Testing
     @Test(
         "--unit adds the .service suffix, drops duplicates, and makes resign the default exit policy"
     )
-    func aUnitGetsItsSuffixAndResignsByDefault() throws {
+    func unitDefaults() throws {
         let service = try options("--unit php8.2-fpm --unit a@b.service --unit php8.2-fpm.service")
         #expect(service?.units.map(\.description) == ["php8.2-fpm.service", "a@b.service"])
         #expect(service?.exitPolicy == .resign)
     }
 
     @Test("special characters in cluster and unit names are escaped in the path of the gate file")
-    func theNamesInAGateMeanNothingToSystemd() throws {
+    func gatePathEscaping() throws {
         let gate = UnitGate(try #require(UnitName(#"a@x\x2d"#)), cluster: "../%i $b")
         #expect(gate.path == "/run/raft/..+2f+25i+20+24b/a+40x+5cx2d.service.gate")
     }
 
     @Test(
         "a combining Unicode character cannot hide a special character from quoting or validation")
-    func anAccentOrAPrefixHidesNoSpecialByte() {
+    func combiningCharacters() {
         #expect("a\"\u{301}\u{600}$".quotedForEnvironmentFile == "\"a\\\"\u{301}\u{600}\\$\"")
         #expect(UnitName("a\u{600}") == nil)
     }
 
     @Test("the control group path of a unit includes all of its parent slices")
-    func theGroupOfAUnitLiesInAllItsSlices() throws {
+    func controlGroupPath() throws {
         let group = InstalledUnit.controlGroupPath(
             of: try #require(UnitName("cpu")), in: "system-db.slice")
         #expect(group == "/system.slice/system-db.slice/_cpu.service")
@@ -79,7 +79,7 @@ import Testing
     @Test(
         "only an announcement from another machine counts as evidence that the address is in use",
         arguments: ["10.0.1.99", "fd00::99"])
-    func onlyTheClaimOfAnotherMachineCountsAsAHolder(host: String) throws {
+    func otherHolder(host: String) throws {
         let address = try #require(SocketAddress(host: host, port: 0))
         let own = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 1])
         let other = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 2])
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test("a D-Bus message is decoded only when all of its bytes have arrived")
-    func aMessageOfTheBusIsReadOnlyWhenItIsComplete() throws {
+    func partialBusMessage() throws {
         let names = try ["a", "nginx"].map { try #require(UnitName($0)) }
         let bytes = BusCall.listUnits(names).bytes(serial: 1)
         for count in 0..<bytes.count {

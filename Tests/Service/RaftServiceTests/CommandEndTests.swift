@@ -165,7 +165,7 @@ struct CommandEndTests {
         "a repeated failure to start the service is logged once, and the state report shows the reason"
     )
     func cannotStart() {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         rig.isWillingToLead = false
         rig.lead()
         for _ in 1...3 {
@@ -185,7 +185,7 @@ struct CommandEndTests {
         "the log and the state report name the missing interpreter of a script that cannot be started"
     )
     func missingInterpreter() {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         rig.lead()
         let reason = "its interpreter /usr/bin/python is missing"
         rig.take(.guardReport(.cannotStart(Term(5), errno: 2, because: reason)))
@@ -242,7 +242,7 @@ struct CommandEndTests {
         }
         rig.heartbeat(from: 2, term: 6)
         rig.take(.refused(by: Rig.endpoint(2)))
-        rig.run(for: .seconds(3)) { $0.oblige() }
+        rig.run(for: .seconds(3)) { $0.replyAsPeers() }
         #expect(rig.server.node.isLeader)
     }
 

@@ -12,7 +12,7 @@ struct CommandTests {
         "the service starts when the leader gains its lease, and each lease renewal extends its deadline"
     )
     func start() throws {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         rig.lead()
         guard case .start(Term(5), let until)? = rig.orders.first else {
             Issue.record("\(rig.orders)")
@@ -99,14 +99,14 @@ struct CommandTests {
     @Test(
         "the server's deadline stays at the end of the restart backoff until a tick restarts the service"
     )
-    func endOfPause() {
+    func endOfBackoff() {
         var rig = Rig.running()
         rig.take(.commandEnded(1, .itself))
         let end = rig.now + .milliseconds(100)
         while rig.server.deadline < end {
             rig.now = rig.server.deadline
             rig.take(.tick)
-            rig.oblige()
+            rig.replyAsPeers()
         }
         rig.now = end
         #expect(rig.server.deadline == end)
@@ -118,11 +118,11 @@ struct CommandTests {
 
     @Test("the leader does not order the service to start until the guard process is ready")
     func unguarded() {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         while rig.server.node.lease(at: rig.now) == nil {
             rig.now = max(rig.server.deadline, rig.now + .microseconds(1))
             rig.take(.tick)
-            rig.oblige()
+            rig.replyAsPeers()
         }
         #expect(rig.orders.isEmpty)
         rig.take(.guardReport(.ready))
@@ -164,7 +164,7 @@ struct CommandTests {
         "the history of leader changes records when the service first started in the peer's own term"
     )
     func firstStart() {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         rig.lead()
         rig.leadOn(for: .milliseconds(20))
         rig.take(.guardReport(.started(Term(5), process: 812)))
@@ -187,7 +187,7 @@ struct CommandTests {
         "a follower reports at startup, in its log and its state, that the service's program is missing"
     )
     func missing() {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         rig.take(.prepared(commandProblem: "no such file", cleanupProblem: nil))
         #expect(
             rig.messages(of: "commandMissing")
@@ -196,8 +196,8 @@ struct CommandTests {
     }
 
     @Test("a follower reports that it is unfit to lead for as long as its unit cannot be started")
-    func obstacleOnFollower() {
-        var rig = Rig.commanding()
+    func startBlockerOnFollower() {
+        var rig = Rig.withService()
         rig.take(.inspected(ServiceInspection(startBlocker: "app.service is masked")))
         #expect(rig.state()?.command?.state == .cannotStart)
         #expect(rig.state()?.command?.reason == "app.service is masked")
@@ -211,8 +211,8 @@ struct CommandTests {
     }
 
     @Test("a running service is not affected when its program is removed from the disk")
-    func obstacleOnLeader() {
-        var rig = Rig.commanding()
+    func startBlockerOnLeader() {
+        var rig = Rig.withService()
         rig.lead()
         rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
         rig.take(.inspected(ServiceInspection(startBlocker: "./svc does not exist")))
@@ -236,7 +236,7 @@ struct CommandTests {
 
     @Test("the log reports a cleanup that failed while raftd was starting")
     func cleanupBeforeTheStart() {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
         #expect(rig.messages(of: "cleanupFailed") == ["the clean-up exited with status 3"])
     }

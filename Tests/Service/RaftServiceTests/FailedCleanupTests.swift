@@ -9,9 +9,9 @@ import Testing
 @Suite("Retrying a cleanup that has failed")
 struct FailedCleanupTests {
     private let failure = ServiceInput.guardReport(.cleanupFailed(.tookTooLong))
-    private let failed = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: false))
-    private let succeeded = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: true))
-    private let repetition = GuardOrder.cleanUp(after: Term(5))
+    private let retryFailed = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: false))
+    private let retrySucceeded = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: true))
+    private let retryOrder = GuardOrder.cleanUp(after: Term(5))
 
     /// Returns a former leader whose cleanup has just been killed at the end of its lease.
     private func deposed() -> Rig {
@@ -25,7 +25,7 @@ struct FailedCleanupTests {
     private func crashed() -> Rig {
         var rig = Rig.running(hasCleanup: true)
         rig.take([failure, .commandEnded(1, .itself)])
-        #expect(rig.orders.last == repetition)
+        #expect(rig.orders.last == retryOrder)
         return rig
     }
 
@@ -50,14 +50,14 @@ struct FailedCleanupTests {
         var rig = deposed()
         for backoff: Int64 in [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000] {
             #expect(awaitOrder(&rig) == backoff)
-            #expect(rig.orders.last == repetition)
-            rig.take([failure, failed])
+            #expect(rig.orders.last == retryOrder)
+            rig.take([failure, retryFailed])
         }
         #expect(rig.state()?.command?.cleanupFailure == "took too long")
         #expect(rig.metric("raft_cleanup_failed") == "1")
         #expect(rig.messages(of: "cleanupFailed") == ["the clean-up took too long"])
         _ = awaitOrder(&rig)
-        rig.take(succeeded)
+        rig.take(retrySucceeded)
         #expect(rig.state()?.command?.cleanupFailure == nil)
         #expect(rig.metric("raft_cleanup_failed") == "0")
         #expect(rig.messages(of: "cleanupSucceeded").count == 1)
@@ -68,7 +68,7 @@ struct FailedCleanupTests {
         "a cleanup that failed at startup is retried with term 0 as soon as the guard process is ready"
     )
     func atStart() {
-        var rig = Rig.commanding(hasCleanup: true)
+        var rig = Rig.withService(hasCleanup: true)
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
         rig.run(for: .seconds(1))
         #expect(rig.orders == [])
@@ -83,12 +83,12 @@ struct FailedCleanupTests {
     func beforeCommand() {
         var rig = crashed()
         rig.leadOn(for: .seconds(2))
-        #expect(rig.orders.last == repetition)
-        rig.take([failure, failed])
+        #expect(rig.orders.last == retryOrder)
+        rig.take([failure, retryFailed])
         #expect(rig.state()?.command?.state == .starting)
         rig.take(.guardReport(.started(Term(5), process: 900)))
         rig.leadOn(for: .seconds(11))
-        #expect(rig.orders.count { $0 == repetition } == 1)
+        #expect(rig.orders.count { $0 == retryOrder } == 1)
         #expect(rig.state()?.command?.cleanupFailure == nil)
     }
 
@@ -96,11 +96,11 @@ struct FailedCleanupTests {
     func cannotStart() {
         var rig = crashed()
         rig.leadOn(for: .seconds(1))
-        rig.take([failure, failed])
+        rig.take([failure, retryFailed])
         rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
         rig.heartbeat(from: 2, term: 6)
         #expect(awaitOrder(&rig) == 200)
-        #expect(rig.orders.last == repetition)
+        #expect(rig.orders.last == retryOrder)
     }
 
     @Test(
@@ -112,7 +112,7 @@ struct FailedCleanupTests {
         rig.take(.guardGone)
         #expect(awaitOrder(&rig) == nil)
         rig.take(.guardReport(.ready))
-        #expect(rig.orders.suffix(2) == [repetition, repetition])
+        #expect(rig.orders.suffix(2) == [retryOrder, retryOrder])
     }
 
     @Test("a leader hands over if a cleanup retry hangs and cannot be killed")
@@ -122,7 +122,7 @@ struct FailedCleanupTests {
         #expect(rig.messages(of: "transferStarted") == [])
         rig.leadOn(for: .milliseconds(1))
         #expect(rig.messages(of: "transferStarted").count == 1)
-        #expect(rig.orders.last == repetition)
+        #expect(rig.orders.last == retryOrder)
     }
 
     @Test(
@@ -132,11 +132,11 @@ struct FailedCleanupTests {
         var rig = Rig.running(hasCleanup: true)
         rig.take(.signal(.terminate))
         rig.take([failure, .commandEnded()])
-        #expect(rig.orders.last == repetition)
+        #expect(rig.orders.last == retryOrder)
         #expect(rig.messages(of: "transferStarted").count == 1)
         rig.heartbeat(from: 2, term: 6)
         #expect(rig.actions.exitStatus == nil)
-        rig.take(isHurried ? .signal(.terminate) : failed)
+        rig.take(isHurried ? .signal(.terminate) : retryFailed)
         #expect(rig.actions.exitStatus == 0)
     }
 }

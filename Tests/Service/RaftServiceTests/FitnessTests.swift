@@ -10,7 +10,7 @@ import Testing
 struct FitnessTests {
     /// Returns a peer that manages only a floating address, and runs the health check even as a
     /// follower.
-    private func checking(_ peers: [ClusterFile.Peer] = Rig.peers(1, 1, 1)) -> Rig {
+    private func peerWithMachineCheck(_ peers: [ClusterFile.Peer] = Rig.peers(1, 1, 1)) -> Rig {
         let plan = GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true)
         var command = CommandSettings(name: "10.0.1.99", exitPolicy: .restart, plan: plan)
         command.checkScope = .all
@@ -20,8 +20,8 @@ struct FitnessTests {
     }
 
     /// Returns a leader that holds the floating address, and whose followers report this fitness.
-    private func holder(beside fitness: [UInt64: Fitness]) -> Rig {
-        var rig = checking()
+    private func addressHolder(followers fitness: [UInt64: Fitness]) -> Rig {
+        var rig = peerWithMachineCheck()
         rig.fitness = fitness
         rig.take(.guardReport(.checked(.passing)))
         rig.lead()
@@ -34,16 +34,16 @@ struct FitnessTests {
     }
 
     /// Returns the peers to which the last step sent a TimeoutNow.
-    private func ordered(by rig: Rig) -> [UInt64] {
+    private func timeoutNowTargets(of rig: Rig) -> [UInt64] {
         rig.sent.filter { if case .timeoutNow = $0.message { true } else { false } }.map(\.to)
     }
 
     @Test(
         "with --check-on all, every peer except a witness orders each new guard process to run the health check"
     )
-    func everyPeerExceptAWitnessChecksItsMachineAndTellsEachNewGuard() {
-        #expect(checking(Rig.peers(0, 1, 1)).orders == [])
-        var rig = checking()
+    func machineCheckOrder() {
+        #expect(peerWithMachineCheck(Rig.peers(0, 1, 1)).orders == [])
+        var rig = peerWithMachineCheck()
         rig.take([.guardGone, .guardReport(.ready)])
         #expect(rig.orders == [.checkMachine(true), .checkMachine(true)])
     }
@@ -51,8 +51,8 @@ struct FitnessTests {
     @Test(
         "a follower is reported as failing from its first failed health check until the check passes"
     )
-    func aSpareIsFailingFromItsFirstFailureUntilItsCheckPasses() {
-        var rig = checking()
+    func failingFollower() {
+        var rig = peerWithMachineCheck()
         for count in UInt32(1)...9 {
             rig.take(failure(count))
             #expect(rig.state()?.command?.failing == .check)
@@ -65,21 +65,21 @@ struct FitnessTests {
     @Test(
         "after three failed health checks, the leader releases the address and hands over to a healthy follower"
     )
-    func theHolderReleasesTheAddressAfterThreeFailuresAndSkipsADeadSpare() {
-        var rig = holder(beside: [2: .unable(.check), 3: Fitness(.ready)])
+    func handOverAfterThreeFailures() {
+        var rig = addressHolder(followers: [2: .unable(.check), 3: Fitness(.ready)])
         rig.take([failure(1), failure(2)])
         #expect(rig.state()?.command?.state == .failingCheck)
         rig.take(failure(3))
-        #expect(ordered(by: rig) == [])
+        #expect(timeoutNowTargets(of: rig) == [])
         rig.take(.commandEnded())
-        #expect(ordered(by: rig) == [3])
+        #expect(timeoutNowTargets(of: rig) == [3])
     }
 
     @Test(
         "a leader whose health check fails keeps the floating address until a follower's check passes"
     )
-    func theHolderKeepsTheAddressUntilAnotherCheckPasses() {
-        var rig = holder(beside: [2: .unable(.check), 3: Fitness(.warming)])
+    func noHealthyFollower() {
+        var rig = addressHolder(followers: [2: .unable(.check), 3: Fitness(.warming)])
         rig.take(failure(3))
         rig.leadOn(for: .seconds(2))
         #expect(rig.state()?.command?.state == .failingCheck)
@@ -91,8 +91,8 @@ struct FitnessTests {
     @Test(
         "a leader refuses to transfer leadership to a peer whose health check fails",
         arguments: [nil, NodeID(2)])
-    func aTransferDoesNotGoToAPeerWhoseCheckFails(target: NodeID?) {
-        var rig = holder(beside: [2: .unable(.check), 3: .unable(.check)])
+    func transferToFailingPeer(target: NodeID?) {
+        var rig = addressHolder(followers: [2: .unable(.check), 3: .unable(.check)])
         #expect(
             rig.ask(.transfer(to: target))
                 == .transfer(
@@ -104,37 +104,37 @@ struct FitnessTests {
     @Test(
         "a leader that lacks the service's program hands over only if a follower has the program",
         arguments: [true, false])
-    func aLeaderWithoutTheProgramHandsOverOnlyIfAnotherPeerHasIt(hasIt: Bool) {
-        var rig = Rig.commanding(.restart)
+    func missingProgram(hasIt: Bool) {
+        var rig = Rig.withService(.restart)
         let lacking = Fitness(failure: .init(.start))
         rig.fitness = [2: lacking, 3: hasIt ? Fitness() : lacking]
         rig.lead()
         rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
-        #expect(ordered(by: rig) == (hasIt ? [3] : []))
+        #expect(timeoutNowTargets(of: rig) == (hasIt ? [3] : []))
     }
 
     @Test(
         "a new leader that resigns waits to hear from its other follower instead of choosing a failing one"
     )
-    func aNewLeaderHearsItsOtherFollowerBeforeItResignsToAFailingOne() {
-        var rig = Rig.commanding(.resign)
+    func resignSoonAfterElection() {
+        var rig = Rig.withService(.resign)
         rig.fitness[2] = Fitness(failure: .init(.run, in: Term(4)))
         rig.prepareWork()
         rig.heartbeat(from: 2, term: 4)
         rig.hear(.timeoutNow(TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)), from: 2)
-        rig.oblige([2])
+        rig.replyAsPeers([2])
         rig.leadOn(for: .milliseconds(120), [2])
         rig.take(.commandEnded(1, .itself))
-        var successors = ordered(by: rig)
+        var successors = timeoutNowTargets(of: rig)
         rig.run(for: .milliseconds(120)) { rig in
-            rig.oblige()
-            successors += ordered(by: rig)
+            rig.replyAsPeers()
+            successors += timeoutNowTargets(of: rig)
         }
         #expect(successors.first == 3)
     }
 
     @Test("a peer reports a crash of its service until the restarted service has run for 5 s")
-    func aPeerIsFailingUntilItsServiceWorks() {
+    func failureClearsAfterFiveSeconds() {
         var rig = Rig.running()
         rig.take(.commandEnded(1, .itself))
         rig.leadOn(for: .milliseconds(300))
@@ -147,8 +147,9 @@ struct FitnessTests {
 
     /// Returns a leader whose service has a health check, and whose follower 3 reports this
     /// fitness.
-    private func checkedLeader(priorityOfPeer3: Int = 1, beside fitness: Fitness = Fitness()) -> Rig
-    {
+    private func checkedLeader(
+        priorityOfPeer3: Int = 1, fitnessOfPeer3 fitness: Fitness = Fitness()
+    ) -> Rig {
         let plan = GuardPlan(check: HealthCheckPlan())
         var rig = Rig(
             Rig.settings(peers: Rig.peers(1, 1, priorityOfPeer3)),
@@ -166,17 +167,18 @@ struct FitnessTests {
             (.init(.start, in: Term(4)), 0, false), (.init(.start), 1, false),
             (.init(.network), 1, false),
         ])
-    func aRunKeepsItsGracePeriodBesideAFailingPeer(
+    func gracePeriodWithFailingFollower(
         failure: Fitness.Failure, priority: Int, isKept: Bool
     ) {
-        let rig = checkedLeader(priorityOfPeer3: priority, beside: Fitness(failure: failure))
+        let rig = checkedLeader(
+            priorityOfPeer3: priority, fitnessOfPeer3: Fitness(failure: failure))
         #expect(rig.orders.contains(.keepGrace(true)) == isKept)
     }
 
     @Test(
         "after a failed run, the next run keeps its whole grace period, but a failing health check is still shown"
     )
-    func aRunKeepsItsGracePeriodAfterAFailureOnItsOwnMachineAndIsNotGreenWhileItFails() {
+    func gracePeriodAfterOwnFailure() {
         var rig = checkedLeader()
         #expect(!rig.orders.contains(.keepGrace(true)))
         rig.take(.commandEnded(143, .check))
@@ -194,13 +196,13 @@ struct FitnessTests {
     @Test(
         "with --on-exit exit, a leader that takes over by a transfer keeps the health check's whole grace period",
         arguments: [ExitPolicy.exit, .resign])
-    func aRunKeepsItsGracePeriodAfterAHandOverIfAFailingPeerWouldHaveExited(policy: ExitPolicy) {
+    func gracePeriodAfterHandOver(policy: ExitPolicy) {
         let plan = GuardPlan(check: HealthCheckPlan())
         var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
         rig.prepareWork()
         rig.heartbeat(from: 2, term: 4)
         rig.hear(.timeoutNow(TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)), from: 2)
-        rig.oblige([3])
+        rig.replyAsPeers([3])
         #expect(rig.server.node.isLeader)
         #expect(rig.orders.contains(.keepGrace(true)) == (policy == .exit))
     }
@@ -211,7 +213,7 @@ struct FitnessTests {
         var rig = Rig()
         rig.isWillingToLead = false
         rig.lead()
-        _ = rig.steer()
+        _ = rig.sendControlRequest()
         rig.run(for: .seconds(2))
         return rig
     }
@@ -219,7 +221,7 @@ struct FitnessTests {
     @Test(
         "a drained leader that found no successor leads again each time that it regains its majority"
     )
-    func aPeerWhoseDrainHasFailedServesAgainAfterEachCut() {
+    func drainWithoutSuccessor() {
         var rig = cutOff()
         for _ in 1...2 {
             #expect(!rig.server.node.isLeader)
@@ -232,9 +234,13 @@ struct FitnessTests {
     @Test(
         "a drained peer does not lead again if the drain is repeated or if another peer may have led",
         arguments: [true, false])
-    func aDrainIsFinalIfItIsRepeatedOrAnotherPeerMayHaveLed(isRepeated: Bool) {
+    func finalDrain(isRepeated: Bool) {
         var rig = cutOff()
-        if isRepeated { _ = rig.steer() } else { rig.hear(.probe(Probe(term: Term(6))), from: 2) }
+        if isRepeated {
+            _ = rig.sendControlRequest()
+        } else {
+            rig.hear(.probe(Probe(term: Term(6))), from: 2)
+        }
         rig.leadOn(for: .seconds(2))
         #expect(!rig.server.node.isLeader)
     }

@@ -111,7 +111,7 @@ struct GuardReportTests {
 
     @Test("the log says that the service was not started if its lease was about to end")
     func tooLate() {
-        var rig = Rig.commanding()
+        var rig = Rig.withService()
         rig.lead()
         rig.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: .lease))))
         #expect(

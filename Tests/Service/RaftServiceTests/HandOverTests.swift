@@ -47,7 +47,7 @@ struct HandOverTests {
         "a drained leader stops its service, and sends TimeoutNow only after the service has ended")
     func drainedLeader() {
         var rig = leader()
-        #expect(rig.steer()?.isAccepted == true)
+        #expect(rig.sendControlRequest()?.isAccepted == true)
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(10)))
         #expect(rig.messages(of: "givesWay") == ["hands over to peer 2: this peer is drained"])
         #expect(!rig.sent.contains { isTimeoutNow($0.message) })
@@ -61,7 +61,7 @@ struct HandOverTests {
     )
     func lastWrite() {
         var rig = leader()
-        _ = rig.steer()
+        _ = rig.sendControlRequest()
         rig.take(.event(.proposed(command: [0])))
         rig.run(for: .milliseconds(20))
         rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .ordered))))
@@ -73,7 +73,7 @@ struct HandOverTests {
     )
     func directedWhileGivingWay() {
         var rig = leader()
-        _ = rig.steer()
+        _ = rig.sendControlRequest()
         for (peer, isAccepted) in [(UInt64(2), true), (3, false)] {
             guard case .transfer(let report)? = rig.ask(.transfer(to: NodeID(peer))) else {
                 Issue.record("no answer")
@@ -88,8 +88,8 @@ struct HandOverTests {
     )
     func undrainedLeader() {
         var rig = leader()
-        _ = rig.steer()
-        _ = rig.steer(.undrain)
+        _ = rig.sendControlRequest()
+        _ = rig.sendControlRequest(.undrain)
         rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .ordered))))
         #expect(!rig.sent.contains { isTimeoutNow($0.message) })
         rig.leadOn(for: .milliseconds(200))
@@ -119,7 +119,7 @@ struct HandOverTests {
         var rig = leader()
         rig.isWillingToLead = false
         rig.leadOn(for: .milliseconds(300))
-        #expect(rig.steer()?.isAccepted == true)
+        #expect(rig.sendControlRequest()?.isAccepted == true)
         rig.leadOn(for: .seconds(2))
         #expect(rig.server.node.isLeader)
         #expect(!rig.orders.contains { if case .stop = $0 { true } else { false } })

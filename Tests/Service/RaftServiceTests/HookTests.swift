@@ -9,7 +9,7 @@ struct HookTests {
     private func rig() -> Rig { Rig(hasHook: true) }
 
     @Test("the hook receives the leader, its address, the term and the reason")
-    func told() {
+    func environment() {
         var rig = rig()
         rig.heartbeat(from: 2)
         #expect(
@@ -80,7 +80,7 @@ struct HookTests {
     }
 
     @Test("a follower that was frozen for a minute does not report a lost leader to its hook")
-    func paused() {
+    func frozen() {
         var rig = rig()
         rig.heartbeat(from: 2)
         rig.take(.hookEnded)

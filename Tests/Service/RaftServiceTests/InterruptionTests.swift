@@ -33,7 +33,7 @@ struct InterruptionTests {
     @Test(
         "a freeze that costs the leadership counts as an interruption, however the service ends",
         arguments: [CommandEnd.Reason.lease, .ordered, .itself], [1, 10])
-    func paused(reason: CommandEnd.Reason, seconds: Int) {
+    func frozen(reason: CommandEnd.Reason, seconds: Int) {
         var rig = Rig.running()
         rig.pass(.seconds(seconds))
         rig.heartbeat(from: 2, term: 6)
@@ -59,7 +59,7 @@ struct InterruptionTests {
     @Test("neither a crash nor a start that was ordered too late counts as a lease interruption")
     func others() {
         var crashed = Rig.running()
-        var late = Rig.commanding()
+        var late = Rig.withService()
         crashed.take(.guardReport(.ended(Term(5), CommandEnd(.signal(9), because: .itself))))
         late.lead()
         late.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: .lease))))

@@ -50,7 +50,7 @@ import Testing
         if let leader {
             let order = TimeoutNow(term: term, leader: NodeID(leader), lease: .zero)
             rig.hear(.timeoutNow(order), from: leader)
-            rig.oblige()
+            rig.replyAsPeers()
         }
         rig.lead()
         rig.leadOn(for: .milliseconds(400))
@@ -63,7 +63,7 @@ import Testing
         arguments: [
             (Fitness(), true), (Fitness(.ready), true), (Fitness(.warming), false), (failed, false),
         ])
-    mutating func aHandOverWithoutAFailureEndsTheSeries(other: Fitness, isForgotten: Bool) {
+    mutating func handOverFromHealthyPeer(other: Fitness, isForgotten: Bool) {
         rig.fitness[2] = other
         follow(2, seconds: 3)
         takeOver(from: 2)
@@ -76,7 +76,7 @@ import Testing
     }
 
     @Test("a peer forgets its earlier crashes when a healthy leader hands over to a third peer")
-    mutating func aHandOverBetweenTwoOtherPeersEndsTheSeriesToo() {
+    mutating func handOverBetweenOtherPeers() {
         rig.fitness[3] = Self.failed
         follow(2, seconds: 3)
         follow(3, seconds: 3)
@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test("a peer forgets its earlier crashes a minute after the last crash", arguments: [50, 61])
-    mutating func aSeriesEndsWhenItIsAMinuteOld(seconds: Int) {
+    mutating func crashesExpire(seconds: Int) {
         follow(2, seconds: seconds)
         takeOver(from: nil)
         #expect(rig.state()?.command?.failures == (seconds < 60 ? 2 : nil))
@@ -96,7 +96,7 @@ import Testing
     @Test(
         "a peer keeps its crash count and backoff beyond a minute if the service fails on every peer"
     )
-    mutating func aServiceThatCrashesEverywhereKeepsItsSeriesAndBackoffInALongRound() {
+    mutating func crashesEverywhere() {
         rig.fitness = [2: Self.failed, 3: Self.failed]
         for leader: UInt64 in [2, 3, 2, 3, 2, 3, 2] { follow(leader, seconds: 10) }
         takeOver(from: 2)
@@ -109,7 +109,7 @@ import Testing
     @Test(
         "the delay before a peer may preempt the leader keeps growing after its crashes are forgotten"
     )
-    mutating func forgettingASeriesKeepsTheDelayBeforeAPreemption() {
+    mutating func preemptionDelayIsKept() {
         follow(2, seconds: 61)
         takeOver(from: 2)
         rig.take(.guardReport(.cannotStart(term, errno: 2)))

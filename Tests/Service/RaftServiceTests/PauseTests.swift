@@ -18,17 +18,17 @@ import Testing
         var rig = peer { $0.isPreempting = isPreempting }
         rig.lead()
         rig.take(.guardReport(.started(Term(5), process: 812)))
-        #expect(rig.steer(.pause(true))?.isAccepted == true)
+        #expect(rig.sendControlRequest(.pause(true))?.isAccepted == true)
         return rig
     }
 
     @Test(
         "a pause or resume is saved and sent to the guard process once, even if the request is repeated"
     )
-    func aPauseIsSavedAndToldToTheGuardOnce() {
+    func savedAndSentOnce() {
         var rig = paused()
         for isPaused in [true, false, false] {
-            #expect(rig.steer(.pause(isPaused))?.isAccepted == true)
+            #expect(rig.sendControlRequest(.pause(isPaused))?.isAccepted == true)
         }
         #expect(rig.saved.compactMap(\.isPaused) == [true, false])
         #expect(rig.orders.suffix(2) == [.pause(true), .pause(false)])
@@ -37,18 +37,18 @@ import Testing
     @Test(
         "a paused peer that becomes a follower ends the pause, and refuses requests to pause or resume"
     )
-    func aPauseEndsWhenAnotherPeerLeadsAndAFollowerRefusesBothRequests() {
+    func follower() {
         var rig = peer { $0.isPaused = true }
         #expect(rig.state()?.isPaused == true)
         rig.heartbeat(from: 2)
         #expect(rig.saved.compactMap(\.isPaused) == [false])
         for isPaused in [true, false] {
-            #expect(rig.steer(.pause(isPaused))?.reason == "it does not lead")
+            #expect(rig.sendControlRequest(.pause(isPaused))?.reason == "it does not lead")
         }
     }
 
     @Test("a paused leader sends the pause order to each new guard process before the start order")
-    func everyNewGuardHearsOfThePauseBeforeItsFirstStart() {
+    func newGuard() {
         var rig = peer { $0.isPaused = true }
         rig.lead()
         #expect(rig.state()?.command?.state == .idle)
@@ -61,31 +61,31 @@ import Testing
     @Test(
         "a paused leader does not resign when it learns that the service exited just before the pause"
     )
-    func anExitJustBeforeThePauseMovesNothing() {
+    func exitBeforePause() {
         var rig = paused()
         rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(1), because: .itself))))
         #expect(rig.server.node.lease(at: rig.now) != nil)
     }
 
     @Test("a paused leader does not yield to a higher-priority peer until the pause ends")
-    func aPausedLeaderIsNotPreempted() {
+    func noPreemption() {
         var rig = paused(isPreempting: true)
         rig.leadOn(for: .seconds(32))
         #expect(rig.server.peer.wantsWork)
-        _ = rig.steer(.pause(false))
+        _ = rig.sendControlRequest(.pause(false))
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
     }
 
     @Test(
         "a leader that is drained while paused keeps renewing its lease while the unit takes its time to stop"
     )
-    func aDrainDuringAPauseGivesTheUnitItsOwnTimeUnderARenewedLease() {
+    func drainDuringPause() {
         var rig = paused()
-        _ = rig.steer()
+        _ = rig.sendControlRequest()
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
         rig.leadOn(for: .seconds(15))
         #expect(rig.server.peer.workState == .running)
         #expect(rig.server.serviceLeaseEnd > rig.now)
-        #expect(rig.steer(.pause(true))?.reason == "it is stopping or handing over")
+        #expect(rig.sendControlRequest(.pause(true))?.reason == "it is stopping or handing over")
     }
 }

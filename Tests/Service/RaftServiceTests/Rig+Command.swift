@@ -6,7 +6,7 @@ import RaftGuard
 
 extension Rig {
     /// Returns a peer that is configured to run the service `./svc`.
-    static func commanding(
+    static func withService(
         _ policy: CommandSettings.ExitPolicy = .restart, grace: Duration = .seconds(2),
         hasCleanup: Bool = false
     ) -> Rig {
@@ -18,7 +18,7 @@ extension Rig {
     static func running(
         _ policy: CommandSettings.ExitPolicy = .restart, hasCleanup: Bool = false
     ) -> Rig {
-        var rig = Rig.commanding(policy, hasCleanup: hasCleanup)
+        var rig = Rig.withService(policy, hasCleanup: hasCleanup)
         rig.lead()
         rig.take(.guardReport(.started(Term(5), process: 812)))
         return rig

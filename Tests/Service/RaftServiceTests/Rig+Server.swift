@@ -60,7 +60,7 @@ extension Rig {
 
 extension KeyedRig {
     /// Returns the versions of the last will's message to a peer, best first.
-    func message(to id: UInt64) -> [[UInt8]] {
+    func lastWillVersions(to id: UInt64) -> [[UInt8]] {
         let address = Array("\(Rig.endpoint(id))".utf8)
         let message = rig.wills.last?.messages.first { $0.address == address }
         return message?.versions.map(\.bytes) ?? []

@@ -32,7 +32,7 @@ struct ServiceGapTests {
     }
 
     @Test("a leader that was frozen records the outage as beginning when its lease ended")
-    func paused() throws {
+    func frozen() throws {
         var rig = Rig.running()
         rig.now = rig.now + .seconds(5)
         rig.take(.commandEnded(1, .lease))

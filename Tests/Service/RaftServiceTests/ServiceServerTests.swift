@@ -51,7 +51,7 @@ struct ServiceServerTests {
         let withoutTimer = try shortened(report)
         #expect(!report.isShortened)
         #expect(withoutTimer.electionTimer == nil)
-        #expect(withoutTimer.configuration == Rig.settings().introduction(of: 1))
+        #expect(withoutTimer.configuration == Rig.settings().advertisedConfiguration(of: 1))
         let withoutHeader = try shortened(withoutTimer)
         #expect(withoutHeader.configuration == Rig.settings().digest)
         #expect(withoutHeader.command?.state == .idle)

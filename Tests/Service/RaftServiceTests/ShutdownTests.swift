@@ -316,7 +316,7 @@ struct ShutdownTests {
         let bytes = try Rig.codec.encode(
             .peer(
                 from: NodeID(3), to: NodeID(1), sequence: 1, .requestVote(vote),
-                configuration: rig.introduction(of: 3)))
+                configuration: rig.advertisedConfiguration(of: 3)))
         let output = rig.server.handle(
             [.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(3))))], at: rig.now,
             using: &rig.generator)

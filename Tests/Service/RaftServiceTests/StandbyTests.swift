@@ -26,7 +26,7 @@ struct StandbyTests {
     }
 
     /// Returns a leader whose standby has been promoted in term 5.
-    private func answered() -> Rig {
+    private func promoted() -> Rig {
         var rig = warming()
         rig.askToLead()
         rig.lead()
@@ -58,9 +58,9 @@ struct StandbyTests {
         rig.askToLead()
         let lease = try #require(rig.server.node.lease(at: rig.now))
         #expect(rig.orders.last == .lead(Term(5), leaseUntil: rig.now + lease))
-        #expect(rig.answer == .notYet)
+        #expect(rig.leadResponse == .notYet)
         rig.take(.guardReport(.started(Term(5), process: 812)))
-        #expect(rig.answer == .granted(Term(5)))
+        #expect(rig.leadResponse == .granted(Term(5)))
         #expect(rig.state()?.command?.state == .running)
         #expect(rig.server.leadResponse(at: rig.now + lease - .milliseconds(60)) == .fenced)
     }
@@ -94,11 +94,11 @@ struct StandbyTests {
         rig.lead()
         rig.askToLead(false)
         rig.take(.guardReport(.started(Term(5), process: 812)))
-        #expect(rig.answer == .fenced)
+        #expect(rig.leadResponse == .fenced)
     }
 
     @Test("a follower reports to its leader whether its standby is ready")
-    func tells() {
+    func reportsReadiness() {
         var rig = warming()
         for readiness in [Fitness.Readiness.warming, .ready] {
             rig.heartbeat(from: 2)
@@ -128,12 +128,12 @@ struct StandbyTests {
         "a promoted standby is fenced when leadership is lost, and a new standby starts as soon as it exits"
     )
     func next() {
-        var rig = answered()
+        var rig = promoted()
         rig.heartbeat(from: 2, term: 6)
-        #expect(rig.answer == .fenced)
+        #expect(rig.leadResponse == .fenced)
         rig.take(.commandEnded())
         #expect(rig.orders.last == .standBy(run: rig.now.microseconds))
-        #expect(rig.answer == .notYet)
+        #expect(rig.leadResponse == .notYet)
     }
 
     @Test(
@@ -177,7 +177,7 @@ struct StandbyTests {
         rig.askToLead()
         #expect(rig.take(.signal(.terminate)).exitStatus == nil)
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(2)))
-        #expect(rig.answer == .fenced)
+        #expect(rig.leadResponse == .fenced)
         #expect(rig.take(.signal(.terminate)).exitStatus == nil)
         #expect(rig.orders.last == .stop(by: rig.now))
         #expect(rig.take(ended(0, .ordered)).exitStatus == 0)
@@ -207,7 +207,7 @@ struct StandbyTests {
 }
 
 extension Rig {
-    fileprivate var answer: LeadResponse { server.leadResponse(at: now) }
+    fileprivate var leadResponse: LeadResponse { server.leadResponse(at: now) }
 
     fileprivate mutating func askToLead(_ isAsking: Bool = true) {
         take(.asksToLead(isAsking, run: server.runNumber ?? 0))

@@ -40,7 +40,7 @@ import Testing
     @Test(
         "a follower whose machine is shutting down keeps running while the leader stops the service"
     )
-    func aFollowerStaysOnlyWhileTheLeaderStopsTheService() {
+    func followerWaitsForLeader() {
         var leader = Rig.running()
         let running = leader.state()
         leader.take(.signal(.terminate))
@@ -60,13 +60,13 @@ import Testing
             ("the stop outlasts the grace and the margin", true, 33, { _ in stopping }),
         ]
         for (name, hasCommand, exit, state) in cases {
-            var rig = hasCommand ? Rig.commanding() : Rig()
+            var rig = hasCommand ? Rig.withService() : Rig()
             #expect(secondsUntilExit(of: &rig, leader: state) == exit, "\(name)")
         }
 
         var inspection = ServiceInspection()
         inspection.longestStop = .seconds(5)
-        var rig = Rig.commanding(grace: .seconds(86_400))
+        var rig = Rig.withService(grace: .seconds(86_400))
         rig.take(.inspected(inspection))
         #expect(secondsUntilExit(of: &rig) { _ in stopping } == 36, "the unit's limit counts")
         #expect(rig.messages(of: "shutdownDelayed").count == 1)
@@ -75,8 +75,8 @@ import Testing
     @Test(
         "a follower's wait during a machine shutdown restarts for a new leader, and ends at a second SIGTERM"
     )
-    func aNewLeaderRenewsTheWaitAndASecondSignalEndsIt() {
-        var rig = Rig.commanding()
+    func newLeaderAndSecondSignal() {
+        var rig = Rig.withService()
         rig.heartbeat(from: 2)
         rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
         for _ in 1...2 {
@@ -89,7 +89,7 @@ import Testing
     @Test(
         "with keys, a follower that is shutting down signs its query to the leader and ignores an unsigned reply"
     )
-    func withKeysTheQueryIsSignedAndAnUnsignedAnswerIsIgnored() throws {
+    func signedQuery() throws {
         var keyed = KeyedRig()
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
         keyed.rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
@@ -110,12 +110,12 @@ import Testing
     @Test(
         "a follower whose machine is booting is willing to lead, but does not preempt for up to 150 s"
     )
-    func aBootPreventsPreemptionForALimitedTimeAndNothingElse() {
+    func booting() {
         let cases: [(SystemState, after: Int, isHeldBack: Bool)] = [
             (.starting, 149, true), (.starting, 150, false), (.running, 1, false),
         ]
         for (state, seconds, isHeldBack) in cases {
-            var rig = Rig.commanding()
+            var rig = Rig.withService()
             rig.take(.systemStateChanged(.starting))
             rig.now = rig.now + .seconds(seconds)
             rig.take(.systemStateChanged(state))

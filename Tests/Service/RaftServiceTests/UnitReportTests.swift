@@ -19,7 +19,7 @@ import Testing
     @Test(
         "a crash after which systemd restarts the unit is counted, but the service stays on the leader"
     )
-    func aCrashThatSystemdHandlesIsCountedButMovesNothing() {
+    func crashHandledBySystemd() {
         var rig = leader()
         let crash = CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")
         rig.take(.guardReport(.crashed(Term(5), crash)))
@@ -32,7 +32,7 @@ import Testing
     @Test(
         "a unit that systemd keeps restarting is reported as failing until a run lasts twice as long as the last"
     )
-    func aUnitThatSystemdRestartsAgainAndAgainKeepsFailingUntilARunLasts() {
+    func repeatedCrashes() {
         var rig = leader()
         let crash = CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")
         for expected: UInt64? in [nil, 2] {
@@ -49,7 +49,7 @@ import Testing
     @Test(
         "a former leader reports its unit as stuck if the unit is still running after the lease has ended"
     )
-    func aFormerLeaderReportsAUnitAsSoonAsItOutlivesItsLease() {
+    func unitOutlivesLease() {
         var rig = leader()
         rig.hear(.probe(Probe(term: Term(9))), from: 2, sequence: 1)
         #expect(rig.state()?.command?.failing == nil)

@@ -17,7 +17,7 @@ struct StoreExchangeTests {
             timeout: .seconds(2), at: instant(0), using: &generator)
     }
 
-    private func answer(
+    private func reply(
         _ response: StoreResponse, to request: PeerQuery.Request
     ) -> PeerQuery.Event {
         .reply(
@@ -40,11 +40,11 @@ struct StoreExchangeTests {
         var exchange = try change()
         let search = exchange.requests(at: instant(0))
         #expect(search.map(\.peerIndex) == [0, 1, 2])
-        exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
+        exchange.handle(reply(.position(LogIndex(8)), to: search[1]), at: instant(1))
         let request = try #require(exchange.requests(at: instant(1)).first)
         #expect(request.peerIndex == 1)
         #expect(change(in: request)?.idempotencyToken?.since == LogIndex(8))
-        exchange.handle(answer(.outcome(.done(LogIndex(9))), to: request), at: instant(2))
+        exchange.handle(reply(.outcome(.done(LogIndex(9))), to: request), at: instant(2))
         #expect(exchange.requests(at: instant(2)).isEmpty)
         #expect(exchange.result == .success(.outcome(.done(LogIndex(9)))))
         #expect(exchange.leader == 1)
@@ -56,7 +56,7 @@ struct StoreExchangeTests {
     mutating func lateCopy(refusal: StoreReply) throws {
         var exchange = try change()
         let search = exchange.requests(at: instant(0))
-        exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
+        exchange.handle(reply(.position(LogIndex(8)), to: search[1]), at: instant(1))
         let request = exchange.requests(at: instant(1))[0]
         exchange.handle(
             .reply(.store(refusal), from: 1, sequence: request.sequence), at: instant(2))
@@ -86,11 +86,11 @@ struct StoreExchangeTests {
     mutating func secondLeader() throws {
         var exchange = try change()
         let search = exchange.requests(at: instant(0))
-        exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
+        exchange.handle(reply(.position(LogIndex(8)), to: search[1]), at: instant(1))
         let first = change(in: exchange.requests(at: instant(1))[0])
         let again = exchange.requests(at: instant(501))
         #expect(again.map(\.peerIndex) == [0, 1, 2])
-        exchange.handle(answer(.position(LogIndex(20)), to: again[2]), at: instant(502))
+        exchange.handle(reply(.position(LogIndex(20)), to: again[2]), at: instant(502))
         let second = exchange.requests(at: instant(502))
         #expect(second.map(\.peerIndex) == [2])
         #expect(first != nil)

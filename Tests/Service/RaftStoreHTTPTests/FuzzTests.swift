@@ -44,7 +44,7 @@ private struct FuzzingClient {
     }
 }
 
-extension StoreDesk {
+extension StoreHTTPRig {
     /// Advances the clock, reads all responses, and returns their statuses.
     fileprivate mutating func pass(_ duration: Duration) -> Set<Int> {
         now = now + duration
@@ -64,7 +64,7 @@ struct FuzzTests {
         "corrupted and fragmented requests leave no state behind and do not block other clients",
         arguments: [1, 2, 3, 4] as [UInt64])
     func nonsense(seed: UInt64) {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         var client = FuzzingClient(seed: seed)
         var statuses: Set<Int> = []
         for _ in 0..<150 {

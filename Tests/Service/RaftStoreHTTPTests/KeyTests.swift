@@ -4,19 +4,19 @@ import Testing
 
 @testable import RaftStoreHTTP
 
-private typealias Answer = StoreDesk.Answer
+private typealias Response = StoreHTTPRig.Response
 
 @Suite("Reading and writing a single key over HTTP")
 struct KeyTests {
     @Test("a value can be written, read and deleted, and its ETag is its revision")
     func value() {
-        var rig = StoreDesk()
-        #expect(rig.ask("PUT /store/cursor", content: "42") == Answer(204, tag: "\"1\""))
-        #expect(rig.ask("GET /store/cursor") == Answer(200, tag: "\"1\"", "42"))
-        #expect(rig.ask("HEAD /store/cursor") == Answer(200, tag: "\"1\""))
-        #expect(rig.ask("GET /store/cursor", "If-None-Match: \"1\"") == Answer(304, tag: "\"1\""))
-        #expect(rig.ask("DELETE /store/cursor") == Answer(204))
-        #expect(rig.ask("DELETE /store/cursor") == Answer(204))
+        var rig = StoreHTTPRig()
+        #expect(rig.ask("PUT /store/cursor", content: "42") == Response(204, tag: "\"1\""))
+        #expect(rig.ask("GET /store/cursor") == Response(200, tag: "\"1\"", "42"))
+        #expect(rig.ask("HEAD /store/cursor") == Response(200, tag: "\"1\""))
+        #expect(rig.ask("GET /store/cursor", "If-None-Match: \"1\"") == Response(304, tag: "\"1\""))
+        #expect(rig.ask("DELETE /store/cursor") == Response(204))
+        #expect(rig.ask("DELETE /store/cursor") == Response(204))
         let missing = rig.ask("GET /store/cursor")
         #expect(missing?.status == 404)
         #expect(
@@ -34,7 +34,7 @@ struct KeyTests {
             ("DELETE", "If-Match: \"0\"", false),
         ])
     func refused(method: String, field: String, isThere: Bool) {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
         let entries = rig.store.entries
         let answer = rig.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
@@ -53,16 +53,16 @@ struct KeyTests {
             ("DELETE", "If-Match: 1", true), ("DELETE", "If-Match: *", true),
         ])
     func accepted(method: String, field: String, isThere: Bool) {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
         let answer = rig.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
-        #expect(answer == Answer(204, tag: method == "PUT" ? "\"2\"" : nil))
+        #expect(answer == Response(204, tag: method == "PUT" ? "\"2\"" : nil))
         #expect(rig.store.revision == LogIndex(2))
     }
 
     @Test("a key in a path is percent-decoded, and a plus sign stays literal")
     func encoding() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/a%2Fb+c%20%C3%A9/%25", content: "1")
         #expect(rig.store.keys().map(\.description) == ["a/b+c é/%"])
     }
@@ -84,7 +84,7 @@ struct KeyTests {
             ("TRACE /store/a", 405, "methodNotAllowed"), ("GET /a b", 400, "badRequest"),
         ])
     func refusals(line: String, status: Int, error: String) {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let answer = rig.ask(line)
         #expect(answer?.status == status)
         #expect(answer?.error == error)
@@ -93,7 +93,7 @@ struct KeyTests {
 
     @Test("invalid conditional headers are refused and change nothing")
     func fields() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         for value in ["x", "", "\"1", "\"1\" \"2\"", "*, \"1\"", "w/\"1\"", "1x"] {
             for name in ["If-Match", "If-None-Match"] {
                 #expect(rig.ask("PUT /store/a", "\(name): \(value)", content: "1")?.status == 400)
@@ -108,7 +108,7 @@ struct KeyTests {
 
     @Test("the longest key and value fit, and one more byte gets a 413 with the limit")
     func limits() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let key = String(repeating: "k", count: 256)
         let value = String(repeating: "v", count: 65_536)
         #expect(rig.ask("PUT /store/\(key)", content: value)?.status == 204)
@@ -130,7 +130,7 @@ struct KeyTests {
 
     @Test("a full store returns 507 but accepts changes that shrink it")
     func full() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let value = String(repeating: "v", count: 65_536)
         var answers: [Int?] = []
         for number in 0..<64 {

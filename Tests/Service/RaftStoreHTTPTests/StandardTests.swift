@@ -8,8 +8,8 @@ import Testing
 @Suite("The store follows RFC 9110")
 struct StandardTests {
     /// A rig whose store has the key `a` at revision 2, and does not have the key `b`.
-    private static var desk: StoreDesk {
-        var rig = StoreDesk()
+    private static var rigWithKey: StoreHTTPRig {
+        var rig = StoreHTTPRig()
         for _ in 1...2 { _ = rig.ask("PUT /store/a", content: "old") }
         return rig
     }
@@ -31,7 +31,7 @@ struct StandardTests {
         ], ["PUT", "DELETE"])
     func changes(sample: (fields: [String], ifThere: Bool, ifMissing: Bool), method: String) {
         for (key, isAllowed) in [("a", sample.ifThere), ("b", sample.ifMissing)] {
-            var rig = Self.desk
+            var rig = Self.rigWithKey
             let before = rig.store.entries
             let number = rig.send("\(method) /store/\(key)", sample.fields, Array("new".utf8))
             rig.answer()
@@ -43,7 +43,7 @@ struct StandardTests {
 
     @Test("only the first of two concurrent writes with the same If-Match list takes effect")
     func race() {
-        var rig = Self.desk
+        var rig = Self.rigWithKey
         let numbers = ["1", "2"].map {
             rig.send("PUT /store/a", [#"If-Match: "2", "99""#], Array($0.utf8))
         }
@@ -64,7 +64,7 @@ struct StandardTests {
             ("GET /store", "If-None-Match: *", 304), ("GET /store", #"If-None-Match: "2""#, 200),
         ])
     func reads(line: String, field: String, status: Int) {
-        var rig = Self.desk
+        var rig = Self.rigWithKey
         #expect(rig.ask(line, field)?.status == status)
     }
 
@@ -75,7 +75,7 @@ struct StandardTests {
             ("Content-Encoding: identity, br", 415),
         ])
     func content(field: String, status: Int) {
-        var rig = Self.desk
+        var rig = Self.rigWithKey
         #expect(rig.ask("PUT /store/a", field, content: "new")?.status == status)
         #expect(rig.ask("POST /store", field, content: "{}")?.error == "badRequest")
         #expect(rig.ask("GET /store/a")?.body == "old")
@@ -90,7 +90,7 @@ struct StandardTests {
             ("OPTIONS /store/a", "PUT, DELETE"),
         ])
     func allow(line: String, methods: String) {
-        var rig = Self.desk
+        var rig = Self.rigWithKey
         let number = rig.send(line)
         rig.answer()
         let head = String(decoding: rig.service.server.output(of: number), as: UTF8.self)
@@ -101,7 +101,7 @@ struct StandardTests {
         "a + in a URL is not decoded as a space, and the response gives a hint if a space would have matched"
     )
     func plus() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/my%20jobs", content: "1")
         let advice = #"\"my jobs\": + is a plus here, so write a space as %20"#
         #expect(
@@ -118,7 +118,7 @@ struct StandardTests {
         "a UTF-8 byte-order mark before JSON is ignored, and a UTF-16 body gets an error that names UTF-16"
     )
     func mark() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let content = "\u{FEFF}" + #"{"do":[{"put":"a","value":"1"}]}"# + "\r\n"
         #expect(rig.ask("POST /store", content: content)?.status == 200)
         let number = rig.send("POST /store", [], [0xFF, 0xFE, 0x7B, 0, 0x7D, 0])
@@ -127,7 +127,7 @@ struct StandardTests {
 
     @Test("waiting clients are answered in the order in which they connected")
     func order() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let watching = (1...40).map { _ in rig.send("GET /store/a?after=0") }
         rig.answer()
         let changing = rig.send("PUT /store/a", [], [1])

@@ -7,20 +7,20 @@ import Testing
 
 @testable import RaftStoreHTTP
 
-private typealias Answer = StoreDesk.Answer
+private typealias Response = StoreHTTPRig.Response
 
 @Suite("Clients that wait for the store")
 struct WaitingTests {
     @Test("a GET with ?after= waits until the key's revision differs from the given revision")
     func key() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let created = rig.send("GET /store/a?after=0")
         rig.answer()
         #expect(rig.response(created) == nil)
         _ = rig.ask("PUT /store/b", content: "1")
         #expect(rig.response(created) == nil)
         _ = rig.ask("PUT /store/a", content: "1")
-        #expect(rig.response(created) == Answer(200, tag: "\"2\"", "1"))
+        #expect(rig.response(created) == Response(200, tag: "\"2\"", "1"))
         let deleted = rig.send("GET /store/a?after=2")
         rig.answer()
         _ = rig.ask("DELETE /store/a")
@@ -30,7 +30,7 @@ struct WaitingTests {
 
     @Test("a client that waits on a listing gets the current keys after any change to the store")
     func store() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/a", content: "1")
         let waiting = (1...3).map { _ in rig.send("GET /store?prefix=b&after=1") }
         rig.answer()
@@ -43,7 +43,7 @@ struct WaitingTests {
 
     @Test("a GET that waits for a change times out with 304, by default after 30 seconds")
     func time() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/a", content: "1")
         let defaultWait = rig.send("GET /store/a?after=1")
         let shortWait = rig.send("GET /store?after=1&wait=0.5")
@@ -65,7 +65,7 @@ struct WaitingTests {
         "a wait that times out after leadership was lost gets 409, because the key may have changed"
     )
     func frozen() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let number = rig.send("GET /store/a?after=0&wait=1")
         rig.answer()
         rig.service.advance(to: .seconds(1))
@@ -83,8 +83,8 @@ struct WaitingTests {
 struct LeaderTests {
     private static func answer(
         _ outcome: ClientResponse.Outcome, to line: String, _ content: String = ""
-    ) -> Answer? {
-        var rig = StoreDesk()
+    ) -> Response? {
+        var rig = StoreHTTPRig()
         let number = rig.send(line, [], Array(content.utf8))
         let answers = rig.unanswered.map { input in
             switch input {
@@ -119,7 +119,7 @@ struct LeaderTests {
 
     @Test("a write that is committed in a later term gets 409 and changes nothing")
     func fenced() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         rig.term = Term(4)
         let answer = rig.ask("PUT /store/a", content: "1")
         #expect(answer?.status == 409)
@@ -129,7 +129,7 @@ struct LeaderTests {
 
     @Test("if the leader does not respond for ten seconds, a write gets 504 and a read gets 503")
     func silence() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let numbers = [rig.send("PUT /store/a", [], [1]), rig.send("GET /store/a")]
         #expect(rig.service.deadline == .seconds(5) || rig.service.deadline == .seconds(10))
         rig.now = .seconds(10)
@@ -141,7 +141,7 @@ struct LeaderTests {
 
     @Test("all waiting clients get a response when leadership ends")
     func end() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let watching = rig.send("GET /store/a?after=0")
         rig.answer()
         let changing = rig.send("PUT /store/b", [], [1])

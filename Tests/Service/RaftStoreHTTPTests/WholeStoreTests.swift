@@ -4,19 +4,19 @@ import Testing
 
 @testable import RaftStoreHTTP
 
-private typealias Answer = StoreDesk.Answer
+private typealias Response = StoreHTTPRig.Response
 
 @Suite("Listings and transactions over HTTP")
 struct WholeStoreTests {
     @Test("a listing contains the keys that begin with the prefix, sorted by their bytes")
     func listing() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         for name in ["b/2", "a", "b/10", "%C3%A9", "b"] {
             _ = rig.ask("PUT /store/\(name)", content: name)
         }
         #expect(
             rig.ask("GET /store?prefix=b%2F")
-                == Answer(
+                == Response(
                     200,
                     #"{"revision":5,"keys":[{"key":"b/10","revision":3,"bytes":4},"#
                         + #"{"key":"b/2","revision":1,"bytes":3}]}"# + "\n"))
@@ -27,7 +27,7 @@ struct WholeStoreTests {
 
     @Test("a listing with values returns UTF-8 values as text and other values in Base64")
     func values() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/a", content: "\"é\"\n")
         let number = rig.send("PUT /store/b", [], [0xFF, 0])
         rig.answer()
@@ -40,13 +40,13 @@ struct WholeStoreTests {
 
     @Test("the changes of a transaction take effect together, or not at all if a condition fails")
     func several() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/a", content: "1")
         _ = rig.ask("PUT /store/c", content: "1")
         let content =
             #"{"if":[{"key":"a","revision":1},{"key":"b","revision":0}],"#
             + #""do":[{"put":"a","value":"2"},{"put":"b","value64":"/w=="},{"delete":"c"}]}"#
-        #expect(rig.ask("POST /store", content: content) == Answer(200, "{\"revision\":3}\n"))
+        #expect(rig.ask("POST /store", content: content) == Response(200, "{\"revision\":3}\n"))
         #expect(rig.store.entries.values.map(\.revision) == [LogIndex(3), LogIndex(3)])
         let again = rig.ask("POST /store", content: content)
         #expect(again?.status == 412)
@@ -57,10 +57,10 @@ struct WholeStoreTests {
 
     @Test("a transaction without changes succeeds and leaves the revision unchanged")
     func check() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         _ = rig.ask("PUT /store/a", content: "1")
         let content = #"{"if":[{"key":"a","revision":1}],"do":[]}"#
-        #expect(rig.ask("POST /store", content: content) == Answer(200, "{\"revision\":1}\n"))
+        #expect(rig.ask("POST /store", content: content) == Response(200, "{\"revision\":1}\n"))
     }
 
     @Test(
@@ -75,7 +75,7 @@ struct WholeStoreTests {
             #"{"if":[{"key":"a","revision":1.0}]}"#, #"{"do":[],"do":[]}"#, #"{"Do":[]}"#,
         ])
     func refusals(content: String) {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         let answer = rig.ask("POST /store", content: content)
         #expect(answer?.status == 400)
         #expect(answer?.error == "badRequest")
@@ -84,7 +84,7 @@ struct WholeStoreTests {
 
     @Test("the largest allowed transaction is accepted, and a larger one gets a 413 with the limit")
     func limits() {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         func content(_ changes: Int, _ bytes: Int) -> String {
             let value = String(repeating: #"\u0001"#, count: bytes)
             let changes = (0..<changes).map { #"{"put":"\#(1_000 + $0)","value":"\#(value)"}"# }
@@ -105,7 +105,7 @@ struct WholeStoreTests {
             "Content-Length: 1048577\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n100001\r\n",
         ])
     func longBody(framing: String) {
-        var rig = StoreDesk()
+        var rig = StoreHTTPRig()
         for (line, limit) in [("POST /store", 131_072), ("PUT /store/a", 65_536)] {
             let number = rig.send(Array("\(line) HTTP/1.1\r\nHost: raft\r\n\(framing)".utf8))
             let answer = rig.response(number)

@@ -18,7 +18,7 @@ struct FormatTests {
     @Test(
         "a transaction is encoded as its idempotency token, its term, its conditions and then its changes"
     )
-    func requests() {
+    func transactions() {
         #expect(request.encoded == command)
         #expect(StoreTransaction(command) == request)
         #expect(StoreTransaction(term: nil, changes: []).encoded == numbers(0, .max, 0))
@@ -41,9 +41,9 @@ struct FormatTests {
         "a snapshot is encoded as the log positions, the recent outcomes and then the keys in sorted order"
     )
     func snapshots() {
-        var run = StoreRun()
+        var run = StoreRig()
         _ = run.apply(put("b", "2"))
-        _ = run.apply(once: run.once(7), put("a", "1"))
+        _ = run.apply(once: run.token(7), put("a", "1"))
         _ = run.apply(.delete("c"))
         let outcomes = numbers(0, 1, 7, 2) + text(numbers(0, 2))
         let keys = [text("a"), numbers(2), text("1"), text("b"), numbers(1), text("2")].joined()
@@ -52,7 +52,7 @@ struct FormatTests {
     }
 
     @Test("each kind of request has a fixed encoding, and an unknown kind is rejected")
-    func questions() {
+    func storeRequests() {
         let cases: [(StoreRequest, [UInt8])] = [
             (.position, numbers(0)), (.change(request), numbers(1) + text(command)),
             (.value("a", unless: nil), numbers(2) + text("a") + numbers(.max)),
@@ -67,7 +67,7 @@ struct FormatTests {
     }
 
     @Test("each kind of response has a fixed encoding, and an unknown kind is rejected")
-    func answers() {
+    func responses() {
         let listing = StoreListing(
             revision: LogIndex(9),
             elements: [

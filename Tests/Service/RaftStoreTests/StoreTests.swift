@@ -4,7 +4,7 @@ import Testing
 @testable import RaftStore
 
 /// Applies transactions to a store as if they were consecutive entries of the Raft log.
-struct StoreRun {
+struct StoreRig {
     var store = Store()
     private(set) var index: UInt64 = 0
     var term: UInt64 = 1
@@ -22,7 +22,7 @@ struct StoreRun {
     }
 
     /// Returns the idempotency token for a new transaction.
-    func once(_ number: UInt64) -> StoreTransaction.IdempotencyToken {
+    func token(_ number: UInt64) -> StoreTransaction.IdempotencyToken {
         StoreTransaction.IdempotencyToken(number: number, since: store.position)
     }
 }
@@ -47,7 +47,7 @@ struct StoreTests {
         "a key's revision is the log index that wrote it, and the store's revision is that of its last change"
     )
     func revisions() {
-        var run = StoreRun()
+        var run = StoreRig()
         #expect(run.apply(put("a", "1")) == .done(LogIndex(1)))
         #expect(run.apply(put("b", "2"), put("c", "3")) == .done(LogIndex(2)))
         #expect(run.apply(.delete("b")) == .done(LogIndex(3)))
@@ -61,7 +61,7 @@ struct StoreTests {
 
     @Test("one failed condition blocks all changes of a transaction, and the outcome names the key")
     func conditions() {
-        var run = StoreRun()
+        var run = StoreRig()
         _ = run.apply(put("a", "1"))
         let cases: [(StoreCondition, StoreOutcome)] = [
             (StoreCondition("a", .revision(LogIndex(2))), .conflict("a", LogIndex(1))),
@@ -82,7 +82,7 @@ struct StoreTests {
         "a transaction that names an earlier term than that of its log entry is fenced and changes nothing"
     )
     func fencing() {
-        var run = StoreRun()
+        var run = StoreRig()
         #expect(run.apply(in: 1, put("a", "1")) == .done(LogIndex(1)))
         run.term = 2
         #expect(run.apply(in: 1, put("a", "2")) == .fenced(Term(2)))
@@ -92,8 +92,8 @@ struct StoreTests {
 
     @Test("a duplicate transaction changes nothing and returns the original outcome")
     func repeated() {
-        var run = StoreRun()
-        let created = run.once(7)
+        var run = StoreRig()
+        let created = run.token(7)
         let isMissing = StoreCondition("a", .revision(.zero))
         #expect(run.apply(once: created, if: [isMissing], put("a", "1")) == .done(LogIndex(1)))
         #expect(run.apply(put("a", "2")) == .done(LogIndex(2)))
@@ -107,13 +107,13 @@ struct StoreTests {
     @Test(
         "a duplicate of a refused transaction is refused too, even if its condition is met by then")
     func refusedForGood() {
-        var run = StoreRun()
-        let once = run.once(7)
+        var run = StoreRig()
+        let once = run.token(7)
         let isThere = StoreCondition("a", .present)
         #expect(run.apply(once: once, if: [isThere], put("a", "1")) == .conflict("a", .zero))
         _ = run.apply(put("a", "2"))
         #expect(run.apply(once: once, if: [isThere], put("a", "1")) == .conflict("a", .zero))
-        let early = run.once(8)
+        let early = run.token(8)
         #expect(run.apply(once: early, in: 2, put("a", "3")) == .fenced(Term(1)))
         run.term = 2
         #expect(run.apply(once: early, in: 2, put("a", "3")) == .fenced(Term(1)))
@@ -122,26 +122,26 @@ struct StoreTests {
 
     @Test("a duplicate transaction that arrives after its outcome was evicted changes nothing")
     func forgotten() {
-        var run = StoreRun()
-        let first = run.once(0)
+        var run = StoreRig()
+        let first = run.token(0)
         #expect(run.apply(once: first, put("a", "1")) == .done(LogIndex(1)))
-        let unsent = run.once(1)
+        let unsent = run.token(1)
         for number in 2..<UInt64(RecentOutcomes.capacity + 1) {
-            _ = run.apply(once: run.once(number))
+            _ = run.apply(once: run.token(number))
         }
         #expect(run.apply(once: first, put("a", "1")) == .done(LogIndex(1)))
-        #expect(run.apply(once: run.once(5_000)) == .done(LogIndex(1)))
+        #expect(run.apply(once: run.token(5_000)) == .done(LogIndex(1)))
         #expect(run.apply(once: first, put("a", "1")) == .forgotten)
         #expect(run.apply(once: unsent, .delete("a")) == .done(LogIndex(4_100)))
         #expect(
             run.apply(once: .init(number: 6_000, since: LogIndex(1)), put("b", "")) == .forgotten)
         #expect(run.store.keys().isEmpty)
-        #expect(run.apply(once: run.once(7_000), put("b", "")) != .forgotten)
+        #expect(run.apply(once: run.token(7_000), put("b", "")) != .forgotten)
     }
 
     @Test("a full store accepts only changes that fit or free up space")
     func full() {
-        var run = StoreRun()
+        var run = StoreRig()
         let value = [UInt8](repeating: 0, count: StoreLimits.valueBytes)
         func key(_ number: Int) -> StoreKey { StoreKey(stringLiteral: "key-\(number)") }
         var count = 0
@@ -158,9 +158,9 @@ struct StoreTests {
         "a snapshot restores an equal store, and a truncated snapshot decodes only at the boundary of a key"
     )
     func snapshots() throws {
-        var run = StoreRun()
-        _ = run.apply(once: run.once(5), put("b", "2"), put("a", ""))
-        _ = run.apply(once: run.once(6), if: [StoreCondition("c", .present)], .delete("b"))
+        var run = StoreRig()
+        _ = run.apply(once: run.token(5), put("b", "2"), put("a", ""))
+        _ = run.apply(once: run.token(6), if: [StoreCondition("c", .present)], .delete("b"))
         let bytes = run.store.snapshot()
         #expect(Store(snapshot: bytes) == run.store)
         let isWhole = bytes.indices.filter { Store(snapshot: Array(bytes.prefix($0))) != nil }
@@ -215,8 +215,8 @@ struct StoreTests {
     @Test(
         "requests and responses survive encoding and decoding, and each read gets the expected response"
     )
-    func questions() {
-        var run = StoreRun()
+    func requestsAndResponses() {
+        var run = StoreRig()
         _ = run.apply(put("a", "1"), put("b", ""))
         let request = StoreTransaction(term: nil, changes: [put("a", "1")])
         let storeRequests: [StoreRequest] = [
@@ -256,7 +256,7 @@ struct StoreTests {
         #expect(!isKey("a\u{7F}"))
         #expect(StoreKey([0xC3]) == nil)
         #expect(("caf\u{E9}" as StoreKey) != "cafe\u{301}")
-        var run = StoreRun()
+        var run = StoreRig()
         _ = run.apply(put("b", ""), put("a/é", ""), put("a/z", ""), put("A", ""))
         #expect(run.store.keys() == ["A", "a/z", "a/é", "b"])
         #expect(run.store.keys(withPrefix: "a/") == ["a/z", "a/é"])

@@ -46,7 +46,7 @@ struct ParsingTests {
         return arguments
     }
 
-    private func refusal(
+    private func errorMessage(
         of line: [String], _ syntax: ProgramSyntax = Example.commands
     ) -> String? {
         do throws(UsageError) {
@@ -98,7 +98,7 @@ struct ParsingTests {
     func sameName() throws {
         #expect(try parse("count --count").value(Example.count) == "")
         #expect(try parse("paint --count 3").value(Example.count) == "3")
-        #expect(refusal(of: ["paint", "--count"]) == "--count needs a value, N")
+        #expect(errorMessage(of: ["paint", "--count"]) == "--count needs a value, N")
     }
 
     @Test("arguments after -- are passed on unchanged")
@@ -122,9 +122,9 @@ struct ParsingTests {
         let arguments = try parse("run a b --quiet c -- ls --file", Self.launcher)
         #expect(arguments.operands == ["a", "b", "c"])
         #expect(arguments.trailingArguments == ["ls", "--file"])
-        #expect(refusal(of: ["run", "--", "ls"], Self.launcher) == "run needs HOST")
+        #expect(errorMessage(of: ["run", "--", "ls"], Self.launcher) == "run needs HOST")
         #expect(
-            refusal(of: ["run", "a", "--file", "--", "ls"], Self.launcher)
+            errorMessage(of: ["run", "a", "--file", "--", "ls"], Self.launcher)
                 == "--file needs a value, FILE")
         #expect(
             Self.launcher.usage("run")
@@ -176,7 +176,7 @@ struct ParsingTests {
             (["open", "--", "--loud"], "open needs a door: front or back, not --loud"),
         ])
     func refusals(_ line: [String], _ reason: String) {
-        #expect(refusal(of: line) == reason)
+        #expect(errorMessage(of: line) == reason)
     }
 
     @Test(
@@ -199,13 +199,14 @@ struct ParsingTests {
             ("--count 30 s -- x", "unexpected argument \"s\""),
         ])
     func commandWithoutDashes(_ line: String, _ reason: String) {
-        #expect(refusal(of: line.split(separator: " ").map(String.init), Example.daemon) == reason)
+        #expect(
+            errorMessage(of: line.split(separator: " ").map(String.init), Example.daemon) == reason)
     }
 
     @Test("a -- without a command after it is rejected")
     func withoutCommands() {
-        #expect(refusal(of: ["--"], Example.daemon) == "there is no command after --")
-        #expect(refusal(of: [], Example.daemon) == nil)
+        #expect(errorMessage(of: ["--"], Example.daemon) == "there is no command after --")
+        #expect(errorMessage(of: [], Example.daemon) == nil)
     }
 
     @Test(

@@ -5,7 +5,7 @@ import Raft
 import Testing
 
 /// An HTTP server whose clients connect through socket pairs, with a pipe in place of the listener.
-private final class Stage {
+private final class Fixture {
     var server: HTTPServer
     var sockets: HTTPSockets
     var now = Instant.zero
@@ -15,11 +15,11 @@ private final class Stage {
     var isFull = false
 
     private let listener: FileDescriptor
-    private let bell: FileDescriptor
-    private var backlog: [End] = []
+    private let listenerWriteEnd: FileDescriptor
+    private var backlog: [Endpoint] = []
 
     /// One end of a connection.
-    final class End {
+    final class Endpoint {
         var stream: FileDescriptor?
         var received = ""
 
@@ -47,17 +47,17 @@ private final class Stage {
         server = HTTPServer(limits)
         var pipe = try Pipe()
         listener = pipe.takeReader()
-        bell = pipe.takeWriter()
+        listenerWriteEnd = pipe.takeWriter()
         sockets = try HTTPSockets(
             listener: listener.rawValue, bytesPerRead: readBytes, acceptsPerIteration: acceptances)
     }
 
     /// Connects a client, which sends this text.
-    func connect(_ text: String = "") throws -> End {
+    func connect(_ text: String = "") throws -> Endpoint {
         var channel = try SocketPair()
-        backlog.append(End(channel.takeFirst()))
-        _ = try bell.write([0])
-        let client = End(channel.takeSecond())
+        backlog.append(Endpoint(channel.takeFirst()))
+        _ = try listenerWriteEnd.write([0])
+        let client = Endpoint(channel.takeSecond())
         _ = try client.stream?.write(Array(text.utf8)[...])
         return client
     }
@@ -65,7 +65,7 @@ private final class Stage {
     /// Runs one iteration of the event loop, and returns the numbers of the connections that had
     /// activity.
     @discardableResult
-    func turn() throws -> [Int] {
+    func step() throws -> [Int] {
         let active = try sockets.receive(into: &server, at: now) { () throws(SystemError) in
             if isFull { throw SystemError(call: "accept", number: .tooManyOpenFiles) }
             guard case .bytes = try listener.read(maximumBytes: 1) else { return nil }
@@ -91,13 +91,13 @@ struct HTTPSocketsTests {
         "each iteration of the event loop accepts and reads only up to its limits, and the next one continues"
     )
     func shares() throws {
-        let fixture = try Stage(readBytes: get.utf8.count - 1, acceptances: 2)
+        let fixture = try Fixture(readBytes: get.utf8.count - 1, acceptances: 2)
         let clients = try [get, "", ""].map(fixture.connect)
-        #expect(try fixture.turn() == [1, 2])
-        try fixture.turn()
+        #expect(try fixture.step() == [1, 2])
+        try fixture.step()
         #expect(fixture.server.connectionNumbers == [1, 2, 3])
         #expect(fixture.server.waitingConnections == [])
-        #expect(try fixture.turn() == [1])
+        #expect(try fixture.step() == [1])
         #expect(fixture.server.waitingConnections == [1])
         #expect(try !fixture.wakes())
         withExtendedLifetime(clients) {}
@@ -107,16 +107,16 @@ struct HTTPSocketsTests {
         "a response that fills the socket buffer wakes the event loop only after the client has read some of it"
     )
     func longResponse() throws {
-        let fixture = try Stage()
+        let fixture = try Fixture()
         let client = try fixture.connect(get)
-        for _ in 1...2 { try fixture.turn() }
+        for _ in 1...2 { try fixture.step() }
         let body = String(repeating: "x", count: 1 << 20) + "!"
         fixture.server.respond(Response(.ok, .text, body), to: 1, at: fixture.now)
         for _ in 1...2 { try fixture.send(to: 1) }
         while fixture.server.unsentBytes > 0 {
             #expect(try !fixture.wakes())
             try client.read()
-            try #require(try fixture.turn() == [1])
+            try #require(try fixture.step() == [1])
         }
         #expect(try !client.read())
         #expect(client.received.hasSuffix("\r\n\r\n" + body))
@@ -127,14 +127,14 @@ struct HTTPSocketsTests {
         "after its last response, the server half-closes the connection and waits for the client to close it"
     )
     func lastResponse() throws {
-        let fixture = try Stage()
+        let fixture = try Fixture()
         let client = try fixture.connect("nonsense\r\n\r\n")
-        for _ in 1...2 { try fixture.turn() }
+        for _ in 1...2 { try fixture.step() }
         #expect(try client.read())
         #expect(client.received.hasPrefix("HTTP/1.1 400 "))
         #expect(fixture.server.connectionNumbers == [1])
         client.stream?.endWriting()
-        try fixture.turn()
+        try fixture.step()
         #expect(fixture.server.connectionNumbers == [])
     }
 
@@ -142,16 +142,16 @@ struct HTTPSocketsTests {
         "a half-closed connection does not wake the event loop, and is removed when the client disconnects"
     )
     func leavingClient() throws {
-        let fixture = try Stage()
+        let fixture = try Fixture()
         let client = try fixture.connect(get)
         client.stream?.endWriting()
-        for _ in 1...3 { try fixture.turn() }
+        for _ in 1...3 { try fixture.step() }
         #expect(fixture.server.waitingConnections == [1])
         #expect(try !fixture.wakes())
         client.stream = nil
         // A child that another test is starting may hold the connection for a moment.
         #expect(try fixture.wakes(within: .seconds(20)))
-        try fixture.turn()
+        try fixture.step()
         #expect(fixture.server.connectionNumbers == [])
     }
 
@@ -159,11 +159,11 @@ struct HTTPSocketsTests {
         "at the connection limit, a new client evicts an existing client, whose connection is closed"
     )
     func eviction() throws {
-        let fixture = try Stage(connections: 1)
+        let fixture = try Fixture(connections: 1)
         let first = try fixture.connect()
-        try fixture.turn()
+        try fixture.step()
         let second = try fixture.connect()
-        try fixture.turn()
+        try fixture.step()
         #expect(fixture.server.connectionNumbers == [2])
         // A child that another test is starting may hold the connection for a moment.
         let end = Instant.now + .seconds(20)
@@ -176,23 +176,23 @@ struct HTTPSocketsTests {
         "when descriptors run out, the server evicts a client, or stops accepting for 100 ms if it has no client"
     )
     func noRoom() throws {
-        let fixture = try Stage()
+        let fixture = try Fixture()
         let first = try fixture.connect()
-        try fixture.turn()
+        try fixture.step()
         let second = try fixture.connect()
         fixture.isFull = true
-        try fixture.turn()
+        try fixture.step()
         #expect(fixture.server.connectionNumbers == [])
         #expect(fixture.sockets.deadline == nil)
-        try fixture.turn()
+        try fixture.step()
         let deadline = Instant.zero + .milliseconds(100)
         #expect(fixture.sockets.deadline == deadline)
         fixture.isFull = false
         fixture.now = deadline - .microseconds(1)
-        try fixture.turn()
+        try fixture.step()
         #expect(fixture.server.connectionNumbers == [])
         fixture.now = deadline
-        try fixture.turn()
+        try fixture.step()
         #expect(fixture.server.connectionNumbers == [2])
         #expect(fixture.sockets.deadline == nil)
         withExtendedLifetime((first, second)) {}

@@ -14,14 +14,14 @@ struct ContentTests {
     private static let samples: [(text: String, request: Request)] = [
         (
             "PUT /a HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhello",
-            asked("/a", .put, content: "hello")
+            expectedRequest("/a", .put, content: "hello")
         ),
         (
             "POST /a?b=c HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
                 + "5;x=y\r\nhello\r\n1\r\n!\r\n0\r\nTrailer: x\r\n\r\n",
-            asked("/a", .post, query: "b=c", content: "hello!")
+            expectedRequest("/a", .post, query: "b=c", content: "hello!")
         ),
-        ("DELETE /a HTTP/1.1\r\nHost: a\r\n\r\n", asked("/a", .delete)),
+        ("DELETE /a HTTP/1.1\r\nHost: a\r\n\r\n", expectedRequest("/a", .delete)),
     ]
 
     @Test(
@@ -39,7 +39,7 @@ struct ContentTests {
                         read.append(.request(request))
                     }
                 }
-                #expect(read == [.request(request), .request(asked("/"))])
+                #expect(read == [.request(request), .request(expectedRequest("/"))])
             }
         }
     }
@@ -63,7 +63,7 @@ struct ContentTests {
     }
 
     @Test("Expect: 100-continue is answered once with 100 Continue")
-    func consent() {
+    func expectContinue() {
         var server = HTTPServer(Self.limits)
         server.open(1, at: .zero)
         let head = "PUT /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"
@@ -73,6 +73,7 @@ struct ContentTests {
         server.receive(Array("o".utf8), from: 1, at: .zero)
         #expect(server.output(of: 1).isEmpty)
         server.receive(Array("k".utf8), from: 1, at: .zero)
-        #expect(server.waitingRequests.map(\.request) == [asked("/a", .put, content: "ok")])
+        #expect(
+            server.waitingRequests.map(\.request) == [expectedRequest("/a", .put, content: "ok")])
     }
 }

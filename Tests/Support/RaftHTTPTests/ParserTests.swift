@@ -3,7 +3,7 @@ import Raft
 import Testing
 
 /// Returns the request that the parser is expected to produce, by default for the host `a`.
-func asked(
+func expectedRequest(
     _ path: String, _ method: Request.Method = .get, host: String = "a", query: String? = nil,
     keepsAlive: Bool = true, content: String = ""
 ) -> Request {
@@ -25,12 +25,13 @@ struct ParserTests {
     @Test("GET and HEAD requests are parsed, with or without a query string")
     func understands() {
         #expect(
-            parse("GET /leader HTTP/1.1\r\nHost: a\r\n\r\n") == .request(asked("/leader")))
+            parse("GET /leader HTTP/1.1\r\nHost: a\r\n\r\n") == .request(expectedRequest("/leader"))
+        )
         #expect(
             parse("HEAD /state?x=1 HTTP/1.1\r\nhOsT:\t[::1]:7080 \r\nA: b\r\n\r\n")
-                == .request(asked("/state", .head, host: "[::1]", query: "x=1")))
+                == .request(expectedRequest("/state", .head, host: "[::1]", query: "x=1")))
         #expect(
-            parse("\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n") == .request(asked("/")),
+            parse("\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n") == .request(expectedRequest("/")),
             "an empty line before the request is ignored")
     }
 
@@ -43,7 +44,7 @@ struct ParserTests {
             #expect(parse("OPTIONS \(target) HTTP/1.0\r\n\r\n") == .request(expected))
             #expect(
                 parse("OPTIONS \(target) HTTP/1.1\r\nHost: a\r\n\r\n")
-                    == .request(asked(path, .options)))
+                    == .request(expectedRequest(path, .options)))
         }
         #expect(parse("OPTIONS leader HTTP/1.0\r\n\r\n") == .refused(.badRequest))
     }
@@ -60,7 +61,7 @@ struct ParserTests {
     func keepsAlive(version: String, field: String, keepsAlive: Bool) {
         #expect(
             parse("GET / HTTP/\(version)\r\nHost: a\r\n\(field)\r\n")
-                == .request(asked("/", keepsAlive: keepsAlive)))
+                == .request(expectedRequest("/", keepsAlive: keepsAlive)))
     }
 
     @Test(
@@ -141,10 +142,11 @@ struct ParserTests {
     func long() {
         let cookie = "Cookie: " + String(repeating: "c", count: 4_096)
         #expect(
-            parse("GET / HTTP/1.1\r\nHost: a\r\n\(cookie)\r\n\r\n") == .request(asked("/")))
+            parse("GET / HTTP/1.1\r\nHost: a\r\n\(cookie)\r\n\r\n")
+                == .request(expectedRequest("/")))
         let path = "/" + String(repeating: "a", count: 7_986)
         #expect(
-            parse("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n") == .request(asked(path)))
+            parse("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n") == .request(expectedRequest(path)))
     }
 
     @Test(
@@ -158,7 +160,9 @@ struct ParserTests {
         func head(_ count: Int) -> String {
             "GET / HTTP/1.1\r\nHost: a\r\nB: \(String(repeating: "c", count: count))\r\n\r\n"
         }
-        #expect(parse(head(68), limits) == .request(asked("/")), "100 bytes are no more than 100")
+        #expect(
+            parse(head(68), limits) == .request(expectedRequest("/")),
+            "100 bytes are no more than 100")
         #expect(parse(head(69), limits) == tooLarge)
         let path = String(repeating: "a", count: 95)
         #expect(parse("GET /\(path)", limits) == .incomplete)
@@ -166,7 +170,8 @@ struct ParserTests {
         #expect(parse("\r\nGET /\(path)", limits) == .refused(.uriTooLong))
         let start = "GET / HTTP/1.1\r\nHost: a\r\n"
         let field = "A: b\r\n"
-        #expect(parse("\(start)\(field)\(field)\(field)\r\n", limits) == .request(asked("/")))
+        #expect(
+            parse("\(start)\(field)\(field)\(field)\r\n", limits) == .request(expectedRequest("/")))
         #expect(parse("\(start)\(field)\(field)\(field)\(field)\r\n", limits) == tooLarge)
     }
 
@@ -178,7 +183,7 @@ struct ParserTests {
             #expect(parser.next() == .incomplete)
         }
         parser.append([UInt8(ascii: "\n")])
-        #expect(parser.next() == .request(asked("/health")))
+        #expect(parser.next() == .request(expectedRequest("/health")))
         #expect(!parser.hasPartialRequest)
         #expect(parser.next() == .incomplete)
     }
@@ -188,8 +193,8 @@ struct ParserTests {
         var parser = RequestParser()
         let get = "GET /a HTTP/1.1\r\nHost: a\r\n\r\n"
         parser.append(Array((get + "HEAD /b HTTP/1.1\r\nHost: a\r\n\r\nnonsense\n" + get).utf8))
-        #expect(parser.next() == .request(asked("/a")))
-        #expect(parser.next() == .request(asked("/b", .head)))
+        #expect(parser.next() == .request(expectedRequest("/a")))
+        #expect(parser.next() == .request(expectedRequest("/b", .head)))
         #expect(parser.next() == .refused(.badRequest))
         parser.append(Array(get.utf8))
         #expect(parser.next() == .refused(.badRequest))
@@ -216,7 +221,8 @@ struct ParserTests {
         #expect(
             seen.contains(
                 .request(
-                    asked("/leader", host: "localhost", query: "a=b", keepsAlive: false))))
+                    expectedRequest("/leader", host: "localhost", query: "a=b", keepsAlive: false)))
+        )
     }
 
     private func tamper(_ bytes: inout [UInt8], _ generator: inout SplitMix64) {

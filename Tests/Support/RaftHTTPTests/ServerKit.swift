@@ -7,18 +7,18 @@ let get = Array("GET /state HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
 let close = Array("GET /a HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n".utf8)
 
 /// How a client uses its connection.
-enum Wish: CaseIterable {
+enum ClientBehaviour: CaseIterable {
     /// The client sends no request.
-    case silence
+    case sendsNothing
 
     /// The client gets a response, but does not read it.
-    case answer
+    case ignoresResponse
 
     /// The client has sent a request, and the server has not responded yet.
-    case patience
+    case awaitsResponse
 
     /// The client has opened an event stream.
-    case events
+    case streamsEvents
 }
 
 extension HTTPServer {
@@ -44,13 +44,15 @@ extension HTTPServer {
     }
 
     /// Opens connections of one client, a millisecond apart, and uses each as `behaviour` says.
-    mutating func open(_ numbers: ClosedRange<Int>, from client: UInt64, _ behaviour: Wish) {
+    mutating func open(
+        _ numbers: ClosedRange<Int>, from client: UInt64, _ behaviour: ClientBehaviour
+    ) {
         for number in numbers {
             let now = Instant.milliseconds(number)
             open(number, from: ClientIdentity(0, client), at: now)
-            if behaviour != .silence { receive(get, from: number, at: now) }
-            if behaviour == .answer { respond(Response(.ok), to: number, at: now) }
-            if behaviour == .events { beginStream(to: number, at: now) }
+            if behaviour != .sendsNothing { receive(get, from: number, at: now) }
+            if behaviour == .ignoresResponse { respond(Response(.ok), to: number, at: now) }
+            if behaviour == .streamsEvents { beginStream(to: number, at: now) }
         }
     }
 }

@@ -165,7 +165,7 @@ struct ServerTests {
     @Test(
         "the server stops reading from a client that pipelines too many bytes, until it has answered a request"
     )
-    func impatience() {
+    func excessivePipelining() {
         var server = HTTPServer()
         server.open(1, at: .zero)
         let count = Limits().headBytes / get.count + 2

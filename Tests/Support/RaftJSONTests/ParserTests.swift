@@ -3,7 +3,7 @@ import Testing
 @testable import RaftJSON
 
 /// Invalid JSON, with the offset and the expectation that the parser's error should report.
-struct Refused: Sendable, CustomTestStringConvertible {
+struct InvalidJSON: Sendable, CustomTestStringConvertible {
     let text: String
     let offset: Int
     let expected: String
@@ -42,23 +42,26 @@ struct ParserTests {
     @Test(
         "invalid JSON is rejected with the offset of the first wrong byte and what was expected there",
         arguments: [
-            Refused("", 0, "a JSON value"), Refused(" \n ", 3, "a JSON value"),
-            Refused("\u{FEFF}{}", 0, "a JSON value"), Refused("{} {}", 3, "the end of the file"),
-            Refused("[1,]", 3, "a JSON value"), Refused("[1 2]", 3, "a comma or ]"),
-            Refused(#"{"a":1,}"#, 7, "a key in quotation marks"),
-            Refused("{a:1}", 1, "a key in quotation marks"), Refused(#"{"a" 1}"#, 5, "a colon"),
-            Refused("[1] // note", 4, "the end of the file"), Refused("[nul]", 1, "a JSON value"),
-            Refused("[01]", 2, "a comma or ]"), Refused("[+1]", 1, "a JSON value"),
-            Refused("[-]", 2, "a digit"), Refused("[1.]", 3, "a digit"),
-            Refused("[1e+]", 4, "a digit"), Refused("[.5]", 1, "a JSON value"),
-            Refused("[\"a\nb\"]", 3, "a quotation mark at the end of the text"),
-            Refused(#"["a"#, 3, "a quotation mark at the end of the text"),
-            Refused(#"["\q"]"#, 3, "an escape that JSON knows"),
-            Refused(#"["\u12g4"]"#, 4, "four hexadecimal digits"),
-            Refused(#"["\ud83d"]"#, 8, "a whole character before this"),
-            Refused(deep, 97, "no deeper nesting"),
+            InvalidJSON("", 0, "a JSON value"), InvalidJSON(" \n ", 3, "a JSON value"),
+            InvalidJSON("\u{FEFF}{}", 0, "a JSON value"),
+            InvalidJSON("{} {}", 3, "the end of the file"),
+            InvalidJSON("[1,]", 3, "a JSON value"), InvalidJSON("[1 2]", 3, "a comma or ]"),
+            InvalidJSON(#"{"a":1,}"#, 7, "a key in quotation marks"),
+            InvalidJSON("{a:1}", 1, "a key in quotation marks"),
+            InvalidJSON(#"{"a" 1}"#, 5, "a colon"),
+            InvalidJSON("[1] // note", 4, "the end of the file"),
+            InvalidJSON("[nul]", 1, "a JSON value"),
+            InvalidJSON("[01]", 2, "a comma or ]"), InvalidJSON("[+1]", 1, "a JSON value"),
+            InvalidJSON("[-]", 2, "a digit"), InvalidJSON("[1.]", 3, "a digit"),
+            InvalidJSON("[1e+]", 4, "a digit"), InvalidJSON("[.5]", 1, "a JSON value"),
+            InvalidJSON("[\"a\nb\"]", 3, "a quotation mark at the end of the text"),
+            InvalidJSON(#"["a"#, 3, "a quotation mark at the end of the text"),
+            InvalidJSON(#"["\q"]"#, 3, "an escape that JSON knows"),
+            InvalidJSON(#"["\u12g4"]"#, 4, "four hexadecimal digits"),
+            InvalidJSON(#"["\ud83d"]"#, 8, "a whole character before this"),
+            InvalidJSON(deep, 97, "no deeper nesting"),
         ])
-    func refusals(_ refused: Refused) {
+    func refusals(_ refused: InvalidJSON) {
         let problem = #expect(throws: JSONSyntaxError.self) {
             try JSONParser.parseValue(Array(refused.text.utf8))
         }

@@ -149,7 +149,7 @@ struct ChildProcessTests {
         _ = consume given
         _ = consume output
         #expect(try readToEnd(reader) == "got\n5\n")
-        #expect(try Poll.wait(for: [writer.rawValue], until: patience()) == [.failed])
+        #expect(try Poll.wait(for: [writer.rawValue], until: generousDeadline()) == [.failed])
         #expect(try writer.write([1]) == .ended)
     }
 

@@ -2,25 +2,25 @@ import RaftPOSIX
 import Raft
 
 /// A deadline that is generous enough even for a busy host.
-func patience() -> Instant { Instant.now + .seconds(20) }
+func generousDeadline() -> Instant { Instant.now + .seconds(20) }
 
 /// Waits until a descriptor is readable, and returns false if the wait times out.
 func waitUntilReadable(_ descriptor: CInt) throws -> Bool {
-    try Poll.wait(for: [descriptor], until: patience())[0].contains(.readable)
+    try Poll.wait(for: [descriptor], until: generousDeadline())[0].contains(.readable)
 }
 
 /// Waits until the other end is closed in all processes.
 ///
 /// A child that another test is starting holds a copy of that end until it execs.
-func waitUntilAlone(_ end: borrowing FileDescriptor) throws {
-    _ = try Poll.wait(for: [end.rawValue], until: patience())
+func waitUntilOtherEndCloses(_ end: borrowing FileDescriptor) throws {
+    _ = try Poll.wait(for: [end.rawValue], until: generousDeadline())
 }
 
 /// Retries `attempt` until it succeeds, and returns false if the deadline passes first.
 ///
 /// A child that another test is starting can hold a copy of a closed socket for a moment.
-func onceClosed(_ attempt: () throws -> Bool) rethrows -> Bool {
-    let end = patience()
+func eventuallySucceeds(_ attempt: () throws -> Bool) rethrows -> Bool {
+    let end = generousDeadline()
     while Instant.now < end {
         if try attempt() { return true }
         Poll.sleep(for: .milliseconds(1))
@@ -31,7 +31,7 @@ func onceClosed(_ attempt: () throws -> Bool) rethrows -> Bool {
 /// Reads a pipe until EOF.
 func readToEnd(_ reader: borrowing FileDescriptor) throws -> String {
     var bytes: [UInt8] = []
-    while try !Poll.wait(for: [reader.rawValue], until: patience())[0].isEmpty {
+    while try !Poll.wait(for: [reader.rawValue], until: generousDeadline())[0].isEmpty {
         switch try reader.read(maximumBytes: 4_096) {
         case .bytes(let more): bytes += more
         case .wouldBlock: continue

@@ -139,7 +139,7 @@ struct PipeTests {
             while try writer.write(ArraySlice(repeating: 0, count: 4_096)) != .wouldBlock {}
             #expect(try reader.read(maximumBytes: 1) == .bytes([0]))
         }
-        try waitUntilAlone(writer)
+        try waitUntilOtherEndCloses(writer)
         #expect(try writer.write([1]) == .ended)
     }
 

@@ -57,7 +57,7 @@ struct ProcessTests {
 
     /// A shell and the `sleep` process that it waits for, which are a child and a grandchild of the
     /// test.
-    private struct Family: ~Copyable {
+    private struct ProcessTree: ~Copyable {
         private let owner: ChildProcess
         let program: ProcessID
         var shell: ProcessID { owner.id }
@@ -65,7 +65,7 @@ struct ProcessTests {
         init() throws {
             let shell = try ChildProcess(LaunchConfiguration("sh", ["-c", "sleep 1000 & wait"]))
             var program = shell.id
-            let limit = patience()
+            let limit = generousDeadline()
             while program.name != "sleep" {
                 try #require(Instant.now < limit)
                 program = shell.id.children.first ?? shell.id
@@ -79,7 +79,7 @@ struct ProcessTests {
         "the descendants of a process can be found from parent ids alone, without the kernel's lists of children"
     )
     func searched() throws {
-        let family = try Family()
+        let family = try ProcessTree()
         let shell = family.shell
         let program = family.program
         let table = ProcessID.childrenByParent()
@@ -109,7 +109,7 @@ struct ProcessTests {
 
     @Test("a process descends from its parent and grandparent, but not from itself or its child")
     func ancestors() throws {
-        let family = try Family()
+        let family = try ProcessTree()
         let shell = family.shell
         let program = family.program
         #expect(program.parent == shell)
@@ -123,12 +123,12 @@ struct ProcessTests {
         "a stopped process is found in a process tree, and a sleeping process does not count as stopped"
     )
     func stopped() throws {
-        let family = try Family()
+        let family = try ProcessTree()
         let shell = family.shell
         let program = family.program
         #expect(shell.firstStoppedInTree == nil)
         try program.send(.stop)
-        let limit = patience()
+        let limit = generousDeadline()
         while program.state != .stopped { try #require(Instant.now < limit) }
         #expect(shell.firstStoppedInTree == program)
         #expect(shell.state == .other)
@@ -177,7 +177,7 @@ struct ProcessTests {
             while try ChildReaper.findEndedChild() == .running {}
             child.sendToGroup(.kill)
             guard try child.wait() == .status(0), try readToEnd(reader) == "" else { exit(1) }
-            let deadline = patience()
+            let deadline = generousDeadline()
             while Instant.now < deadline {
                 if case .ended(let orphan, _) = try ChildReaper.findEndedChild() {
                     ChildReaper.reap(orphan)
@@ -192,7 +192,7 @@ struct ProcessTests {
 @Suite("Standard streams")
 struct StandardStreamTests {
     @Test("tryWrite does not block when the reader of standard output stops reading")
-    func offer() async {
+    func tryWrite() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var pipe = try Pipe()
             let reader = pipe.takeReader()
@@ -217,7 +217,7 @@ struct StandardStreamTests {
     }
 
     @Test("tryWrite with a timeout succeeds if the reader makes room in time")
-    func patience() async {
+    func tryWriteWithTimeout() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var pipe = try Pipe()
             let reader = pipe.takeReader()

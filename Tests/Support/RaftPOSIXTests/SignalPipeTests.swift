@@ -30,7 +30,7 @@ struct SignalPipeTests {
     }
 
     @Test("checking whether a signal is pending does not consume it")
-    func looked() throws {
+    func pendingCheck() throws {
         let signals = try SignalPipe([.user1, .resume])
         raise(Signal.resume.rawValue)
         let arePending = [

@@ -106,7 +106,7 @@ struct ResolveTests {
     @Test(
         "a background name lookup gives the same result as a blocking lookup",
         arguments: ["localhost", "127.0.0.9"])
-    func beside(host: String) throws {
+    func backgroundLookup(host: String) throws {
         SignalPipe.ignoreBrokenPipes()
         let lookup = try NameLookup(host: host, port: 7)
         #expect(try waitUntilReadable(lookup.descriptor))
@@ -114,7 +114,7 @@ struct ResolveTests {
     }
 
     @Test("a background name lookup reports the same error as a blocking lookup")
-    func besideBadName() throws {
+    func backgroundLookupFailure() throws {
         SignalPipe.ignoreBrokenPipes()
         let lookup = try NameLookup(host: "a..b", port: 7)
         #expect(try waitUntilReadable(lookup.descriptor))

@@ -19,7 +19,7 @@ private func connect(to address: SocketAddress) throws -> FileDescriptor {
 private func accept(from listener: borrowing TCPListener) throws -> FileDescriptor {
     while true {
         if let stream = try listener.accept() { return stream }
-        _ = try Poll.wait(for: [listener.descriptor], until: patience())
+        _ = try Poll.wait(for: [listener.descriptor], until: generousDeadline())
     }
 }
 
@@ -90,7 +90,7 @@ struct TCPTests {
             return listener.localAddress
         }
         let address = try closeConnection()
-        #expect(onceClosed { (try? TCPListener(boundTo: address).localAddress) == address })
+        #expect(eventuallySucceeds { (try? TCPListener(boundTo: address).localAddress) == address })
     }
 
     @Test("writing stalls while the other end does not read, and resumes when it does")
@@ -109,7 +109,7 @@ struct TCPTests {
     }
 
     @Test("an epoll set reports each ready descriptor by the number that it was registered with")
-    func readySet() throws {
+    func epollSet() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let set = try EpollSet()
         try set.add(listener.descriptor, as: 0)

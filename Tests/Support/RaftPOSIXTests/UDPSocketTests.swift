@@ -56,7 +56,7 @@ struct UDPSocketTests {
     @Test(
         "a socket bound to a wildcard address can reply from the address that the request was sent to",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
-    func askedAddress(family: SocketAddress.Family) throws {
+    func replySourceAddress(family: SocketAddress.Family) throws {
         let everywhere = try UDPSocket(boundTo: .wildcard(family, port: 0))
         let client = try UDPSocket.local(.ipv4)
         let second = try #require(
@@ -75,7 +75,7 @@ struct UDPSocketTests {
     @Test(
         "when two sockets share a port, the specific address gets its datagrams and the wildcard gets the rest"
     )
-    func besideWildcard() throws {
+    func sharingPortWithWildcard() throws {
         for family in [SocketAddress.Family.ipv4, .ipv6] {
             let everywhere = try UDPSocket(boundTo: .wildcard(family, port: 0))
             let own = SocketAddress.loopback(.ipv4, port: everywhere.localAddress.port)
@@ -177,7 +177,7 @@ struct UDPSocketTests {
     @Test(
         "when sockets share an address, each connected socket receives only the datagrams of its own peer",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
-    func beside(family: SocketAddress.Family) throws {
+    func sharedAddress(family: SocketAddress.Family) throws {
         let first = try UDPSocket.local(family)
         let address = first.localAddress
         let one = try UDPSocket.local(family)
@@ -205,7 +205,7 @@ struct UDPSocketTests {
     @Test(
         "an address that sockets share cannot be bound by another socket, and still works after one of them closes"
     )
-    func closedCircle() throws {
+    func sharedAddressStaysExclusive() throws {
         let first = try UDPSocket.local()
         let address = first.localAddress
         let one = try UDPSocket.local()
@@ -215,7 +215,7 @@ struct UDPSocketTests {
             #expect(error?.number == .addressInUse)
             #expect(ofOne.localAddress == address)
         }
-        let isHeard = try onceClosed {
+        let isHeard = try eventuallySucceeds {
             _ = one.send([5], to: address)
             return try first.receive(maximumBytes: 9)?.bytes == [5]
         }
@@ -247,7 +247,7 @@ struct UDPSocketTests {
         let ofOne = try UDPSocket(sharingPortWith: first, [], connectedTo: one.localAddress)
         let ofGone = try UDPSocket(sharingPortWith: first, [ofOne.descriptor], connectedTo: gone)
         #expect(ofGone.send([7], to: gone) == .sent)
-        _ = try Poll.wait(for: [ofGone.descriptor], until: patience())
+        _ = try Poll.wait(for: [ofGone.descriptor], until: generousDeadline())
         #expect(ofGone.nextDeliveryFailure() == .refused(gone))
         #expect(ofOne.nextDeliveryFailure() == nil)
         #expect(first.nextDeliveryFailure() == nil)

@@ -59,7 +59,7 @@ extension ClusterPlan {
     /// status.
     ///
     /// The command removes the file, so that it fails on only one peer.
-    static func runUntilTold(exit status: Int) -> String {
+    static func runUntilFailFileExists(exit status: Int) -> String {
         "until rm fail 2>/dev/null; do sleep 0.01; done; exit \(status)"
     }
 }
@@ -69,7 +69,7 @@ extension Timing {
     ///
     /// If a successor takes over sooner than that, it must have been asked to, and did not time
     /// out.
-    static let patient = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
+    static let slowTimeouts = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
 }
 
 /// Returns the number in an environment variable, or a default if there is none.

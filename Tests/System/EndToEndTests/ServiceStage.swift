@@ -145,10 +145,10 @@ extension ServiceStage {
         } catch {
             Issue.record("fault \(number), \(fault) of peer \(victim): \(error)")
         }
-        try mend(victim)
+        try repair(victim)
     }
 
-    private func mend(_ victim: NodeID) throws {
+    private func repair(_ victim: NodeID) throws {
         cluster.proxy?.setAll(.perfect)
         cluster[victim].send(.resume)
         try cluster.watch(for: .milliseconds(300)) { _ in }

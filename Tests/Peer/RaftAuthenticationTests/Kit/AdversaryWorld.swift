@@ -95,7 +95,7 @@ struct AdversaryWorld {
     /// Sends a new datagram and delivers all resulting datagrams without delay.
     ///
     /// - Returns: The number of deliveries until the datagram was accepted.
-    mutating func recoveryCarries(
+    mutating func deliveriesUntilAccepted(
         from sender: UInt64, to receiver: UInt64, after delay: Int = 100
     ) -> Int {
         time += delay

@@ -29,7 +29,7 @@ func datagram(_ sequence: Int, from: UInt64 = 1, to: UInt64 = 2) -> [UInt8] {
 }
 
 /// Returns a client query that is padded to 512 bytes.
-func question(_ sequence: Int) -> [UInt8] {
+func paddedQuery(_ sequence: Int) -> [UInt8] {
     let text = #"{"v":1,"cluster":"demo","seq":\#(sequence),"rpc":"Transfer","args":{}}"#
     return Array(text.utf8) + [UInt8](repeating: 0x20, count: 512 - text.utf8.count)
 }

@@ -82,7 +82,7 @@ extension ReceiveOutcome {
 }
 
 /// Establishes a session between two peers in both directions.
-func meet(_ one: inout Peer, _ other: inout Peer, at time: Int = 0) {
+func establishSession(_ one: inout Peer, _ other: inout Peer, at time: Int = 0) {
     let there = exchange(one.sign(900_001, to: other), from: &one, to: &other, at: time)
     let back = exchange(other.sign(900_002, to: one), from: &other, to: &one, at: time)
     #expect(there.accepted == [900_001])

@@ -23,7 +23,7 @@ extension StoryTests {
     @Test(
         "a replaced machine that returns is not elected, even by a peer that has the old cluster file"
     )
-    func twin() throws {
+    func replacedMachineReturns() throws {
         try begin(three)
         let moved = three.merging([3: 13]) { $1 }
         world.crash(world[3])
@@ -142,7 +142,7 @@ extension StoryTests {
     @Test(
         "a replaced machine that returns does not become a member while its replacement is unreachable"
     )
-    func twinOfSilentPeer() throws {
+    func replacedMachineWithSilentSuccessor() throws {
         try begin(three)
         let moved = three.merging([3: 13]) { $1 }
         world.crash(world[3])
@@ -229,7 +229,7 @@ extension StoryTests {
     @Test(
         "replies from a replaced machine do not make its replacement believe that its disk was rolled back"
     )
-    func answersOfTwin() throws {
+    func repliesOfReplacedMachine() throws {
         try bringBackReplacedMachine(hasKeys: false)
         world.start(world[11])
         world.run(for: .seconds(2))
@@ -239,7 +239,7 @@ extension StoryTests {
     @Test(
         "a new machine gets an authentication challenge even while the machine that it replaced keeps sending"
     )
-    func challengeBesideTwin() throws {
+    func challengeDespiteReplacedMachine() throws {
         try bringBackReplacedMachine(hasKeys: true)
         var challenged: Set<Int> = []
         world.drops = { from, to, bytes in

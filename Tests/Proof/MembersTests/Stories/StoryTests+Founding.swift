@@ -41,7 +41,7 @@ extension StoryTests {
     @Test(
         "peers that bootstrapped a second cluster but stored nothing join the older cluster when it returns"
     )
-    func foundersJoin() throws {
+    func emptyClusterJoinsOlderOne() throws {
         try begin(one)
         world.crash(world[1])
         world.isWriting = false
@@ -55,7 +55,7 @@ extension StoryTests {
     @Test(
         "a second cluster that has stored data stops and keeps its log when the older cluster returns",
         arguments: [(false, false), (true, false), (false, true)])
-    func foundersYield(wasEarlierVersion: Bool, hasOldFile: Bool) throws {
+    func newerClusterYields(wasEarlierVersion: Bool, hasOldFile: Bool) throws {
         world.install(one, on: 1).isEarlierVersion = wasEarlierVersion
         world.start([1], with: one)
         expectWrites()
@@ -98,7 +98,7 @@ extension StoryTests {
         for id in 1...3 { world.install(three, on: id).isFull = true }
         world.start(1...3, with: three)
         for starts in 1...3 {
-            try #require(world.run { world.starts == starts }, "\(world.story)")
+            try #require(world.run { world.starts == starts }, "\(world.recentTrace)")
             world.run(for: .seconds(1))
             let old = try #require(world.leader)
             world.crash(old)

@@ -48,7 +48,7 @@ extension StoryTests {
     @Test(
         "a joint consensus does not end until a majority of the new members has caught up",
         arguments: Lack.allCases)
-    func carried(lack: Lack) throws {
+    func jointConsensusWaitsForNewMembers(lack: Lack) throws {
         try begin(three, isWriting: false)
         let next = file([1, 4, 5])
         world.propose()
@@ -64,7 +64,7 @@ extension StoryTests {
         }
         if lack == .entries { world.propose() }
         world.run(for: .milliseconds(200))
-        #expect(world[1].record?.phase == .joint, "\(world.story)")
+        #expect(world[1].record?.phase == .joint, "\(world.recentTrace)")
         for machine in newcomers { machine.isFull = false }
         world.drops = { _, _, _ in false }
         try settle(on: next)
@@ -89,7 +89,7 @@ extension StoryTests {
                 versions.append(version)
             }
         }
-        try #require(world.run { world[2].record?.ids.count == 5 }, "\(world.story)")
+        try #require(world.run { world[2].record?.ids.count == 5 }, "\(world.recentTrace)")
         #expect(versions == [.init(Term(2), 2), .init(Term(2), 3)])
     }
 }

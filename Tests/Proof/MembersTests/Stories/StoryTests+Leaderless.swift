@@ -14,22 +14,22 @@ extension StoryTests {
         try begin(file(1...peers), isWriting: false)
         try lead(by: 1)
         world.run(for: .milliseconds(520))
-        for id in (1...peers).reversed() { world.ask(world[id], .drain) }
+        for id in (1...peers).reversed() { world.sendQuery(world[id], .drain) }
         world.run(for: .seconds(5))
-        #expect(world.working.map(\.id) == [1], "\(world.story)")
-        world.ask(world[2], .undrain)
-        #expect(world.run { world.working.map(\.id) == [2] }, "\(world.story)")
+        #expect(world.working.map(\.id) == [1], "\(world.recentTrace)")
+        world.sendQuery(world[2], .undrain)
+        #expect(world.run { world.working.map(\.id) == [2] }, "\(world.recentTrace)")
     }
 
     @Test(
         "a leader that is being removed keeps running the service while the remaining peers' disks stall"
     )
-    func leavingBesideStalledDisks() throws {
+    func leavingWhileDisksStall() throws {
         try begin(three)
         try lead(by: 1)
         world.run(for: .seconds(1))
         change(to: file(2...3))
-        try #require(world.run { world[1].record?.phase == .joint }, "\(world.story)")
+        try #require(world.run { world[1].record?.phase == .joint }, "\(world.recentTrace)")
         // The cooldown keeps the followers from taking over before their disks have stalled.
         let cooldown = ServerInput.event(.electionCooldown(for: .seconds(2)))
         for id in 2...3 { world.cluster.handle(cooldown, at: world[id].index) }
@@ -37,7 +37,7 @@ extension StoryTests {
         let term = world[1].node?.durable.term
         for id in 2...3 { world[id].stalledUntil = world.now + .seconds(3) }
         world.run(for: .seconds(2))
-        #expect(world.working.map(\.id) == [1], "\(world.story)")
+        #expect(world.working.map(\.id) == [1], "\(world.recentTrace)")
         #expect(world[1].node?.durable.term == term)
         try settle(on: file(2...3))
     }
@@ -48,7 +48,7 @@ extension StoryTests {
     func noWayBack() throws {
         try begin(three)
         try lead(by: 1)
-        world.ask(world[3], .drain)
+        world.sendQuery(world[3], .drain)
         world.run(for: .milliseconds(300))
         change(to: file([3]))
         world.run(for: .seconds(4))
@@ -67,11 +67,11 @@ extension StoryTests {
     func leavingPeerAsLastResort() throws {
         try begin(three)
         try lead(by: 1)
-        world.ask(world[3], .drain)
+        world.sendQuery(world[3], .drain)
         world.install(file(3...4), on: 4).directory.isDrained = true
         change(to: file(3...4))
-        world.ask(world[4], .drain)
-        try #require(world.run { world[2].record?.phase == .joint }, "\(world.story)")
+        world.sendQuery(world[4], .drain)
+        try #require(world.run { world[2].record?.phase == .joint }, "\(world.recentTrace)")
         world.crash(world[1])
         world.start(world[1])
         expectWrites()
@@ -99,7 +99,7 @@ extension StoryTests {
         for id in 1...3 { world.install(three, on: id).file.priorities = [1: 0] }
         world.start(1...3, with: three)
         try settle(on: three)
-        #expect(world.run { world.working.map { $0.id != 1 } == [true] }, "\(world.story)")
+        #expect(world.run { world.working.map { $0.id != 1 } == [true] }, "\(world.recentTrace)")
     }
 
     @Test(

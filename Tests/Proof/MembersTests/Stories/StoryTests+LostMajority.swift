@@ -31,8 +31,8 @@ extension StoryTests {
             world.run(for: .milliseconds(100))
         }
         world.run(for: .seconds(2))
-        try #require(state(1)?.awaitedPeers == [NodeID(3)], "\(world.story)")
-        world.ask(world[1], .recover(gone: [NodeID(3)]))
+        try #require(state(1)?.awaitedPeers == [NodeID(3)], "\(world.recentTrace)")
+        world.sendQuery(world[1], .recover(gone: [NodeID(3)]))
         try settle(on: file(1...2))
     }
 
@@ -46,11 +46,11 @@ extension StoryTests {
         for file in [five, file(1...2)] {
             for id in [1, 2] { world.reload(world[id], with: file) }
             world.run(for: .seconds(2))
-            for id in [1, 2] { world.ask(world[id], .recover(gone: gone)) }
+            for id in [1, 2] { world.sendQuery(world[id], .recover(gone: gone)) }
         }
         for id in [2, 3] { world.crash(world[id]) }
         world.run(for: .seconds(2))
-        world.ask(world[1], .recover(gone: gone))
+        world.sendQuery(world[1], .recover(gone: gone))
         world.run(for: .seconds(1))
         #expect(world.machines.allSatisfy { $0.record?.ancestors == [] })
     }
@@ -67,7 +67,7 @@ extension StoryTests {
         for id in [3, 4, 5] { world.crash(world[id]) }
         change(to: file(1...2))
         world.run(for: .seconds(2))
-        world.ask(world[1], .recover(gone: [3, 4, 5].map { NodeID($0) }))
+        world.sendQuery(world[1], .recover(gone: [3, 4, 5].map { NodeID($0) }))
         try settle(on: file(1...2), upTo: .seconds(2))
         #expect(world[1].directory.state.term > Term(1_000_000))
         expectWrites()
@@ -95,7 +95,7 @@ extension StoryTests {
         for id in [1, 2] {
             world.start([id], with: file([id]))
             world.run(for: .seconds(1))
-            world.ask(world[id], .vouchForFile)
+            world.sendQuery(world[id], .vouchForFile)
             try settle(on: file([id]))
             world.run(for: .seconds(1))
             world.crash(world[id])

@@ -11,7 +11,7 @@ extension StoryTests {
     @Test(
         "a peer that voted for a replaced machine does not vote for its replacement in the same term"
     )
-    func voteForTwin() throws {
+    func voteForReplacedMachine() throws {
         let moved = three.merging([3: 13]) { $1 }
         try begin(three, isWriting: false)
         world.install(moved, on: 3)
@@ -30,14 +30,15 @@ extension StoryTests {
         for id in [1, 2] { world.reload(world[id], with: moved) }
         world.run(for: .seconds(1))
         world.start(world[13])
-        try #require(world.run { isJoint }, "\(world.story)")
+        try #require(world.run { isJoint }, "\(world.recentTrace)")
         world.run(for: .milliseconds(120))
-        world.ask(world[2], .transfer(to: NodeID(3)))
+        world.sendQuery(world[2], .transfer(to: NodeID(3)))
         world.run(for: .milliseconds(10))
         world.island = [2, 13]
         world.drops = { _, _, _ in false }
-        try #require(world.run { world[3].isWorking }, "\(world.story)")
-        try #require(world[3].node?.durable.term == world[13].node?.durable.term, "\(world.story)")
+        try #require(world.run { world[3].isWorking }, "\(world.recentTrace)")
+        try #require(
+            world[3].node?.durable.term == world[13].node?.durable.term, "\(world.recentTrace)")
         expectWrites()
         world.island = [3]
         try settle(on: moved)
@@ -65,8 +66,8 @@ extension StoryTests {
         world.crash(world[1])
         world.start(world[1])
         world.run(for: .milliseconds(1_500))
-        world.ask(world[3], .transfer(to: NodeID(1)))
-        try #require(world.run { world.leader.map { $0.id != 3 } == true }, "\(world.story)")
+        world.sendQuery(world[3], .transfer(to: NodeID(1)))
+        try #require(world.run { world.leader.map { $0.id != 3 } == true }, "\(world.recentTrace)")
         try #require(world.leader?.node?.durable.term == world[1].node?.durable.term)
         world.wipe(world[4])
         world.start(world[4])
@@ -83,7 +84,7 @@ extension StoryTests {
     @Test(
         "a leader that resumes after a suspension commits nothing with the quorum of a later membership"
     )
-    func pausedLeader() throws {
+    func suspendedLeader() throws {
         try begin(three, isWriting: false)
         try lead(by: 1)
         let next = file([1, 4, 5])
@@ -98,9 +99,9 @@ extension StoryTests {
         // This entry reaches only the newcomers, and the next leader overwrites it.
         world.propose()
         world.run(for: .milliseconds(50))
-        world.pause(world[1])
+        world.suspend(world[1])
         world.drops = { _, to, _ in to == 1 }
-        try #require(world.run { world.leader !== world[1] }, "\(world.story)")
+        try #require(world.run { world.leader !== world[1] }, "\(world.recentTrace)")
         world.island = []
         world.drops = { _, to, bytes in
             to == 1
@@ -108,7 +109,7 @@ extension StoryTests {
                     && bytes.contains(text: #""membersNumber":3"#))
         }
         try #require(
-            world.run { world[4].record?.ids.contains(NodeID(4)) == true }, "\(world.story)")
+            world.run { world[4].record?.ids.contains(NodeID(4)) == true }, "\(world.recentTrace)")
         world.resume(world[1])
         world.run(for: .milliseconds(300))
         world.drops = { _, _, _ in false }

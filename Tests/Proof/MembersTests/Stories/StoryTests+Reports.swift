@@ -24,14 +24,14 @@ extension StoryTests {
         world.run(for: .seconds(5))
         #expect(sent == 0)
         #expect(state(2)?.silentMembers == [])
-        world.ask(world[2], .paths)
+        world.sendQuery(world[2], .paths)
         #expect(state(2)?.membersBeingProbed == [NodeID(3)])
         world.run(for: .seconds(5))
         #expect(state(2)?.silentMembers == [NodeID(3)])
         #expect(state(2)?.membersBeingProbed == [])
         #expect(sent <= 8)
         world.drops = { _, _, _ in false }
-        world.ask(world[2], .paths)
+        world.sendQuery(world[2], .paths)
         world.run(for: .milliseconds(10))
         #expect(state(2)?.silentMembers == [])
     }
@@ -46,7 +46,7 @@ extension StoryTests {
         world.wipe(world[3])
         world.start(world[3])
         try settle(on: three)
-        world.ask(world[2], .paths)
+        world.sendQuery(world[2], .paths)
         world.run(for: .seconds(2))
         #expect(state(2)?.silentMembers == [NodeID(3)])
     }
@@ -60,12 +60,12 @@ extension StoryTests {
         try settle(on: file(1...4))
         for _ in 0..<6 {
             let leader = try #require(world.leader)
-            world.ask(leader, .transfer(to: nil))
+            world.sendQuery(leader, .transfer(to: nil))
             try #require(world.run { world.leader !== leader && world.leader?.isWorking == true })
         }
         #expect(!world[4].logged("commandLacking"))
-        world.ask(try #require(world.leader), .transfer(to: NodeID(4)))
-        #expect(world.run { world[4].logged("commandLacking") }, "\(world.story)")
+        world.sendQuery(try #require(world.leader), .transfer(to: NodeID(4)))
+        #expect(world.run { world[4].logged("commandLacking") }, "\(world.recentTrace)")
         #expect(world.run { world.leader?.isWorking == true })
     }
 
@@ -81,7 +81,7 @@ extension StoryTests {
         try settle(on: next)
         world.start(world[3])
         world.run(for: .seconds(8))
-        #expect(world[3].peer.command == nil, "\(world.story)")
+        #expect(world[3].peer.command == nil, "\(world.recentTrace)")
         #expect(world[13].peer.command?.standby != nil)
     }
 

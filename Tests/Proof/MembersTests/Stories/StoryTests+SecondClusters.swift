@@ -9,12 +9,12 @@ import Testing
 // existing members.
 extension StoryTests {
     /// The setting that the new cluster file changes in addition to the peers.
-    enum Novelty: CaseIterable { case keys, optionalKeys, timingWithKeys }
+    enum ChangedSetting: CaseIterable { case keys, optionalKeys, timingWithKeys }
 
     @Test(
         "new peers whose cluster file also changes the keys or timing wait until the existing member restarts",
-        arguments: Novelty.allCases)
-    func growWithNewSettings(setting: Novelty) throws {
+        arguments: ChangedSetting.allCases)
+    func growWithNewSettings(setting: ChangedSetting) throws {
         try begin(one, hasKeys: setting == .timingWithKeys)
         for id in 2...3 { world.install(three, on: id) }
         for machine in world.machines {
@@ -36,7 +36,7 @@ extension StoryTests {
     @Test(
         "new peers do not bootstrap a cluster while they hear from members that their cluster file omits"
     )
-    func newcomersBesideMembers() throws {
+    func newcomersHearOmittedMembers() throws {
         try begin(three)
         try lead(by: 1)
         let next = file(3...5)
@@ -63,7 +63,7 @@ extension StoryTests {
         world.start(1...3, with: green)
         world.run(for: .seconds(6))
         let clusterID = world[1].record?.clusterID
-        #expect(world.working.map { $0.record?.clusterID } == [clusterID], "\(world.story)")
+        #expect(world.working.map { $0.record?.clusterID } == [clusterID], "\(world.recentTrace)")
     }
 
     @Test(
@@ -76,7 +76,7 @@ extension StoryTests {
         world.start(1...3, with: green)
         try settle(on: green)
         for id in 1...3 { world.reload(world[id], with: green) }
-        #expect(world.run { world[1].logged("secondCluster") }, "\(world.story)")
+        #expect(world.run { world[1].logged("secondCluster") }, "\(world.recentTrace)")
         #expect(state(1)?.foreignPeer?.kind == .foreign)
     }
 
@@ -112,7 +112,8 @@ extension StoryTests {
         world[1].lateUntil = world.now + .milliseconds(250)
         world.start(world[3])
         world.run(for: .seconds(4))
-        #expect(world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] }, "\(world.story)")
+        #expect(
+            world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] }, "\(world.recentTrace)")
     }
 
     @Test(
@@ -122,7 +123,7 @@ extension StoryTests {
         try begin(three, usesNames: true)
         try lead(by: 1)
         world.run(for: .seconds(8))
-        world.pause(world[3])
+        world.suspend(world[3])
         let successor = world.moveName(of: 3, to: 13, with: three)
         world.start(successor)
         func isMember() -> Bool {
@@ -131,13 +132,13 @@ extension StoryTests {
         try #require(world.run { isMember() && world[2].record?.phase == .settled })
         try lead(by: 2)
         world.resume(world[3])
-        #expect(!world.run(upTo: .seconds(3)) { !isMember() }, "\(world.story)")
+        #expect(!world.run(upTo: .seconds(3)) { !isMember() }, "\(world.recentTrace)")
     }
 
     @Test(
         "new peers do not bootstrap a cluster even if only a follower has the cluster file that lists them"
     )
-    func newcomersBesideFollower() throws {
+    func newcomersHearOnlyFollower() throws {
         try begin(three)
         try lead(by: 1)
         world.crash(world[3])
@@ -145,7 +146,7 @@ extension StoryTests {
         world.run(for: .seconds(1))
         world.start([4, 5], with: file(3...5))
         world.run(for: .seconds(5))
-        #expect(world.working.map(\.id) == [1], "\(world.story)")
+        #expect(world.working.map(\.id) == [1], "\(world.recentTrace)")
     }
 
     @Test(
@@ -154,25 +155,25 @@ extension StoryTests {
     func lostReturn(hasKeys: Bool) throws {
         try begin(three, hasKeys: hasKeys)
         for id in [2, 3] { world.crash(world[id]) }
-        try goOnAlone(1, without: [2, 3])
+        try recoverAlone(1, without: [2, 3])
         let next = [1: 1, 2: 12, 3: 13]
         world.start(1...3, with: next)
         try settle(on: next)
         for id in [2, 3] { world.start(world[id]) }
         world.run(for: .seconds(3))
-        #expect(world.working.map(\.host) == [1], "\(world.story)")
+        #expect(world.working.map(\.host) == [1], "\(world.recentTrace)")
         #expect(world[2].record?.clusterID == world[1].record?.clusterID)
     }
 
     @Test(
         "if two survivors recover alone one after the other, the second gets a higher term than the first",
         arguments: [2, 3])
-    func halvesInTurn(peers: Int) throws {
+    func successiveRecoveries(peers: Int) throws {
         try begin(file(1...peers))
         for machine in world.machines { world.crash(machine) }
         var tokens: [Term] = []
         for id in [1, 2] {
-            try goOnAlone(id, without: (1...peers).filter { $0 != id })
+            try recoverAlone(id, without: (1...peers).filter { $0 != id })
             expectWrites()
             tokens.append(world[id].directory.state.term)
             world.crash(world[id])
@@ -230,7 +231,7 @@ extension StoryTests {
         world.run(for: .seconds(4))
         #expect(world.leader == nil)
         #expect(world[1].record?.ancestors == [])
-        world.ask(world[1], .recover(gone: []))
+        world.sendQuery(world[1], .recover(gone: []))
         try settle(on: two)
         expectWrites()
     }
@@ -238,7 +239,7 @@ extension StoryTests {
     @Test(
         "a removed peer starts no recovery while the members are running, although they ignore its probes",
         arguments: [false, true], [0, 2_000])
-    func removedBesideMembers(hasKeys: Bool, millisecondsAfterReload: Int) throws {
+    func removedPeerDoesNotRecover(hasKeys: Bool, millisecondsAfterReload: Int) throws {
         try begin(file(1...4), hasKeys: hasKeys)
         change(to: three)
         try settle(on: three)
@@ -247,10 +248,10 @@ extension StoryTests {
                 world.reload(world[4], with: file([4]))
                 world.run(for: .milliseconds(millisecondsAfterReload))
             }
-            world.ask(world[4], round < 30 ? .undrain : .vouchForFile)
+            world.sendQuery(world[4], round < 30 ? .undrain : .vouchForFile)
             world.run(for: .milliseconds(100))
         }
-        #expect(world.machines.allSatisfy { $0.record?.ancestors == [] }, "\(world.story)")
+        #expect(world.machines.allSatisfy { $0.record?.ancestors == [] }, "\(world.recentTrace)")
     }
 
     @Test("a removed peer that is the only survivor can recover the cluster from its own log")
@@ -262,7 +263,7 @@ extension StoryTests {
         world.isWriting = false
         for id in 1...3 { world.crash(world[id]) }
         let kept = world[3].directory.log.last
-        try goOnAlone(3, without: [1, 2])
+        try recoverAlone(3, without: [1, 2])
         #expect(kept > .zero)
         #expect(world[3].directory.log.last > kept)
         #expect(world[3].record?.ancestors.count == 1)
@@ -270,11 +271,11 @@ extension StoryTests {
 
     /// Starts a peer with a cluster file that lists only itself, and asks it to recover unless it
     /// does so on its own.
-    private func goOnAlone(_ id: Int, without gone: [Int]) throws {
+    private func recoverAlone(_ id: Int, without gone: [Int]) throws {
         world.start([id], with: file([id]))
         world.run(for: .seconds(2))
         if !world.hasSettled(on: file([id])) {
-            world.ask(world[id], .recover(gone: gone.map { NodeID($0) }))
+            world.sendQuery(world[id], .recover(gone: gone.map { NodeID($0) }))
         }
         try settle(on: file([id]))
     }

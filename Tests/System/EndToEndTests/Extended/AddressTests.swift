@@ -7,7 +7,7 @@ import Testing
 extension RealProcesses {
     @Suite("IPv4 addresses, IPv6 addresses and host names")
     struct AddressTests {
-        static let hosts = ["127.0.0.1", "[::1]", "localhost"].filter(isOfThisMachine)
+        static let hosts = ["127.0.0.1", "[::1]", "localhost"].filter(isAvailable)
 
         @Test(
             "peers with IPv4 addresses, IPv6 addresses or host names elect a leader, and replace a dead leader",
@@ -28,7 +28,7 @@ extension RealProcesses {
         }
 
         /// Returns whether the host can be used here, because not every machine supports IPv6.
-        private static func isOfThisMachine(_ host: String) -> Bool {
+        private static func isAvailable(_ host: String) -> Bool {
             host != "[::1]"
                 || (try? UDPSocket(boundTo: .loopback(.ipv6, port: 0)).localAddress) != nil
         }

@@ -23,7 +23,7 @@ private final class Attack {
     }
 
     /// All datagrams between the peers so far, including lost ones.
-    var heard: [Forgery] { proxy.captured.map { ($0.route, $0.bytes) } }
+    var captured: [Forgery] { proxy.captured.map { ($0.route, $0.bytes) } }
 
     /// Waits for a leader, and then lets the cluster run for half a second.
     func settle(after term: Term? = nil) throws -> LeaderAndTerm {
@@ -61,13 +61,13 @@ private final class Attack {
                     message(route)))
             return (route, bytes)
         }
-        return [plain, plain.flatMap(withSignaturesOfOthers)]
+        return [plain, plain.flatMap(withCopiedSignatures)]
     }
 
     /// Returns copies of the datagram, each with one of the last five signatures that were captured
     /// on its route.
-    private func withSignaturesOfOthers(_ datagram: Forgery) -> [Forgery] {
-        let signed = heard.filter { $0.route == datagram.route }.suffix(5)
+    private func withCopiedSignatures(_ datagram: Forgery) -> [Forgery] {
+        let signed = captured.filter { $0.route == datagram.route }.suffix(5)
         return signed.compactMap { other -> Forgery? in
             guard let start = other.bytes.lastIndex(of: UInt8(ascii: ",")) else { return nil }
             return (datagram.route, datagram.bytes.dropLast() + other.bytes[start...])
@@ -111,7 +111,7 @@ extension RealProcesses {
         func flipped() throws {
             let attack = try Attack()
             let leadership = try attack.settle()
-            let changed = attack.heard.suffix(200).map { datagram -> Attack.Forgery in
+            let changed = attack.captured.suffix(200).map { datagram -> Attack.Forgery in
                 var bytes = datagram.bytes
                 bytes[Int.random(in: bytes.indices)] ^= 1 << UInt8.random(in: 0...7)
                 return (datagram.route, bytes)
@@ -127,8 +127,8 @@ extension RealProcesses {
             let cluster = attack.cluster
             let first = try attack.settle()
             // Replay the datagrams right away, and then also send them back to their senders.
-            try attack.send(attack.heard, expecting: first)
-            let reflected = attack.heard.suffix(200).map { datagram -> Attack.Forgery in
+            try attack.send(attack.captured, expecting: first)
+            let reflected = attack.captured.suffix(200).map { datagram -> Attack.Forgery in
                 (Route(from: datagram.route.to, to: datagram.route.from), datagram.bytes)
             }
             try attack.send(reflected, expecting: first)
@@ -137,15 +137,15 @@ extension RealProcesses {
             try cluster[first.leader].kill()
             let second = try attack.settle(after: first.term)
             #expect(second.term == first.term.next)
-            try attack.send(attack.heard, expecting: second)
+            try attack.send(attack.captured, expecting: second)
             try cluster[first.leader].start()
             #expect(try attack.settle() == second)
-            try attack.send(attack.heard, expecting: second)
+            try attack.send(attack.captured, expecting: second)
             // Replace all processes whose datagrams were captured.
             for id in cluster.ids { try cluster[id].kill() }
             try cluster.startAll()
             let third = try attack.settle(after: second.term)
-            try attack.send(attack.heard, expecting: third)
+            try attack.send(attack.captured, expecting: third)
         }
 
         @Test("replayed heartbeats of a dead leader do not disturb the failover")
@@ -153,7 +153,7 @@ extension RealProcesses {
             let attack = try Attack()
             let cluster = attack.cluster
             let first = try attack.settle()
-            let heartbeats = attack.heard.filter { $0.route.from == first.leader }.suffix(60)
+            let heartbeats = attack.captured.filter { $0.route.from == first.leader }.suffix(60)
             try cluster[first.leader].kill()
             for datagram in heartbeats { attack.proxy.inject(datagram.bytes, on: datagram.route) }
             let second = try cluster.waitForLeader(after: first.term)

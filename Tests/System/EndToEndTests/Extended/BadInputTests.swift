@@ -28,7 +28,7 @@ extension RealProcesses {
                 }
                 try cluster.watch(for: .milliseconds(1)) { _ in }
             }
-            for bytes in BadDatagrams.special { send(bytes, from: outsider, to: cluster) }
+            for bytes in BadDatagrams.edgeCases { send(bytes, from: outsider, to: cluster) }
             try cluster.expectUnchanged(leadership, for: .seconds(1))
             #expect(try outsider.receive(maximumBytes: 1) == nil)
             #expect(!proxy.captured.contains { $0.sequence == Self.sequence })
@@ -67,7 +67,7 @@ extension RealProcesses {
 /// A generator of datagrams that every peer must reject.
 private struct BadDatagrams {
     private let codec = DatagramCodec(cluster: "test")
-    private let honest: [[UInt8]]
+    private let validDatagrams: [[UInt8]]
 
     /// Prepares valid messages with this sequence number, in this term or a later one, which are
     /// then mutated.
@@ -85,7 +85,7 @@ private struct BadDatagrams {
             .timeoutNow(TimeoutNow(term: term, leader: NodeID(1), lease: .zero)),
         ]
         let codec = codec
-        honest = messages.flatMap { message in
+        validDatagrams = messages.flatMap { message in
             (1...3).compactMap { receiver in
                 try? codec.encode(
                     .peer(
@@ -100,8 +100,8 @@ private struct BadDatagrams {
     mutating func next() -> [UInt8] {
         switch Int.random(in: 0..<10) {
         case 0: (0..<Int.random(in: 0...1_500)).map { _ in UInt8.random(in: 0...255) }
-        case 1: honest[Int.random(in: honest.indices)]
-        case _: mutated(honest[Int.random(in: honest.indices)])
+        case 1: validDatagrams[Int.random(in: validDatagrams.indices)]
+        case _: mutated(validDatagrams[Int.random(in: validDatagrams.indices)])
         }
     }
 
@@ -129,7 +129,7 @@ private struct BadDatagrams {
     }
 
     /// Edge cases that parsers often get wrong.
-    static let special: [[UInt8]] = [
+    static let edgeCases: [[UInt8]] = [
         [], [0], Array(repeating: UInt8(ascii: "["), count: 5_000),
         Array(repeating: UInt8(ascii: " "), count: 65_507),
         vote(cluster: "other"), vote(from: "9"), vote(from: "2"), vote(term: "9007199254740992"),

@@ -20,7 +20,7 @@ final class ClientRelay: Sendable {
     static let delay = Duration.milliseconds(400)
 
     /// The sockets that stand in for the peers.
-    private let fronts: [Path]
+    private let peerStandIns: [Path]
     private let peers: [SocketAddress]
     private let isOver = Mutex(false)
 
@@ -36,7 +36,7 @@ final class ClientRelay: Sendable {
         let json = #"{ "cluster": "test", "peers": [\#(list.joined(separator: ", "))] }"#
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "relay.json")
         self.peers = peers
-        self.fronts = fronts
+        self.peerStandIns = fronts
         Thread.detachNewThread { [self] in serve() }
     }
 
@@ -44,7 +44,7 @@ final class ClientRelay: Sendable {
 
     /// Sends the most recent datagrams of all clients again, to a peer that need not be their
     /// original receiver.
-    func repeatAll(to peer: SocketAddress) throws {
+    func replayAll(to peer: SocketAddress) throws {
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         for (index, bytes) in sent.withLock({ $0 }).enumerated() {
             _ = socket.send(bytes, to: peer)
@@ -77,9 +77,9 @@ final class ClientRelay: Sendable {
         var paths: [Path] = []
         var deliveries: [Delivery] = []
         while !isOver.withLock({ $0 }) {
-            let descriptors = (fronts + paths).map { $0.socket.descriptor }
+            let descriptors = (peerStandIns + paths).map { $0.socket.descriptor }
             _ = try? Poll.wait(for: descriptors, until: .now + .milliseconds(1))
-            for (peer, standIn) in fronts.enumerated() {
+            for (peer, standIn) in peerStandIns.enumerated() {
                 while let datagram = try? standIn.socket.receive(maximumBytes: Limits.datagramBytes)
                 {
                     sent.withLock { $0 = $0.suffix(599) + [datagram.bytes] }
@@ -106,7 +106,7 @@ final class ClientRelay: Sendable {
                 let path = paths[delivery.path]
                 _ =
                     delivery.isReply
-                    ? fronts[path.peer].socket.send(delivery.bytes, to: path.client)
+                    ? peerStandIns[path.peer].socket.send(delivery.bytes, to: path.client)
                     : path.socket.send(delivery.bytes, to: peers[path.peer])
             }
             deliveries.removeAll { $0.due <= now }

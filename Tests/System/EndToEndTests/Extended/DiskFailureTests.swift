@@ -43,7 +43,7 @@ extension RealProcesses {
         @Test(
             "after a disk write fails, raftd kills the service itself if its guard process is frozen"
         )
-        func besideStoppedGuard() throws {
+        func withFrozenGuard() throws {
             let stage = try ServiceStage(
                 peers: 3, proxied: true,
                 timing: Timing(electionTimeout: .seconds(2) ... .seconds(3)))

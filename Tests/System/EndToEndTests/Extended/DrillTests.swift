@@ -31,11 +31,11 @@ extension RealProcesses {
         }
 
         /// The peer that gets a different cluster file.
-        private let odd = NodeID(2)
+        private let misconfigured = NodeID(2)
         /// The side of the partition that contains the misconfigured peer.
-        private let near = [NodeID(1), NodeID(2)]
+        private let minority = [NodeID(1), NodeID(2)]
         /// The other side of the partition.
-        private let far = [NodeID(3), NodeID(4), NodeID(5)]
+        private let majority = [NodeID(3), NodeID(4), NodeID(5)]
 
         /// Restarts a peer with a modified cluster file.
         private func restart(
@@ -49,13 +49,13 @@ extension RealProcesses {
 
         /// Expects that the misconfigured peer logs the detail `here`, that the leader logs the
         /// detail `there`, and that `raftctl` reports the mismatch.
-        private func expectDissent(
+        private func expectConfigurationMismatch(
             _ cluster: Cluster, _ details: (here: String, there: String)
         ) throws {
-            try cluster.wait(for: "otherConfiguration", by: odd) {
+            try cluster.wait(for: "otherConfiguration", by: misconfigured) {
                 $0.text("detail") == details.here
             }
-            let others = cluster.others(than: odd)
+            let others = cluster.others(than: misconfigured)
             var leadership = try cluster.waitForLeader(among: others)
             // The peer's old file lists only peers 1 to 3, so it never contacts any other leader.
             if leadership.leader > NodeID(3) {
@@ -63,7 +63,7 @@ extension RealProcesses {
                 leadership = try cluster.waitForLeader(among: others, after: leadership.term)
             }
             try cluster.wait(for: "otherConfiguration", by: leadership.leader) {
-                $0.otherPeer == odd && $0.text("detail") == details.there
+                $0.otherPeer == misconfigured && $0.text("detail") == details.there
             }
             let state = try raftctl(cluster, "state")
             #expect(state.exit == .status(0), "a majority is led")
@@ -80,41 +80,41 @@ extension RealProcesses {
         func staleFile() throws {
             let cluster = try startedCluster(5, proxied: true)
             try cluster.waitUntilMembersAreSaved()
-            try restart(odd, of: cluster) { file in
+            try restart(misconfigured, of: cluster) { file in
                 let lines = file.split(separator: "\n").filter {
                     !$0.contains(#""id": 4"#) && !$0.contains(#""id": 5"#)
                 }
                 return lines.map { $0.contains(#""id": 3"#) ? $0.dropLast() : $0 }
                     .joined(separator: "\n")
             }
-            try cluster.wait(for: "otherLayout", by: odd)
-            for one in near {
-                for other in far {
+            try cluster.wait(for: "otherLayout", by: misconfigured)
+            for one in minority {
+                for other in majority {
                     cluster.proxy?[.init(from: one, to: other)] = .cut
                     cluster.proxy?[.init(from: other, to: one)] = .cut
                 }
             }
-            let leadership = try cluster.waitForLeader(among: far)
+            let leadership = try cluster.waitForLeader(among: majority)
             try cluster.watch(for: .seconds(1)) { _ in }
             try cluster.watch(for: .seconds(2)) { reports in
-                #expect(!near.contains { reports[$0]?.isLeader == true })
+                #expect(!minority.contains { reports[$0]?.isLeader == true })
             }
-            #expect(try cluster.waitForLeader(among: far) == leadership)
+            #expect(try cluster.waitForLeader(among: majority) == leadership)
         }
 
         @Test("peers with different election timeouts reject each other, and both log why")
         func otherTiming() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
-            try restart(odd, of: cluster) { file in
+            try restart(misconfigured, of: cluster) { file in
                 file.split(separator: "\n").map {
                     $0.contains("electionTimeout")
                         ? #"  "electionTimeoutMilliseconds": [3000, 5000],"# : $0
                 }.joined(separator: "\n")
             }
             let detail = "another heartbeat or election timeout"
-            try expectDissent(cluster, (detail, detail))
-            try cluster.watch(for: .seconds(1)) { #expect($0[odd]?.isLeader != true) }
+            try expectConfigurationMismatch(cluster, (detail, detail))
+            try cluster.watch(for: .seconds(1)) { #expect($0[misconfigured]?.isLeader != true) }
         }
 
         @Test(
@@ -196,7 +196,7 @@ extension RealProcesses {
         func replacedDisk() throws {
             // The long election timeout keeps the leader in office while one follower is frozen and
             // the other may not vote.
-            let cluster = try startedCluster(3, timing: .patient)
+            let cluster = try startedCluster(3, timing: .slowTimeouts)
             try cluster.waitUntilMembersAreSaved()
             let leadership = try cluster.waitForLeader()
             let others = cluster.others(than: leadership.leader)

@@ -36,5 +36,5 @@ final class EndHolder {
     }
 
     /// Lets the process end.
-    func letGo() { tracer = nil }
+    func release() { tracer = nil }
 }

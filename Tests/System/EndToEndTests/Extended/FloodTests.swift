@@ -37,7 +37,7 @@ extension RealProcesses {
         @Test(
             "a flood of queries and garbage from outside the cluster does not unseat the leader",
             .long)
-        func stranger() throws {
+        func floodFromOutside() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
             let codec = DatagramCodec(cluster: "test")
@@ -50,7 +50,7 @@ extension RealProcesses {
                     _ = socket.send(query, to: address)
                     _ = socket.send(nonsense, to: address)
                 }
-                try cluster.turnOnce()
+                try cluster.pollBriefly()
             }
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }
@@ -107,5 +107,5 @@ private struct SystemSocket {
 
 extension Cluster {
     /// Polls the peers for a millisecond.
-    fileprivate func turnOnce() throws { try watch(for: .milliseconds(1)) { _ in } }
+    fileprivate func pollBriefly() throws { try watch(for: .milliseconds(1)) { _ in } }
 }

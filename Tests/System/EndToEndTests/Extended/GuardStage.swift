@@ -23,7 +23,7 @@ final class GuardStage {
     private var channel: FileDescriptor?
     private var lines = GuardMessageReader<GuardReport>()
     /// When the daemon was killed.
-    private(set) var death = Instant.zero
+    private(set) var daemonKillTime = Instant.zero
     private(set) var reports: [GuardReport] = []
 
     /// Starts a guard whose service is this `bash` script, which gets the directory as `$0`.
@@ -84,7 +84,7 @@ final class GuardStage {
     }
 
     /// Like `process(in:)`, but does not read the guard's reports.
-    func processUnheard(in name: String) throws -> ProcessID {
+    func processWithoutReadingReports(in name: String) throws -> ProcessID {
         let end = Instant.now + .seconds(10)
         while !directory.read(name).hasSuffix("\n") {
             try #require(Instant.now < end, "waited for \(name)")
@@ -102,11 +102,11 @@ final class GuardStage {
             let now = Instant.now
             try #require(now < end, "waited for \(what); reports: \(reports)")
             Poll.sleep(for: .milliseconds(1))
-            hear()
+            readReports()
         }
     }
 
-    private func hear() {
+    private func readReports() {
         switch channel {
         case .some(let channel):
             while case .bytes(let bytes)? = try? channel.read(maximumBytes: 4_096) {
@@ -119,7 +119,7 @@ final class GuardStage {
     /// Simulates the death of `raftd`: closes its end of the channel, and kills its stand-in
     /// process.
     func killDaemon() throws {
-        death = .now
+        daemonKillTime = .now
         channel = nil
         daemon.send(.kill)
         _ = try daemon.wait()
@@ -164,7 +164,7 @@ final class GuardStage {
     ///
     /// The guard sends two datagrams. Each says "free" if the service has ended, and "wait"
     /// otherwise.
-    var will: GuardOrder {
+    var lastWillOrder: GuardOrder {
         let versions = [
             LastWill.Version(Array("free".utf8), requiresServiceEnd: true),
             LastWill.Version(Array("wait".utf8), requiresServiceEnd: false),

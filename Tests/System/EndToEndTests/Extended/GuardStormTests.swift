@@ -22,7 +22,7 @@ extension RealProcesses {
                 try storm.survive(all[number % all.count], number)
             }
             storm.stage.expectNeverTwo()
-            #expect(storm.twice == [])
+            #expect(storm.overlaps == [])
             let terms = storm.stage.runs.map(\.term)
             #expect(terms == terms.sorted())
             let last = terms.last ?? .zero
@@ -36,7 +36,7 @@ private final class GuardStorm {
     let stage: ServiceStage
 
     /// Each set of processes that was seen running the service at the same time.
-    private(set) var twice: [[ProcessID]] = []
+    private(set) var overlaps: [[ProcessID]] = []
 
     /// Which processes to kill on the peer that runs the service, in which order.
     enum Fault: CaseIterable {
@@ -75,14 +75,14 @@ private final class GuardStorm {
         } catch {
             Issue.record("fault \(number), \(fault) of peer \(run.id): \(error)")
         }
-        try mend(run.id)
+        try repair(run.id)
     }
 
     /// Restarts the peer if it has exited, and waits until the cluster has a leader that runs the
     /// service.
-    private func mend(_ id: NodeID) throws {
+    private func repair(_ id: NodeID) throws {
         _ = try cluster.poll(for: .milliseconds(100)) { _ -> Never? in
-            look()
+            checkForOverlap()
             return nil
         }
         try cluster[id].reap()
@@ -94,15 +94,15 @@ private final class GuardStorm {
 
     private func wait(for condition: () throws -> Bool?) throws {
         try cluster.wait(for: "a run of the command", upTo: .seconds(15)) { _ in
-            look()
+            checkForOverlap()
             return try condition()
         }
     }
 
     /// Records an overlap if several processes are running the service right now.
-    private func look() {
+    private func checkForOverlap() {
         let running = running
-        if running.count > 1 { twice.append(running) }
+        if running.count > 1 { overlaps.append(running) }
     }
 
     /// The processes that are running the service right now, according to `/proc`.

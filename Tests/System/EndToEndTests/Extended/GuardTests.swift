@@ -12,14 +12,14 @@ extension RealProcesses {
         /// service is left.
         ///
         /// The guard waits 40 ms for the service to end before it sends "wait".
-        private func expectWill(
+        private func expectLastWill(
             _ stage: GuardStage, _ processes: [ProcessID] = []
         ) throws {
             var texts: [String] = []
             try stage.receive(atLeast: 2, within: .milliseconds(300)) { text, now in
                 texts.append(text)
                 if text == "free" { #expect(processes.filter(\.exists) == []) }
-                if text == "wait" { #expect(now >= stage.death + .milliseconds(40)) }
+                if text == "wait" { #expect(now >= stage.daemonKillTime + .milliseconds(40)) }
             }
             #expect(texts.count == 2, "\(texts)")
             #expect(Set(texts).isSubset(of: ["free", "wait"]), "\(texts)")
@@ -44,11 +44,11 @@ extension RealProcesses {
             ])
         func death(script: String) throws {
             let stage = try GuardStage("echo $$ >$0/command; " + script)
-            try stage.order(stage.will)
+            try stage.order(stage.lastWillOrder)
             let processes = try stage.start(writing: "command", "child")
             #expect(processes.filter { $0.exists } == processes)
             try stage.killDaemon()
-            try expectWill(stage, processes)
+            try expectLastWill(stage, processes)
             expectGone(processes)
             try stage.waitForEnd()
         }
@@ -68,7 +68,7 @@ extension RealProcesses {
         func unreadReport() throws {
             let stage = try GuardStage("setsid sleep 1000 & echo $! >$0/child; wait")
             try stage.order(.start(Term(7), leaseUntil: .now + .seconds(60)))
-            let child = try stage.processUnheard(in: "child")
+            let child = try stage.processWithoutReadingReports(in: "child")
             // The report that the service has started is in the channel, and is never read.
             try stage.killDaemon()
             try stage.waitForEnd()
@@ -76,7 +76,7 @@ extension RealProcesses {
         }
 
         @Test("the guard kills a service that ignores SIGTERM once the stop deadline has passed")
-        func stubborn() throws {
+        func ignoredStopSignal() throws {
             let stage = try GuardStage(
                 "trap '' TERM; echo $$ >$0/command; while :; do sleep 1; done")
             let processes = try stage.start(writing: "command")
@@ -88,7 +88,7 @@ extension RealProcesses {
 
         @Test(
             "the guard also sends the stop signal to a process that has left the service's session")
-        func politeness() throws {
+        func stopSignalInOtherSession() throws {
             let stage = try GuardStage(
                 "setsid bash -c 'trap \"echo yes >$0/asked; exit\" TERM; echo $$ >$0/child; "
                     + "while :; do sleep 0.01; done' $0 & wait")
@@ -114,14 +114,14 @@ extension RealProcesses {
         @Test("the guard survives SIGTERM, SIGINT and SIGHUP")
         func signals() throws {
             let stage = try GuardStage("echo $$ >$0/command; sleep 1000")
-            try stage.order(stage.will)
+            try stage.order(stage.lastWillOrder)
             let processes = try stage.start(writing: "command")
             for signal in [Signal.terminate, .interrupt, .hangUp] { stage.send(signal) }
             #expect(try stage.received(within: .milliseconds(50)) == [])
             #expect(try stage.hasEnded() == false)
             #expect(processes.filter { $0.exists } == processes)
             try stage.killDaemon()
-            try expectWill(stage, processes)
+            try expectLastWill(stage, processes)
             expectGone(processes)
         }
 
@@ -130,12 +130,12 @@ extension RealProcesses {
         )
         func channelAlone() throws {
             let stage = try GuardStage("sleep 1000")
-            try stage.order(stage.will)
+            try stage.order(stage.lastWillOrder)
             try stage.start()
             stage.closeChannel()
             #expect(try stage.received(within: .milliseconds(100)) == [])
             try stage.killDaemon()
-            try expectWill(stage)
+            try expectLastWill(stage)
         }
 
         @Test(
@@ -143,22 +143,22 @@ extension RealProcesses {
         )
         func stopped() throws {
             let stage = try GuardStage("echo $$ >$0/command; sleep 1000")
-            try stage.order(stage.will)
+            try stage.order(stage.lastWillOrder)
             let processes = try stage.start(writing: "command")
             stage.send(.stop)
             try stage.order(.lastWill(LastWill()))
-            try stage.order(stage.will)
+            try stage.order(stage.lastWillOrder)
             try stage.killDaemon()
             #expect(try stage.received(within: .milliseconds(100)) == [])
             stage.send(.resume)
-            try expectWill(stage, processes)
+            try expectLastWill(stage, processes)
             expectGone(processes)
         }
 
         @Test("the guard sends no last will (death notice) if raftd revoked it just before dying")
         func revoked() throws {
             let stage = try GuardStage("sleep 1000")
-            try stage.order(stage.will)
+            try stage.order(stage.lastWillOrder)
             try stage.order(.lastWill(LastWill()))
             try stage.killDaemon()
             #expect(try stage.received(within: .milliseconds(200)) == [])
@@ -170,7 +170,7 @@ extension RealProcesses {
         )
         func socket() throws {
             let stage = try GuardStage("sleep 1000")
-            try stage.order(stage.will)
+            try stage.order(stage.lastWillOrder)
             try stage.killDaemon()
             try stage.waitForEnd()
             let socket = try UDPSocket(boundTo: stage.address)

@@ -26,7 +26,7 @@ extension Cluster {
 
 extension PeerProcess {
     /// The log messages about missing, unexpected or unknown signatures.
-    fileprivate var distrust: [String] {
+    fileprivate var signatureWarnings: [String] {
         ["peerUnsigned", "peerSigned", "peerKeyUnknown"].flatMap { logged($0).map(\.message) }
     }
 }
@@ -41,13 +41,13 @@ extension RealProcesses {
             "in a cluster with signing keys, a killed leader is replaced as soon as its guard reports the death"
         )
         func kill() throws {
-            let cluster = try startedKeyedCluster(3, timing: .patient)
+            let cluster = try startedKeyedCluster(3, timing: .slowTimeouts)
             var known = try cluster.waitForLeader()
             for _ in 1...5 {
                 // Wait until the guard has a last will (the death notice that it sends if raftd
                 // dies). Signing the last will requires a session with each follower.
                 try cluster.expectUnchanged(known, for: .milliseconds(300))
-                let next = try killed(known, in: cluster)
+                let next = try killLeader(known, in: cluster)
                 #expect(next.term == known.term.next)
                 try cluster[known.leader].start()
                 #expect(try cluster.waitForLeader() == next)
@@ -71,7 +71,7 @@ extension RealProcesses {
         func rotation() throws {
             let old = try generatedKey()
             let new = try generatedKey()
-            let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
+            let stage = try ServiceStage(peers: 3, timing: .slowTimeouts, keys: [old])
             let cluster = stage.cluster
             let person = Operator(of: stage.cluster)
             let leadership = try person.settle(on: machine)
@@ -85,9 +85,9 @@ extension RealProcesses {
             }
             try cluster.expectUnchanged(leadership, for: .seconds(1))
             #expect(try ![signer, nil].contains(commonKey(seenBy: person)))
-            #expect(cluster.peers.flatMap(\.distrust) == [])
+            #expect(cluster.peers.flatMap(\.signatureWarnings) == [])
             // The last will must be signed with the new key too.
-            _ = try killed(leadership, in: cluster)
+            _ = try killLeader(leadership, in: cluster)
         }
 
         @Test(
@@ -96,7 +96,7 @@ extension RealProcesses {
         func skipped() throws {
             let old = TestKey.old
             let new = TestKey.new
-            let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
+            let stage = try ServiceStage(peers: 3, timing: .slowTimeouts, keys: [old])
             let cluster = stage.cluster
             let person = Operator(of: stage.cluster)
             let leadership = try person.settle(on: machine)
@@ -136,7 +136,7 @@ extension RealProcesses {
         /// The successor must take over when the last will arrives from the old leader's guard,
         /// before any timeout makes it suspect the leader. It must also report the leader's death
         /// as the cause of the election.
-        private func killed(_ old: LeaderAndTerm, in cluster: Cluster) throws -> LeaderAndTerm {
+        private func killLeader(_ old: LeaderAndTerm, in cluster: Cluster) throws -> LeaderAndTerm {
             func suspicions(of id: NodeID) -> Int { cluster[id].logged("leaderSuspected").count }
             let before = cluster.others(than: old.leader).map { ($0, suspicions(of: $0)) }
             try cluster[old.leader].kill()
@@ -182,10 +182,10 @@ extension RealProcesses {
             let plain = [NodeID(1), NodeID(2)]
             let signing = NodeID(3)
             #expect(Set(cluster[signing].logged("peerUnsigned").map(\.otherPeer)) == Set(plain))
-            #expect(cluster[signing].distrust.count == 2)
+            #expect(cluster[signing].signatureWarnings.count == 2)
             for id in plain {
                 #expect(cluster[id].logged("peerSigned").map(\.otherPeer) == [signing])
-                #expect(cluster[id].distrust.count == 1)
+                #expect(cluster[id].signatureWarnings.count == 1)
             }
         }
 
@@ -213,7 +213,7 @@ extension RealProcesses {
                 }
                 #expect(try commonKey(seenBy: person) != nil)
             }
-            #expect(cluster.peers.flatMap(\.distrust) == [])
+            #expect(cluster.peers.flatMap(\.signatureWarnings) == [])
         }
 
         @Test(

@@ -19,8 +19,8 @@ extension RealProcesses {
         func storm() throws {
             var storm = try KillStorm(kills: parameter("RAFT_KILLS", default: 30))
             try storm.run()
-            #expect(storm.record.violations == [])
-            #expect(storm.record.voteCount > storm.kills)
+            #expect(storm.checker.violations == [])
+            #expect(storm.checker.voteCount > storm.kills)
             print("KillStorm: \(storm.summary)")
         }
     }
@@ -30,10 +30,10 @@ extension RealProcesses {
 /// killed during that election.
 private struct KillStorm {
     /// Checks all datagrams and status reports for violations of Raft's election rules.
-    private(set) var record = TrafficChecker()
+    private(set) var checker = TrafficChecker()
     private(set) var kills = 0
 
-    private let wanted: Int
+    private let targetKills: Int
     private let cluster: Cluster
     private let proxy: DatagramProxy
 
@@ -41,14 +41,14 @@ private struct KillStorm {
         var plan = ClusterPlan(raftd, peers: 5)
         plan.isProxied = true
         plan.timing = Timing(electionTimeout: .milliseconds(200) ... .milliseconds(300))
-        wanted = kills
+        targetKills = kills
         cluster = try Cluster(plan)
         proxy = try #require(cluster.proxy)
     }
 
     var summary: String {
-        "\(kills) kills, \(record.voteCount) votes, terms up to \(record.lastTerm), "
-            + "\(record.leaderCount) of them led, \(record.violations.count) violations"
+        "\(kills) kills, \(checker.voteCount) votes, terms up to \(checker.lastTerm), "
+            + "\(checker.leaderCount) of them led, \(checker.violations.count) violations"
     }
 
     /// Kills peers until the target number of kills is reached, and expects that the cluster
@@ -56,7 +56,7 @@ private struct KillStorm {
     mutating func run() throws {
         try cluster.startAll()
         proxy.setAll(LinkQuality(loss: 0.05, delay: .zero ... .milliseconds(3)))
-        while kills < wanted { try holdElection() }
+        while kills < targetKills { try holdElection() }
         proxy.setAll(.perfect)
         try cluster.startAll()
         try cluster.waitForLeader(upTo: .seconds(10))
@@ -80,7 +80,7 @@ private struct KillStorm {
     private mutating func leader() throws -> NodeID? {
         let cluster = cluster
         return try cluster.poll(for: .milliseconds(600)) { reports in
-            noteEverything(reports)
+            recordTraffic(reports)
             return reports.values.agreedLeader(namedBy: 3)?.leader
         }
     }
@@ -98,20 +98,20 @@ private struct KillStorm {
     ) throws -> Bool {
         let cluster = cluster
         return try cluster.poll(for: duration) { reports in
-            noteEverything(reports).contains(where: isAwaited) ? true : nil
+            recordTraffic(reports).contains(where: isAwaited) ? true : nil
         } ?? false
     }
 
     /// Passes the reports and all newly captured datagrams to the checker, and returns the
     /// datagrams.
     @discardableResult
-    private mutating func noteEverything(_ reports: Cluster.Reports) -> [CapturedDatagram] {
+    private mutating func recordTraffic(_ reports: Cluster.Reports) -> [CapturedDatagram] {
         for report in reports.values {
             guard let queryTime = cluster.lastQueryTime(of: report.id) else { continue }
-            record.record(report, requestedAt: queryTime)
+            checker.record(report, requestedAt: queryTime)
         }
         let captured = proxy.takeCaptured()
-        for datagram in captured { record.record(datagram) }
+        for datagram in captured { checker.record(datagram) }
         return captured
     }
 }

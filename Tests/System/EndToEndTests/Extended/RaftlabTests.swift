@@ -11,15 +11,16 @@ extension RealProcesses {
         func snapshot() throws {
             let lab = try Lab(peers: 1)
             let peer = lab.peers[0]
-            while try lab.ask(peer, "state", "{}", "state")["isLeader"] != .bool(true) {}
+            while try lab.request(peer, "state", "{}", "state")["isLeader"] != .bool(true) {}
             for (index, command) in ["one", "two", "three"].enumerated() {
                 let text = Base64.encode(Array(command.utf8))
-                let response = try lab.ask(peer, "propose", #"{"command":"\#(text)"}"#, "proposed")
+                let response = try lab.request(
+                    peer, "propose", #"{"command":"\#(text)"}"#, "proposed")
                 #expect(response["index"] == .number("\(index + 1)"))
             }
             try lab.run { peer.events == ["applied 1 one", "applied 2 two", "applied 3 three"] }
             let state = Base64.encode(Array("one and two".utf8))
-            _ = try lab.ask(peer, "snapshot", #"{"index":2,"data":"\#(state)"}"#, "snapshot")
+            _ = try lab.request(peer, "snapshot", #"{"index":2,"data":"\#(state)"}"#, "snapshot")
             try peer.start()
             try lab.run { peer.events == ["installed 2 one and two", "applied 3 three"] }
         }
@@ -30,7 +31,7 @@ extension RealProcesses {
             let command = Base64.encode(Array("same".utf8))
             while !lab.peers.allSatisfy({ $0.events.first == "applied 1 same" }) {
                 for peer in lab.peers {
-                    _ = try lab.ask(peer, "propose", #"{"command":"\#(command)"}"#, "proposed")
+                    _ = try lab.request(peer, "propose", #"{"command":"\#(command)"}"#, "proposed")
                 }
             }
         }
@@ -40,15 +41,15 @@ extension RealProcesses {
             arguments: ["nonsense", #"{"states":{}}"#, #"{"receive":{"from":9,"datagram":""}}"#])
         func unreadable(line: String) throws {
             let lab = try Lab(peers: 1)
-            try lab.peers[0].tell(line)
-            #expect(try lab.peers[0].end() == .status(64))
+            try lab.peers[0].send(line)
+            #expect(try lab.peers[0].waitForExit() == .status(64))
         }
 
         @Test("raftlab exits with status 0 at the end of its input")
         func end() throws {
             let lab = try Lab(peers: 1)
             lab.peers[0].closeInput()
-            #expect(try lab.peers[0].end() == .status(0))
+            #expect(try lab.peers[0].waitForExit() == .status(0))
         }
     }
 }
@@ -74,20 +75,20 @@ private struct Lab {
                 for datagram in try peer.read() {
                     let receiver = peers.first { .number($0.id) == datagram["to"] }
                     let bytes = datagram["datagram"]?.description ?? ""
-                    try receiver?.tell(#"{"receive":{"from":\#(peer.id),"datagram":\#(bytes)}}"#)
+                    try receiver?.send(#"{"receive":{"from":\#(peer.id),"datagram":\#(bytes)}}"#)
                 }
             }
         }
     }
 
     /// Sends a request to a peer, and waits for the response with the given name.
-    func ask(
+    func request(
         _ peer: LabPeer, _ requestName: String, _ fields: String, _ responseName: String
     ) throws -> JSONValue {
-        peer.answers = []
-        try peer.tell("{\"\(requestName)\":\(fields)}")
-        try run { peer.answers.contains { $0[responseName] != nil } }
-        return try #require(peer.answers.lazy.compactMap { $0[responseName] }.first)
+        peer.responses = []
+        try peer.send("{\"\(requestName)\":\(fields)}")
+        try run { peer.responses.contains { $0[responseName] != nil } }
+        return try #require(peer.responses.lazy.compactMap { $0[responseName] }.first)
     }
 }
 
@@ -103,7 +104,7 @@ private final class LabPeer {
 
     /// The applied commands and installed snapshots that the peer has reported since it started.
     private(set) var events: [String] = []
-    var answers: [JSONValue] = []
+    var responses: [JSONValue] = []
 
     var descriptor: CInt { output.rawValue }
 
@@ -142,11 +143,11 @@ private final class LabPeer {
     /// Writes a line to the peer's input.
     ///
     /// If the pipe is full, the line is lost, as it could be on a network.
-    func tell(_ line: String) throws { _ = try input?.write(Array("\(line)\n".utf8)[...]) }
+    func send(_ line: String) throws { _ = try input?.write(Array("\(line)\n".utf8)[...]) }
 
     func closeInput() { input = nil }
 
-    func end() throws -> ChildExit { try #require(try process?.wait()) }
+    func waitForExit() throws -> ChildExit { try #require(try process?.wait()) }
 
     /// Returns the datagrams that the peer sends, and records the rest of its output.
     func read() throws -> [JSONValue] {
@@ -163,7 +164,7 @@ private final class LabPeer {
             } else if let snapshot = line["installed"] {
                 events.append("installed \(snapshot.text("data"))")
             } else {
-                answers.append(line)
+                responses.append(line)
             }
         }
         return datagrams

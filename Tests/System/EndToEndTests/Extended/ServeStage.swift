@@ -15,7 +15,7 @@ final class ServeStage {
 
     /// The server's number of open files, and its resident memory in kibibytes, before its first
     /// client.
-    private var atFirst = (files: 0, memory: 0)
+    private var baseline = (files: 0, memory: 0)
 
     /// Starts the peers, and a server that may open this many files.
     init(files: Int = 1_024) throws {
@@ -30,7 +30,7 @@ final class ServeStage {
             let words = directory.read("served").split(separator: "/")
             return words.count == 3 ? SocketAddress(text: String(words[1])) : nil
         }
-        atFirst = (files: openFiles, memory: try memory("VmRSS"))
+        baseline = (files: openFiles, memory: try memory("VmRSS"))
         SignalPipe.ignoreBrokenPipes()
     }
 
@@ -57,9 +57,9 @@ final class ServeStage {
     func expectUnharmed() throws {
         // The server may have opened some files to query the peers.
         try cluster.wait(for: "the server to close its connections", upTo: .seconds(20)) { _ in
-            openFiles <= atFirst.files + 8 ? true : nil
+            openFiles <= baseline.files + 8 ? true : nil
         }
-        #expect(try memory("VmHWM") - atFirst.memory < 16_384)
+        #expect(try memory("VmHWM") - baseline.memory < 16_384)
         #expect(try cluster.waitForLeader() == leadership)
     }
 

@@ -58,7 +58,7 @@ extension RealProcesses {
 
         /// The kinds of client that open more connections than the server keeps, and never read
         /// from them.
-        enum Crowd: CaseIterable {
+        enum ConnectionFlood: CaseIterable {
             case idle, pages, streams, streamsOfManyAddresses, beyondFileLimit
 
             /// The number of connections to open, which exceeds the server's limit of 512
@@ -81,8 +81,8 @@ extension RealProcesses {
 
         @Test(
             "raftctl serve still serves health checks and event streams while other clients flood it with connections",
-            .long, arguments: Crowd.allCases)
-        func crowded(by flood: Crowd) throws {
+            .long, arguments: ConnectionFlood.allCases)
+        func flooded(by flood: ConnectionFlood) throws {
             let stage = try ServeStage(files: flood == .beyondFileLimit ? 64 : 1_024)
             let first = try stage.send(get("/events"))
             try #require(try first.getsEvents())

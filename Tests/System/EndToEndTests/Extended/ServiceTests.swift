@@ -64,7 +64,7 @@ extension RealProcesses {
         func exitPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
-            let script = ClusterPlan.runUntilTold(exit: 7)
+            let script = ClusterPlan.runUntilFailFileExists(exit: 7)
             plan.arguments = ["--on-exit", "exit", "--", "/bin/sh", "-c", script]
             let cluster = try Cluster(plan)
             try cluster.startAll()
@@ -78,7 +78,7 @@ extension RealProcesses {
         func resignPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
-            let script = ClusterPlan.runUntilTold(exit: 1)
+            let script = ClusterPlan.runUntilFailFileExists(exit: 1)
             plan.arguments = ["--on-exit", "resign", "--", "/bin/sh", "-c", script]
             let cluster = try Cluster(plan)
             try cluster.startAll()
@@ -90,7 +90,7 @@ extension RealProcesses {
 
         @Test(
             "a second SIGTERM makes raftd exit without waiting for a service that ignores SIGTERM")
-        func impatience() throws {
+        func secondSignal() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.arguments = [
                 "--grace", "60", "--", "/bin/sh", "-c", "trap '' TERM; while :; do sleep 0.1; done",
@@ -187,7 +187,7 @@ extension RealProcesses {
             #expect(child.exists, "the test itself: its end was not held up")
             #expect(stage.cluster.directory.read("child") == "")
             #expect(stage.peer.logged("guardLost").isEmpty)
-            holder.letGo()
+            holder.release()
             #expect(try stage.process("child") != child)
             #expect(!child.exists)
             #expect(stage.peer.logged("guardLost").count == 1)
@@ -202,7 +202,7 @@ extension RealProcesses {
             let start = Instant.now
             _ = consume child
             #expect((Duration.seconds(1) ..< .seconds(5)).contains(Instant.now - start))
-            holder.letGo()
+            holder.release()
         }
 
         @Test(

@@ -75,7 +75,7 @@ private final class StandbyStage {
     }
 
     /// Runs a shell command with the environment of a peer's standby.
-    func shell(_ text: String, beside id: NodeID) throws -> ProgramRun {
+    func shell(_ text: String, asStandbyOf id: NodeID) throws -> ProgramRun {
         let variables =
             "RAFT_SOCKET=\(try standby(id)[1]) RAFT_STANDBY=1 "
             + "RAFT_CLUSTER=\(cluster.configuration.cluster)"
@@ -125,18 +125,22 @@ extension RealProcesses {
             let id = NodeID(2)
             let curl = "curl -si --unix-socket $RAFT_SOCKET"
             let config = "--config \(stage.cluster.configurationPath)"
-            let put = try stage.shell("\(raftctl) put a 1 \(config) --term \(term)", beside: id)
+            let put = try stage.shell(
+                "\(raftctl) put a 1 \(config) --term \(term)", asStandbyOf: id)
             #expect(put.exit == .status(0))
-            let watch = try stage.shell("\(curl) 'http://raft/store/a?after=0'", beside: id).output
+            let watch = try stage.shell("\(curl) 'http://raft/store/a?after=0'", asStandbyOf: id)
+                .output
             #expect(watch.contains("Raft-Stale: true"))
             #expect(watch.hasSuffix("1"))
-            #expect(try stage.shell("\(raftctl) keys", beside: id).output == "a\ntoken\n")
+            #expect(try stage.shell("\(raftctl) keys", asStandbyOf: id).output == "a\ntoken\n")
             for arguments in ["put a 2", "delete a", "put a 2 \(config)", "lead"] {
-                #expect(try stage.shell("\(raftctl) \(arguments)", beside: id).exit == .status(77))
+                #expect(
+                    try stage.shell("\(raftctl) \(arguments)", asStandbyOf: id).exit == .status(77))
             }
-            let unrelatedProcess = try stage.shell("\(curl) -X POST http://raft/lead", beside: id)
+            let unrelatedProcess = try stage.shell(
+                "\(curl) -X POST http://raft/lead", asStandbyOf: id)
             #expect(unrelatedProcess.output.hasPrefix("HTTP/1.1 403"))
-            #expect(try stage.shell("\(raftctl) get a \(config)", beside: id).output == "1")
+            #expect(try stage.shell("\(raftctl) get a \(config)", asStandbyOf: id).output == "1")
         }
 
         @Test("a standby does not count as ready while it is frozen, and is restarted if it dies")

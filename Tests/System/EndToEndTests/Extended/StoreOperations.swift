@@ -50,7 +50,7 @@ final class StoreOperations: Sendable {
     }
 
     /// Starts a client that repeatedly reads a random key and then writes it.
-    func add(_ name: String, _ makeAccess: @escaping @Sendable () throws -> any StoreDoor) {
+    func add(_ name: String, _ makeAccess: @escaping @Sendable () throws -> any StoreAccess) {
         state.withLock { _ = $0.clients.insert(name) }
         Thread.detachNewThread { [self] in
             defer { state.withLock { _ = $0.clients.remove(name) } }
@@ -58,18 +58,18 @@ final class StoreOperations: Sendable {
             var count = 0
             while !state.withLock({ $0.isEnding }) {
                 count += 1
-                use(access, name, count)
+                readAndWrite(access, name, count)
             }
         }
     }
 
-    private func use(_ access: any StoreDoor, _ name: String, _ count: Int) {
+    private func readAndWrite(_ access: any StoreAccess, _ name: String, _ count: Int) {
         guard let key = access.keys.randomElement() else { return }
         var start = Self.now
         let found = access.read(key)
         if case .value(let value) = found {
             let end = Self.now
-            note(.read(value, from: start, to: end), of: key)
+            record(.read(value, from: start, to: end), of: key)
             if key == Self.token, let term = value?.split(separator: ".").first,
                 let term = Int(term)
             {
@@ -85,16 +85,16 @@ final class StoreOperations: Sendable {
         }
         switch access.write(value, to: key, ifUnchanged: expected != .anything) {
         case .done:
-            note(.write(value, if: expected, from: start, to: Self.now), of: key)
+            record(.write(value, if: expected, from: start, to: Self.now), of: key)
             state.withLock { _ = $0.unconfirmed.remove(name) }
         case .conflict:
             guard case .value(let value) = expected else { return }
-            note(.conflict(with: value, from: start, to: Self.now), of: key)
-        case .value, .unknown: note(.write(value, if: expected, from: start, to: nil), of: key)
+            record(.conflict(with: value, from: start, to: Self.now), of: key)
+        case .value, .unknown: record(.write(value, if: expected, from: start, to: nil), of: key)
         }
     }
 
-    private func note(_ operation: KeyOperation, of key: String) {
+    private func record(_ operation: KeyOperation, of key: String) {
         state.withLock { $0.operations[key, default: []].append(operation) }
     }
 
@@ -102,7 +102,7 @@ final class StoreOperations: Sendable {
 }
 
 /// An interface through which a client reaches the store.
-protocol StoreDoor: AnyObject {
+protocol StoreAccess: AnyObject {
     /// The keys to read and write.
     ///
     /// Only a client that has a term writes the token.
@@ -115,12 +115,12 @@ protocol StoreDoor: AnyObject {
     /// Whether a write can be made conditional on the result of the last read.
     var canCompare: Bool { get }
 
-    func read(_ key: String) -> StoreDoorAnswer
-    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreDoorAnswer
+    func read(_ key: String) -> StoreAccessResult
+    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreAccessResult
 }
 
 /// The result of a client's read or write.
-enum StoreDoorAnswer {
+enum StoreAccessResult {
     /// The value that was read, or `nil` if the key does not exist.
     case value(String?)
     case done
@@ -130,28 +130,28 @@ enum StoreDoorAnswer {
 }
 
 /// Reaches the store by datagrams, like a client on any machine.
-final class OutsideDoor: StoreDoor {
+final class DatagramStoreAccess: StoreAccess {
     let keys = ["a", "b", StoreOperations.token]
     let term: String? = nil
     let canCompare = true
     private var client: StoreClient
-    private var found = LogIndex.zero
+    private var lastReadRevision = LogIndex.zero
 
     init(_ configuration: ClusterConfiguration) throws {
         client = StoreClient(try ClusterClient(configuration), timeout: .seconds(2))
     }
 
-    func read(_ key: String) -> StoreDoorAnswer {
+    func read(_ key: String) -> StoreAccessResult {
         guard let key = StoreKey(Array(key.utf8)),
             case .value(let entry)? = try? client.read(.value(key, unless: nil))
         else { return .unknown }
-        found = entry?.revision ?? .zero
+        lastReadRevision = entry?.revision ?? .zero
         return .value(entry.map { String(decoding: $0.value, as: UTF8.self) })
     }
 
-    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreDoorAnswer {
+    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreAccessResult {
         guard let key = StoreKey(Array(key.utf8)) else { return .unknown }
-        let conditions = ifUnchanged ? [StoreCondition(key, .revision(found))] : []
+        let conditions = ifUnchanged ? [StoreCondition(key, .revision(lastReadRevision))] : []
         let change = StoreChange.put(key, value: Array(value.utf8))
         return switch try? client.change(in: nil, if: conditions, [change]) {
         case .outcome(.done)?: .done
@@ -163,7 +163,7 @@ final class OutsideDoor: StoreDoor {
 
 /// Reaches the store as the leader's service does, by running `raftctl` with the Unix socket of the
 /// current term.
-final class InsideDoor: StoreDoor {
+final class SocketStoreAccess: StoreAccess {
     let keys = ["a", StoreOperations.token]
     let canCompare = false
     private(set) var term: String?
@@ -174,7 +174,7 @@ final class InsideDoor: StoreDoor {
 
     init(_ file: String) { self.file = file }
 
-    func read(_ key: String) -> StoreDoorAnswer {
+    func read(_ key: String) -> StoreAccessResult {
         let text = (try? FileUtilities.read(file, atMost: 1_000)) ?? []
         let words = String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         guard words.count == 2 else { return .unknown }
@@ -188,7 +188,7 @@ final class InsideDoor: StoreDoor {
         }
     }
 
-    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreDoorAnswer {
+    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreAccessResult {
         raftctl("put", key, value)?.exit == .status(0) ? .done : .unknown
     }
 

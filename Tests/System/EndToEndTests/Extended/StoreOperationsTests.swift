@@ -87,9 +87,9 @@ extension StoreOperations {
     fileprivate convenience init(on cluster: Cluster) {
         self.init()
         let configuration = cluster.configuration
-        for number in 1...3 { add("outside\(number)") { try OutsideDoor(configuration) } }
+        for number in 1...3 { add("outside\(number)") { try DatagramStoreAccess(configuration) } }
         let socket = cluster.directory.file("socket")
-        for number in 1...2 { add("inside\(number)") { InsideDoor(socket) } }
+        for number in 1...2 { add("inside\(number)") { SocketStoreAccess(socket) } }
     }
 
     /// Waits until each client has had another write confirmed.

@@ -60,7 +60,7 @@ extension RealProcesses {
             "another user's process may use the store's socket only if the service started that process",
             .needsRoot,
             .needs("curl", "setpriv"))
-        func strangers() throws {
+        func otherUser() throws {
             let ask = "setpriv --reuid=65534 --clear-groups curl -s --unix-socket $RAFT_SOCKET"
             let script = """
                 \(ask) http://raft/store -o /dev/null -w '%{http_code}' >own

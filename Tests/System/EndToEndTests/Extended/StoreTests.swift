@@ -10,14 +10,14 @@ import Synchronization
 import Testing
 
 /// The outcome that a client got for a token that it wanted to append to a list.
-private enum Told { case done, refused, unknown }
+private enum AppendOutcome { case done, refused, unknown }
 
 /// A store client that appends tokens to a shared list, and creates and deletes a key, over an
 /// unreliable network.
 private final class Appender: Sendable {
     private let list: StoreKey
     private let own: StoreKey
-    let told = Mutex<[String: Told]>([:])
+    let outcomes = Mutex<[String: AppendOutcome]>([:])
     let isOver = Mutex(false)
     let isDone = Mutex(false)
     private let name: Int
@@ -37,12 +37,12 @@ private final class Appender: Sendable {
             count += 1
             let token = "\(name).\(count) "
             guard let outcome = append(token, &store) else { continue }
-            told.withLock { $0[token] = outcome }
+            outcomes.withLock { $0[token] = outcome }
             createAndDelete(own, &store)
         }
     }
 
-    private func append(_ token: String, _ store: inout StoreClient) -> Told? {
+    private func append(_ token: String, _ store: inout StoreClient) -> AppendOutcome? {
         guard case .value(let entry)? = try? store.read(.value(list, unless: nil)) else {
             return nil
         }
@@ -62,7 +62,7 @@ private final class Appender: Sendable {
 
     private func change(
         _ store: inout StoreClient, if condition: StoreCondition?, _ change: StoreChange
-    ) -> Told {
+    ) -> AppendOutcome {
         let conditions = condition.map { [$0] } ?? []
         switch try? store.change(in: nil, if: conditions, [change]) {
         case .outcome(.done)?: return .done
@@ -99,7 +99,7 @@ extension RealProcesses {
             cluster.serve(for: duration / 4)
             // On a slow machine, this takes longer.
             try cluster.wait(for: "confirmed and refused changes", upTo: .seconds(60)) { _ in
-                let outcomes = appenders.flatMap { $0.told.withLock { Array($0) } }.map { $0.1 }
+                let outcomes = appenders.flatMap { $0.outcomes.withLock { Array($0) } }.map { $0.1 }
                 let hasEnoughConfirmed = outcomes.count { $0 == .done } >= 10
                 return hasEnoughConfirmed && outcomes.contains(.refused) ? true : nil
             }
@@ -114,13 +114,13 @@ extension RealProcesses {
             let last = try cluster.waitForLeader()
             try cluster[last.leader].kill()
             let next = try cluster.waitForLeader(after: last.term)
-            try relay.repeatAll(to: cluster[next.leader].address)
+            try relay.replayAll(to: cluster[next.leader].address)
             cluster.serve(for: ClientRelay.delay * 2)
             #expect(try run(cluster, "keys", "--json").output == before)
             #expect(try run(cluster, "keys").output == "list\n")
             let list = try run(cluster, "get", "list").output.split(separator: " ").map { "\($0) " }
             var counts = [0, 0, 0]
-            for (token, outcome) in appenders.flatMap({ $0.told.withLock { Array($0) } }) {
+            for (token, outcome) in appenders.flatMap({ $0.outcomes.withLock { Array($0) } }) {
                 let count = list.count { $0 == token }
                 switch outcome {
                 case .done: #expect(count == 1, "\(token) was confirmed")
@@ -137,7 +137,7 @@ extension RealProcesses {
             "raftctl can put, get, export and import a value of the maximum size, 65,536 bytes, in a signed cluster",
             .long)
         func program() throws {
-            let cluster = try startedKeyedCluster(3, timing: .patient)
+            let cluster = try startedKeyedCluster(3, timing: .slowTimeouts)
             _ = try cluster.waitForLeader()
             // A debug build takes seconds of processor time to sign the datagrams of this value.
             func runWithLongTimeout(_ line: String...) throws -> ProgramRun {

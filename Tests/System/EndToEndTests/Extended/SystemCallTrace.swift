@@ -81,7 +81,7 @@ struct SystemCallTrace {
             if line.contains(" pwrite64(") { written.formUnion(requested) }
             if isFlush(line) { saved.formUnion(written) }
             for payload in payloads(of: line) {
-                switch said(payload, isSent: line.contains(" send")) {
+                switch voteEvent(in: payload, isSent: line.contains(" send")) {
                 case .candidacy(let term): requested.insert(term)
                 case .promise(let promise): record(promise, saved.contains(promise.term))
                 case nil: break
@@ -97,7 +97,7 @@ struct SystemCallTrace {
     }
 
     /// What a datagram means for the check that votes are saved first.
-    private enum Saying {
+    private enum VoteEvent {
         case candidacy(Term)
         case promise(Promise)
     }
@@ -106,7 +106,7 @@ struct SystemCallTrace {
         line.contains(" fdatasync") && line.hasSuffix(" = 0")
     }
 
-    private func said(_ bytes: [UInt8], isSent: Bool) -> Saying? {
+    private func voteEvent(in bytes: [UInt8], isSent: Bool) -> VoteEvent? {
         guard
             case .peer(let from, let to, _, let message, _)? =
                 try? DatagramCodec(cluster: "test").decode(bytes)

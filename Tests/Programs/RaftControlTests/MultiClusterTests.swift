@@ -1,0 +1,208 @@
+import Foundation
+import RaftCommandLine
+import RaftHTTP
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftConfiguration
+import RaftVerdict
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("Several clusters on the same machines")
+struct MultiClusterTests {
+    /// Runs a test with a temporary directory that contains the given files.
+    private func withDirectory<Value>(_ files: [String: String], _ body: (String) throws -> Value)
+        throws
+        -> Value
+    {
+        let path = "\(NSTemporaryDirectory())raft-services-\(UUID())"
+        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        for (name, text) in files { try FileUtilities.write(text, to: "\(path)/\(name)") }
+        return try body(path)
+    }
+
+    /// Returns a cluster file for the machines db1 to db3.
+    ///
+    /// Each digit of `priorities` is the priority of one machine.
+    private func file(_ name: String, port: Int, _ priorities: String = "111") -> String {
+        let peers = priorities.enumerated().map {
+            #"{"id":\#($0 + 1),"address":"db\#($0 + 1):\#(port)","priority":\#($1)}"#
+        }
+        return #"{"cluster":"\#(name)","peers":[\#(peers.joined(separator: ","))]}"#
+    }
+
+    private func findings(_ files: [String]) throws -> [String] {
+        let named = Dictionary(uniqueKeysWithValues: files.enumerated().map { ("\($0).json", $1) })
+        return try withDirectory(named) { path in
+            PlacementCheck(
+                try ClusterDirectory(in: path).clusters.map { PlacementCheck.Cluster($0) }
+            ).findings.map {
+                "\($0.mark.rawValue) \($0.text.replacing("\(path)/", with: "").prefix { $0 != ";" })"
+            }
+        }
+    }
+
+    private func findings(priorities: String...) throws -> [String] {
+        try findings(priorities.enumerated().map { file("s\($0)", port: 7_001 + $0, $1) })
+    }
+
+    @Test(
+        "reading a directory of cluster files reports an invalid file, loads the rest, and skips a link to a loaded file"
+    )
+    func files() throws {
+        try withDirectory(["a.json": "{", "b.json": file("mail", port: 1), "key": "x"]) { path in
+            try FileManager.default.createSymbolicLink(
+                atPath: "\(path)/cluster.json", withDestinationPath: "b.json")
+            let services = try ClusterDirectory(in: path)
+            #expect(services.clusters.map(\.name) == ["mail"])
+            #expect(services.problems.map { $0.hasPrefix("\(path)/a.json: ") } == [true])
+        }
+    }
+
+    @Test(
+        "reading a directory of cluster files fails if it has no clusters, is missing, or is not a directory"
+    )
+    func noCluster() throws {
+        try withDirectory(["key": "x"]) { path in
+            for given in [path, "\(path)/key", "\(path)/missing"] {
+                let error = #expect(throws: CommandError.self) { try ClusterDirectory(in: given) }
+                #expect(error?.status == .badConfiguration)
+            }
+        }
+    }
+
+    private func path(_ line: String, in directory: String) throws -> String? {
+        let words = line.split(separator: " ").map(String.init)
+        guard case .run(let arguments) = try Raftctl.syntax.parse(words) else { return nil }
+        return try arguments.configurationPath(in: directory) { $0 }
+    }
+
+    @Test(
+        "--cluster selects a file in /etc/raft, and can be omitted if there is only one cluster file"
+    )
+    func namedCluster() throws {
+        #expect(try path("--cluster web state", in: "/etc/raft") == "/etc/raft/web.json")
+        try withDirectory(["web.json": "", "web.key": ""]) { directory in
+            #expect(try path("state", in: directory) == "\(directory)/web.json")
+            #expect(try path("state --config a.json", in: directory) == "a.json")
+            try FileUtilities.write("", to: "\(directory)/mail.json")
+            #expect(try path("state", in: directory) == "cluster.json")
+        }
+    }
+
+    @Test(
+        "--cluster accepts only a plain name, and cannot be combined with --config or --all",
+        arguments: [
+            ("../web", "such as web"), ("web.json", "such as web"),
+            ("web --all", "--cluster and --all exclude each other"),
+            ("web --config a.json", "--cluster and --config exclude each other"),
+        ])
+    func badCluster(_ rest: String, _ reason: String) {
+        let error = #expect(throws: UsageError.self) {
+            try path("state --cluster \(rest)", in: "/")
+        }
+        #expect(error.map { "\($0)" }?.contains(reason) == true)
+    }
+
+    @Test("giving --config two different values is a usage error even with --all")
+    func twice() {
+        let error = #expect(throws: UsageError.self) {
+            try Raftctl.runCommand(["state", "--all", "--config", "/a", "--config", "/b"])
+        }
+        #expect(error?.description == "--config has several values: /a and /b")
+    }
+
+    @Test("the placement check reports two clusters that have the same name or use the same port")
+    func clashes() throws {
+        let files = [
+            file("a", port: 1, "100"), file("a", port: 2, "010"), file("b", port: 2, "001"),
+        ]
+        #expect(
+            try findings(files) == [
+                "✗ 0.json and 1.json both have the name a", "✗ 1.json and 2.json both use db1:2",
+            ])
+    }
+
+    @Test(
+        "the placement check reports priorities that put too many services on one machine, if that is avoidable"
+    )
+    func piles() throws {
+        let fine = ["✓ names, ports and priorities fit together"]
+        #expect(try findings(priorities: "321", "132", "213", "312", "231") == fine)
+        #expect(try findings(priorities: "210", "210", "120") == fine)
+        #expect(
+            try findings(priorities: "211", "121", "112", "211", "121").first
+                == "✗ if db1 fails, the priorities let 4 of 5 services pile up on db2 (s0, s1, s3, s4)"
+        )
+        #expect(
+            try findings(priorities: "111", "111", "111")
+                == ["! without priorities, all services may run on one machine"])
+    }
+
+    @Test(
+        "the overview of all clusters has a column for each machine, and adds a verdict only if there is a problem"
+    )
+    func table() throws {
+        let service = try withDirectory(["a.json": file("mail", port: 1)]) {
+            try ClusterDirectory(in: $0).clusters[0]
+        }
+        func lines(_ third: StateReport?) -> [String] {
+            var first = follower(1, of: 2)
+            var second = leader(2)
+            first.isDrained = true
+            first.command = CommandReport(state: .idle, timeInState: .zero)
+            second.command = CommandReport(state: .running, timeInState: .zero)
+            var view = answeredQuery([first, second, third]).view(
+                of: service.configuration, at: .zero)
+            view.configuration = nil
+            return MultiClusterOverview(rows: [.init(cluster: service, view: view)]).tableLines(
+                TextPainter(isOn: false))
+        }
+        #expect(
+            lines(follower(3, of: 2))
+                == ["SERVICE  db1      db2      db3", "mail     drained  running  follower"])
+        #expect(lines(nil)[1] == "mail     drained  running  unreachable")
+        #expect(
+            lines(nil).last?.hasPrefix("mail: mail runs on db2; 2 of 3 peers agree")
+                == true)
+    }
+
+    @Test(
+        "a machine may be stopped only if it does not lead and the other peers form a voting majority"
+    )
+    func losing() throws {
+        let configuration = try cluster(of: 3)
+        func reasonNotToStop(_ third: StateReport?, without id: UInt64 = 1) -> String? {
+            answeredQuery([follower(1, of: 2), leader(2), third]).view(of: configuration, at: .zero)
+                .reasonNotToStop([NodeID(id)])
+        }
+        var third = follower(3, of: 2)
+        #expect(reasonNotToStop(third) == nil)
+        #expect(reasonNotToStop(third, without: 2) == "this machine still leads; see raftctl state")
+        let words = "the cluster has no majority without this machine"
+        #expect(reasonNotToStop(nil) == "\(words) (peer 3: it does not answer)")
+        third.mayVote = false
+        #expect(reasonNotToStop(third) == "\(words) (peer 3: it may not vote yet)")
+    }
+
+    @Test(
+        "when raftctl serve covers several clusters, a client gets only the events of the cluster that it watches"
+    )
+    func events() throws {
+        var harness = try WebHarness()
+        let hosts = AllowedHostNames(["a"])
+        harness.handler = ClusterRequestHandler(harness.configuration, named: "mail", hosts: hosts)
+        let mail = harness.request("/cluster/mail/events")
+        let beat = harness.request("/cluster/beat/events")
+        _ = harness.handler.answerImmediateRequests(at: .zero)
+        harness.handler.server.beginStream(to: beat, at: .zero)
+        let view = answeredQuery([leader(1), nil, nil]).view(of: harness.configuration, at: .zero)
+        _ = harness.handler.answer(view: view, at: .zero)
+        #expect(harness.text(mail).contains("event: state"))
+        #expect(!harness.text(beat).contains("event: "))
+    }
+}

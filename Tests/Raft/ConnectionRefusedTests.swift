@@ -1,0 +1,214 @@
+import Testing
+
+@testable import Raft
+
+@Suite("Pitfall 47: a connection-refused error counts only after the leader has had time to reply")
+struct ConnectionRefusedTests {
+    /// Returns a follower of leader 1, which is 80 ms away and whose host has just answered with
+    /// "connection refused".
+    private func refused() -> Scenario {
+        var follower = Scenario.following(1, timing: Timing())
+        follower.receive(.append(5, by: 1, roundTrip: .milliseconds(80)), from: 1)
+        follower.step(.connectionRefused(by: 1))
+        return follower
+    }
+
+    @Test(
+        "after a connection-refused error from the leader, a follower grants pre-votes at once but delays votes"
+    )
+    func voter() {
+        var voter = refused()
+        let early = voter.receive(.preVote(6, for: 2), from: 2)
+        #expect(early.messages == voter.reply(.preVoted(true, 5), to: 2))
+        voter.now = voter.now + .microseconds(90_999)
+        let refusal = voter.receive(.vote(6, for: 2), from: 2)
+        #expect(refusal.messages.first == voter.reply(.voted(false, 5), to: 2).first)
+        voter.now = voter.now + .microseconds(1)
+        let vote = voter.receive(.vote(6, for: 2), from: 2)
+        #expect(vote.messages == voter.reply(.voted(true, 6), to: 2))
+    }
+
+    @Test(
+        "a follower drops its suspicion if the leader itself refuses the pre-vote and says that it still leads"
+    )
+    func contradictsItself() {
+        for isLeader in [true, false] {
+            var follower = refused()
+            follower.waitForDeadline()
+            follower.receive(.preVoted(false, 5, isLeader: isLeader), from: 1)
+            follower.receive(.preVoted(true, 5), from: 2)
+            follower.wait(.milliseconds(100))
+            #expect(follower.node.state == (isLeader ? .follower : .candidate))
+        }
+        var leader = Scenario.leading()
+        let outcome = leader.receive(.preVote(6, for: 1), from: 1)
+        #expect(outcome.messages.last?.message == .preVoted(false, 5, isLeader: true))
+    }
+
+    @Test(
+        "a follower keeps suspecting the leader if the leader only refuses an earlier pre-vote request"
+    )
+    func olderRefusal() {
+        var follower = refused()
+        follower.waitForDeadline()
+        let before = follower.now - .seconds(1)
+        follower.receive(.preVoted(false, 5, isLeader: true), from: 1, asked: before)
+        follower.receive(.preVoted(true, 5), from: 2)
+        follower.wait(.milliseconds(100))
+        #expect(follower.node.state == .candidate)
+    }
+
+    @Test("a peer with enough pre-votes campaigns only after the leader has had time to reply")
+    func candidate() {
+        var follower = refused()
+        let refusedAt = follower.now
+        #expect(follower.waitForDeadline().observations == [.preVoteStarted(6, .refused)])
+        #expect(follower.receive(.preVoted(true, 5), from: 2) == .nothing)
+        while follower.node.state == .follower { follower.waitForDeadline() }
+        #expect(follower.now - refusedAt == .milliseconds(91))
+        #expect(follower.node.state == .candidate)
+    }
+
+    @Test(
+        "while a peer waits for a suspected leader, it repeats its pre-vote requests, and voters may retract a grant"
+    )
+    func grantTakenBack() {
+        var follower = refused()
+        follower.waitForDeadline()
+        follower.receive(.preVoted(true, 5), from: 2)
+        #expect(follower.waitForDeadline().messages.map(\.to) == [1, 2])
+        follower.receive(.preVoted(false, 5), from: 2)
+        follower.wait(.milliseconds(100))
+        #expect(follower.node.state == .follower)
+        follower.receive(.preVoted(true, 5), from: 2)
+        #expect(follower.node.state == .candidate)
+    }
+
+    @Test("a peer that finds its leader by probing also learns the round-trip time to that leader")
+    func foundLeader() {
+        var node = Scenario(timing: Timing())
+        let asked = node.now
+        node.now = asked + .milliseconds(200)
+        node.receive(.probeReply(5, isLeader: true), from: 1, asked: asked)
+        #expect(node.node.leader == 1)
+        let found = node.now
+        for _ in 0..<20 {
+            let outcome = node.waitForDeadline()
+            if outcome.observations.contains(.leaderSuspected(1, .silent)) { break }
+        }
+        // Four probes, 20 ms apart. After the last one, the peer waits about twice the round trip
+        // for replies.
+        #expect(Duration.milliseconds(110 + 450) ... .milliseconds(110 + 510) ~= node.now - found)
+    }
+
+    @Test("a new candidate sends only vote requests, even if a pre-vote retry was due")
+    func noPreVote() {
+        var follower = refused()
+        follower.waitForDeadline()
+        follower.receive(.preVoted(true, 5), from: 2)
+        follower.now = follower.now + .milliseconds(100)
+        let outcome = follower.step(.clockAdvanced)
+        #expect(outcome.messages.map(\.message) == [.vote(6, for: 0), .vote(6, for: 0)])
+    }
+
+    /// Returns a follower that knows the round-trip time, received a heartbeat `late` milliseconds
+    /// late, and then got "connection refused" from its leader.
+    private func refused(roundTrip: Int64, late: Int64) -> Scenario {
+        var follower = Scenario.following(1, timing: Timing())
+        follower.receive(.append(5, by: 1, roundTrip: .milliseconds(roundTrip)), from: 1)
+        follower.now = follower.now + .milliseconds(102 + late)
+        follower.receive(.append(5, by: 1, roundTrip: .milliseconds(roundTrip)), from: 1)
+        follower.step(.connectionRefused(by: 1))
+        return follower
+    }
+
+    /// The wait is a round trip plus an eighth, plus 1 ms, plus the jitter (at most a round trip).
+    @Test(
+        "before campaigning, a peer gives a jittery leader up to one extra round trip",
+        arguments: [(80, 6, 97_000), (20, 40, 43_500)])
+    func jitter(roundTrip: Int64, late: Int64, expectedWait: Int64) {
+        var follower = refused(roundTrip: roundTrip, late: late)
+        let refusedAt = follower.now
+        #expect(follower.waitForDeadline().observations == [.preVoteStarted(6, .refused)])
+        follower.receive(.preVoted(true, 5), from: 2)
+        for _ in 1...20 where follower.node.state == .follower { follower.waitForDeadline() }
+        #expect(follower.node.state == .candidate)
+        #expect(follower.now - refusedAt == .microseconds(expectedWait))
+    }
+
+    @Test(
+        "after a connection-refused error, a voter does not add the leader's jitter to its wait before voting"
+    )
+    func jitterOfVoters() {
+        var follower = refused(roundTrip: 80, late: 6)
+        follower.wait(.microseconds(90_999))
+        let early = follower.receive(.vote(6, for: 2), from: 2)
+        #expect(early.messages.contains { $0.message.brief == "no5" })
+        follower.wait(.microseconds(1))
+        let granted = follower.receive(.vote(6, for: 2), from: 2)
+        #expect(granted.messages.contains { $0.message.brief == "yes6" })
+    }
+
+    @Test(
+        "if the round-trip time is unknown, a suspected leader gets about one heartbeat interval to reply"
+    )
+    func unmeasured() {
+        var follower = Scenario.waiting(timing: Timing())
+        follower.receive(.append(5, by: 1), from: 1)
+        follower.step(.connectionRefused(by: 1))
+        follower.waitForDeadline()
+        #expect(follower.receive(.preVoted(true, 5), from: 2) == .nothing)
+        follower.wait(.milliseconds(87))
+        #expect(follower.node.state == .follower)
+        follower.wait(.milliseconds(2))
+        #expect(follower.node.state == .candidate)
+    }
+
+    @Test(
+        "a follower ignores further connection-refused errors from a leader that has proved to be alive"
+    )
+    func contradicted() {
+        var follower = refused()
+        follower.waitForDeadline()
+        follower.receive(.preVoted(true, 5), from: 2)
+        let outcome = follower.receive(.probeReply(5, isLeader: true), from: 1)
+        #expect(outcome == Outcome(observations: [.suspicionLifted(leader: 1)]))
+        let before = follower.node
+        #expect(follower.step(.connectionRefused(by: 1)) == .nothing)
+        #expect(follower.node == before)
+        follower.receive(.append(6, by: 2), from: 2)
+        #expect(
+            follower.step(.connectionRefused(by: 2)).observations == [.leaderSuspected(2, .refused)]
+        )
+    }
+
+    @Test(
+        "a peer with a later election slot yields to another peer's pre-vote request once, and then retries"
+    )
+    func yields() {
+        var follower = refused()
+        follower.waitForDeadline()
+        let yielded = follower.now
+        let granted = follower.receive(.preVote(6, for: 2), from: 2)
+        #expect(granted.messages == follower.reply(.preVoted(true, 5), to: 2))
+        follower.now = follower.now + .milliseconds(100)
+        #expect(follower.receive(.preVoted(true, 5), from: 2, asked: yielded) == .nothing)
+        var outcome = Outcome.nothing
+        while outcome.observations.isEmpty { outcome = follower.waitForDeadline() }
+        #expect(outcome.observations == [.preVoteStarted(6, .refused)])
+        #expect(follower.now - yielded == .milliseconds(2 * 80 + 20))
+        follower.receive(.preVote(6, for: 2), from: 2)
+        follower.receive(.preVoted(true, 5), from: 2)
+        #expect(follower.node.state == .candidate, "it yields once")
+    }
+
+    @Test("the peer with the first election slot proceeds even if another peer requests pre-votes")
+    func first() {
+        var follower = Scenario.following(2, timing: Timing())
+        follower.suspect(2, .refused)
+        follower.waitForDeadline()
+        follower.receive(.preVote(6, for: 1), from: 1)
+        follower.receive(.preVoted(true, 5), from: 1)
+        #expect(follower.node.state == .candidate)
+    }
+}

@@ -1,0 +1,178 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("The last will, which the guard process sends if the leader's raftd dies")
+struct LastWillTests {
+    @Test(
+        "a leader's last will is addressed to its best successor, and a follower has no last will")
+    func successors() {
+        var rig = Rig()
+        rig.heartbeat(from: 2)
+        #expect(rig.wills.isEmpty)
+        var leader = Rig()
+        leader.lead()
+        #expect(addresses(in: leader.wills.last) == ["10.0.0.2:7001"])
+        #expect(
+            leader.wills.last?.messages.map(\.delays) == [
+                [.zero, .milliseconds(5), .milliseconds(15)]
+            ], "the guard then closes the socket, which the other peers detect by probing")
+    }
+
+    @Test("with probing off, the last will also notifies the second-best successor after a delay")
+    func nextBest() {
+        var leader = Rig(Rig.settings(timing: Timing(isProbing: false)))
+        leader.lead()
+        #expect(addresses(in: leader.wills.last) == ["10.0.0.2:7001", "10.0.0.3:7001"])
+        let first = leader.wills.last?.messages.map { $0.delays.first }
+        #expect(first == [.zero, .milliseconds(100)], "two at the same time would split the votes")
+    }
+
+    private func addresses(in will: LastWill?) -> [String]? {
+        will?.messages.map { String(decoding: $0.address, as: UTF8.self) }
+    }
+
+    @Test(
+        "each version of the last will is a TimeoutNow for the current term that says that the leader is dead"
+    )
+    func content() throws {
+        var rig = Rig()
+        rig.lead()
+        let message = try #require(rig.wills.last?.messages.first)
+        #expect(!message.versions.isEmpty)
+        for version in message.versions {
+            guard
+                case .peer(NodeID(1), NodeID(2), _, .timeoutNow(let order), let digest) =
+                    try Rig.codec.decode(version.bytes)
+            else {
+                Issue.record("\(version)")
+                return
+            }
+            #expect(order.term == rig.server.node.durable.term)
+            #expect(order.isLeaderDead)
+            #expect(digest == Rig.settings().advertisedConfiguration(of: 1))
+        }
+    }
+
+    @Test("a leader that steps down revokes its last will")
+    func revoked() {
+        var rig = Rig()
+        rig.lead()
+        rig.heartbeat(from: 2, term: 9)
+        #expect(rig.wills.last?.messages.isEmpty == true)
+    }
+
+    @Test(
+        "a leader that reports its lease to a client updates its last will so as not to release that lease early"
+    )
+    func reportedLease() throws {
+        var rig = Rig()
+        rig.lead()
+        rig.leadOn(for: .seconds(1))
+        let before = rig.wills.count
+        let report = rig.lease()
+        let lease = try #require(report?.lease)
+        #expect(rig.wills.count == before + 1)
+        let free = rig.wills.last?.messages.first?.versions.first
+        #expect(try #require(free).validFrom >= rig.now + lease)
+        _ = rig.lease()
+        #expect(rig.wills.count == before + 1, "many queries do not mean many wills")
+    }
+
+    @Test("the last will never releases a lease early, however often a client polls for the lease")
+    func polledLease() throws {
+        var rig = Rig()
+        rig.lead()
+        for _ in 1...30 {
+            rig.leadOn(for: .milliseconds(30))
+            let lease = try #require(rig.lease()?.lease)
+            let free = rig.wills.last?.messages.first?.versions.first
+            #expect(try #require(free).validFrom >= rig.now + lease)
+        }
+    }
+
+    @Test("a new leader's last will releases the lease only after all earlier leases have expired")
+    func earlierLeader() throws {
+        var rig = Rig()
+        rig.lead()
+        let first = try #require(rig.wills.first { !$0.messages.isEmpty })
+        let free = try #require(first.messages.first?.versions.first)
+        #expect(free.validFrom == rig.server.node.leaseFreeFrom)
+    }
+
+    @Test("a plain state query is not promised any lease time, and leaves the last will unchanged")
+    func onlyAsked() {
+        var rig = Rig()
+        rig.lead()
+        rig.leadOn(for: .seconds(1))
+        let before = rig.wills.count
+        #expect(rig.state()?.holdsLease == true)
+        #expect(rig.state()?.lease == nil)
+        #expect(rig.wills.count == before)
+    }
+
+    @Test("a leader that hands over says how long clients may still rely on its lease")
+    func transfer() throws {
+        for isLeaseReported in [false, true] {
+            var rig = Rig()
+            rig.lead()
+            rig.leadOn(for: .seconds(1))
+            let lease = try #require(isLeaseReported ? rig.lease()?.lease : .zero)
+            rig.now = rig.now + .milliseconds(10)
+            rig.take(.signal(.terminate))
+            guard case .timeoutNow(let order)? = rig.sent.first?.message else {
+                Issue.record("\(rig.sent)")
+                return
+            }
+            let remaining = try #require(order.lease)
+            #expect(isLeaseReported ? remaining >= lease - .milliseconds(10) : remaining == .zero)
+            #expect(order.isLeaseFree != isLeaseReported)
+            #expect(!order.isLeaderDead)
+            // Each repeat of the order reports less remaining time.
+            rig.pass(.milliseconds(20))
+            guard case .timeoutNow(let next)? = rig.sent.first?.message else { continue }
+            #expect(isLeaseReported ? try #require(next.lease) < remaining : next.lease == .zero)
+        }
+    }
+
+    @Test(
+        "the last will notifies the second-best successor about two round trips after the best successor",
+        arguments: [Duration.milliseconds(90), .milliseconds(150)])
+    func distance(_ roundTrip: Duration) throws {
+        var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
+        rig.lead()
+        var underWay: [(due: Instant, sent: Rig.Sent)] = []
+        rig.run(for: .seconds(3)) { rig in
+            for sent in rig.sent {
+                guard case .appendEntries = sent.message else { continue }
+                underWay.append((rig.now + roundTrip, sent))
+            }
+            for (due, sent) in underWay where due <= rig.now {
+                let reply = AppendEntries.Reply(term: rig.server.node.durable.term, isSuccess: true)
+                rig.hear(.appendEntriesReply(reply), from: sent.to, sequence: sent.sequence)
+            }
+            underWay.removeAll { $0.due <= rig.now }
+        }
+        let messages = rig.wills.last?.messages ?? []
+        #expect(messages.count == 2)
+        let first = try #require(messages.last?.delays.first)
+        // The leader sees a reply at its next tick, within half a heartbeat interval.
+        #expect(first >= roundTrip * 2)
+        #expect(first <= (roundTrip + .milliseconds(51 + 20)) * 2)
+        #expect(messages.last?.delays == [first, first + .milliseconds(10)])
+    }
+
+    @Test("an idle leader does not rewrite its last will")
+    func rest() {
+        var rig = Rig()
+        rig.lead()
+        rig.leadOn(for: .seconds(2))
+        let before = rig.wills.count
+        rig.leadOn(for: .seconds(20))
+        #expect(rig.wills.count == before)
+    }
+}

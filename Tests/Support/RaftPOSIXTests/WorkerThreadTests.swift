@@ -1,0 +1,51 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@Suite("A worker thread")
+struct WorkerThreadTests {
+    @Test("a worker thread runs its jobs and returns their results in order")
+    func order() throws {
+        SignalPipe.ignoreBrokenPipes()
+        var done: [Int] = []
+        let worker = try WorkerThread { (job: Int) in
+            Poll.sleep(for: .microseconds(100))
+            done.append(job)
+            return done
+        }
+        for job in 1...20 { try worker.submit(job) }
+        var answers: [[Int]] = []
+        while answers.count < 20 {
+            _ = try Poll.wait(for: [worker.descriptor], until: .now + .seconds(20))
+            while let answer = try worker.nextResult() { answers.append(answer) }
+        }
+        #expect(answers == (1...20).map { Array(1...$0) })
+    }
+
+    @Test("releasing a worker thread ends it and frees what its closure captured")
+    func end() throws {
+        SignalPipe.ignoreBrokenPipes()
+        var pipe = try Pipe()
+        let reader = pipe.takeReader()
+        var worker: WorkerThread<Int, Int>? = try {
+            let held = pipe.takeWriter()
+            let holder = Holder(held)
+            return try WorkerThread { job in holder.number * 0 + CInt(job) == 0 ? 1 : 2 }
+        }()
+        try worker?.submit(0)
+        worker = nil
+        let states = try Poll.wait(
+            for: [reader.rawValue], until: .now + .seconds(20))
+        #expect(states.first?.isEmpty == false)
+        #expect(try reader.read(maximumBytes: 1) == .ended)
+    }
+}
+
+/// Keeps a descriptor open, so that a test can see from EOF when the worker's closure is released.
+private final class Holder {
+    private let descriptor: FileDescriptor
+
+    var number: CInt { descriptor.rawValue }
+
+    init(_ descriptor: consuming FileDescriptor) { self.descriptor = descriptor }
+}
