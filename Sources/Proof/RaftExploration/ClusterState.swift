@@ -1,5 +1,7 @@
-/// One state of the whole cluster, which consists of each peer's state, the messages in the
-/// network, and as much of the past as the safety checks need.
+/// One state of the whole cluster in the model checker.
+///
+/// It consists of each peer's state, the messages in the network, and as much of the past as the
+/// safety checks need.
 struct ClusterState: Equatable {
     /// The largest number of committed entries that a cluster state keeps track of.
     static let maxEntries = 4
@@ -8,8 +10,10 @@ struct ClusterState: Equatable {
     /// `StateMinimization`).
     var peerStates: [Int]
 
-    /// The messages that have been sent and can still have an effect, with one bit for each message
-    /// class.
+    /// The messages in the network, as a bit set with one bit for each class of equivalent
+    /// messages.
+    ///
+    /// The set holds only messages that can still have an effect.
     ///
     /// Delivering a message does not remove it from this set. That is how the explorer models a
     /// network in which a message can arrive at any time, several times, or never.

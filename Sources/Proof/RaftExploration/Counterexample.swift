@@ -53,8 +53,7 @@ private struct PathReplayer {
         preconditionFailure("every state can take the steps of its class")
     }
 
-    /// Returns the concrete actions that a transition of the automaton could stand for in the given
-    /// state.
+    /// Returns the concrete peer actions that an abstract move may stand for in the given state.
     private func actions(for move: PeerAutomaton.Move, in state: PeerState) -> [PeerAction] {
         guard let trigger = move.trigger else {
             return minimization.graph.generator.spontaneousActions(of: state.node.id).filter {
@@ -69,8 +68,10 @@ private struct PathReplayer {
         }.map { .receive($0) }
     }
 
-    /// Translates a concrete outcome into classes of states and messages, or returns `nil` if the
-    /// resulting state is unknown.
+    /// Converts a concrete outcome into a graph edge, in which states and messages are numbered by
+    /// equivalence class.
+    ///
+    /// The result is `nil` if the outcome's state is unknown.
     private func edge(to outcome: StepOutcome) -> PeerStateGraph.Edge? {
         guard let target = minimization.class(of: outcome.state) else { return nil }
         let messages = Set(outcome.messages.compactMap(minimization.class)).sorted()

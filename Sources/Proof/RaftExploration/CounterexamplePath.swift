@@ -9,13 +9,15 @@ struct CounterexamplePath {
         let peer: Int
         let move: PeerAutomaton.Move
 
-        /// The position in `steps` of the step that sent the message that this step receives.
+        /// The index in `steps` of the step that sent this step's incoming message.
         ///
         /// This is `nil` if this step receives no message.
         let cause: Int?
 
-        /// Whether the step belongs in the counterexample even if no later step receives one of its
-        /// messages.
+        /// Whether the step must be shown in the counterexample.
+        ///
+        /// A step that is not marked is shown only if a later step that is shown receives one of
+        /// its messages.
         var isNeeded: Bool
     }
 
@@ -26,7 +28,8 @@ struct CounterexamplePath {
     /// A description of each safety rule that the last step breaks.
     private(set) var violations: [String] = []
 
-    /// For each message class in the network, the position in `steps` of the step that sent it.
+    /// The index in `steps` of the step that sent each message in the network, keyed by the
+    /// message's equivalence class.
     private var sendingSteps: [Int: Int] = [:]
 
     init(to state: Int, in search: BreadthFirstSearch) {
@@ -42,7 +45,8 @@ struct CounterexamplePath {
 
     /// The steps to show in the counterexample, in order.
     ///
-    /// A reply is included only if a later step that is itself included receives the reply.
+    /// A step that only sends a reply is left out, unless one of the shown steps receives that
+    /// reply.
     var neededSteps: [Step] {
         var steps = steps
         for step in steps.indices.reversed() where steps[step].isNeeded {
@@ -91,8 +95,10 @@ struct CounterexamplePath {
         return isNew
     }
 
-    /// Appends an optional step for each reply that adds a new message to the network, until no
-    /// such reply is left.
+    /// Appends a step for each reply that the peers can send now, until no reply adds a new message
+    /// to the network.
+    ///
+    /// These steps are optional, so `neededSteps` may leave them out.
     private mutating func appendReplies() {
         var isComplete = false
         while !isComplete {
@@ -107,8 +113,9 @@ struct CounterexamplePath {
         }
     }
 
-    /// Returns whether a peer can send the reply now, which is the case unless the message that it
-    /// answers is missing from the network.
+    /// Returns whether a peer can send this reply now.
+    ///
+    /// If the reply answers a message, that message must be in the network.
     private func canSend(_ reply: PeerAutomaton.Move) -> Bool {
         reply.trigger.map { sendingSteps[$0] != nil } ?? true
     }

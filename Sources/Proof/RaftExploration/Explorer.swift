@@ -45,17 +45,19 @@ package enum Explorer {
         /// A leader whose log is full is given no more commands.
         package var entries = 0
 
-        /// Whether followers probe a leader whose heartbeat is late, and whether peers are notified
-        /// of refused connections.
+        /// Whether to explore failure detection by probes.
+        ///
+        /// Followers then probe a leader whose heartbeat is late, and peers are notified of refused
+        /// connections.
         package var isProbing = false
 
         /// Whether a leader may be asked at any time to transfer its leadership to any follower.
         package var transfersLeadership = false
 
-        /// Whether the peers start with empty disks, and must find out that the cluster is new
-        /// before they may vote.
+        /// Whether the peers start with empty disks.
         ///
-        /// If this is `false`, the peers may vote from the beginning.
+        /// They must then find out that the cluster is new before they may vote. If this is
+        /// `false`, the peers may vote from the beginning.
         package var startsWithEmptyDisks = false
 
         /// Whether a peer may take a snapshot at any time.
@@ -113,14 +115,18 @@ package enum Explorer {
         /// The number of distinct states of individual peers, before equivalent states are merged.
         package var peerStates: Int
 
-        /// The number of peer states that remain after merging those that no event distinguishes.
+        /// The number of peer states after equivalent states have been merged.
+        ///
+        /// Two states are equivalent if no event distinguishes them.
         package var stateClasses: Int
 
         /// The number of distinct messages that peers can send, before equivalent messages are
         /// merged.
         package var messages: Int
 
-        /// The number of messages that remain after merging those that no peer distinguishes.
+        /// The number of messages after equivalent messages have been merged.
+        ///
+        /// Two messages are equivalent if no peer distinguishes them.
         package var messageClasses: Int
     }
 

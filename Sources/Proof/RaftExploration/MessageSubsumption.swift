@@ -11,12 +11,13 @@
 /// grant now, but it may ask for pre-votes for term 2 again later, when the grant could count.
 /// Dropping the grant would hide those executions from the search.
 struct MessageSubsumption {
-    /// The value in `representatives` that marks a message that can be dropped, because it can
-    /// never have an effect.
+    /// The marker in `representatives` for a message that can never have an effect, and can
+    /// therefore be dropped.
     static let dropped = -1
 
-    /// The message to keep in place of each message, indexed first by the receiver's state class
-    /// and then by the message class.
+    /// A table that maps each message to the equivalent message that the search keeps instead.
+    ///
+    /// It is indexed first by the receiver's state class, and then by the message class.
     private(set) var representatives: [[Int]]
 
     init(_ automaton: PeerAutomaton) {
@@ -44,11 +45,10 @@ struct MessageSubsumption {
         }
     }
 
-    /// Maps each message that is addressed to the peer in `state` to the first message that has the
-    /// same effect.
+    /// Groups a peer's incoming messages by their effect in the given state.
     ///
-    /// A message whose effect equals `noEffect` maps to `dropped`. A message to any other peer maps
-    /// to itself.
+    /// The result maps each message to the first message of its group. A message whose effect
+    /// equals `noEffect` maps to `dropped`. A message to any other peer maps to itself.
     private static func groupMessages<Effect: Hashable>(
         for state: Int, _ automaton: PeerAutomaton, dropping noEffect: Effect,
         by effect: (Int) -> Effect

@@ -25,8 +25,9 @@ struct PeerAutomaton {
 
     let minimization: StateMinimization
 
-    /// For each class of equivalent peer states, the facts that the cluster-wide safety checks
-    /// need, such as the term and whether the peer leads.
+    /// The data that the cluster-wide safety checks need, for each class of equivalent peer states.
+    ///
+    /// Examples are the term and whether the peer leads.
     private(set) var views: [PeerState.View] = []
 
     /// For each class of equivalent messages, the index of the peer that receives them.

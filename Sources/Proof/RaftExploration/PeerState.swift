@@ -1,7 +1,6 @@
 import Raft
 
-/// The state of one peer in the explorer, which consists of its `RaftNode` with all times erased
-/// and the contents of its disk.
+/// The state of one peer in the explorer: its disk, and its `RaftNode` with all timestamps erased.
 struct PeerState: Hashable {
     var node: RaftNode
 
@@ -20,21 +19,23 @@ struct PeerState: Hashable {
     /// The number of times that the peer has lost its disk.
     var incarnation = 0
 
-    /// The facts about a peer's state that the cluster-wide safety checks need.
+    /// The parts of a peer's state that the cluster-wide safety checks need.
     ///
-    /// Two states with different views are never merged.
+    /// Two states with different summaries are never merged.
     struct View: Hashable {
         let peerIndex, term, commitIndex: Int
         let isLeader: Bool
 
-        /// The identity of this peer in the check that each term has only one leader.
+        /// The number that identifies this peer when checking that each term has only one leader.
         ///
         /// This is normally the same as `peerIndex`. If the cluster has a membership record, a
         /// replacement disk counts as a different voter, and gets the next higher number.
         let voterIndex: Int
 
-        /// The term of each entry in the log if the peer is a leader, and otherwise the term of
-        /// each committed entry.
+        /// The terms of the peer's log entries.
+        ///
+        /// For a leader, this covers the whole log. For any other peer, it covers only the
+        /// committed entries.
         let entryTerms: [Int]
     }
 
@@ -83,7 +84,7 @@ struct InFlightMessage: Hashable {
     let to: NodeID
     let content: Content
 
-    /// The number of disks that the requesting peer had lost when it sent the request.
+    /// How many times the requesting peer had lost its disk when it sent the request.
     ///
     /// A reply carries the same value as the request that it answers. That is how the explorer
     /// recognizes a reply to a request that was sent before the peer lost its disk.
@@ -112,8 +113,10 @@ enum PeerAction: Hashable {
     case receive(InFlightMessage)
 }
 
-/// One possible result of applying an action to a peer, which consists of the peer's new state, the
-/// messages that it sends, what it logs, and the rules that it breaks.
+/// One possible result of applying an action to a peer.
+///
+/// It consists of the peer's new state, the messages that the peer sends, what it logs, and the
+/// safety rules that it breaks.
 struct StepOutcome {
     var state: PeerState
     var messages: [InFlightMessage] = []
@@ -139,8 +142,9 @@ extension RaftNode {
 
     fileprivate var committedTerms: [Int] { Array(entryTerms.prefix(Int(commitIndex.number))) }
 
-    /// A snapshot that ends at the commit index, and whose data is the term of each committed
-    /// entry.
+    /// A snapshot of the log up to the commit index.
+    ///
+    /// Its data is the term of each committed entry.
     var snapshotOfTerms: Snapshot {
         let position = LogPosition(term: log.term(at: commitIndex) ?? .zero, index: commitIndex)
         return Snapshot(last: position, data: committedTerms.map { UInt8($0) })

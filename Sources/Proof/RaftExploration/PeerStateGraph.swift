@@ -1,7 +1,7 @@
 import Raft
 
-/// Every state of each individual peer, every message, and the effect that each action or message
-/// has in each state.
+/// The graph of all states that a single peer can reach, with an edge for each result of an action
+/// or an incoming message.
 ///
 /// Each state is tried with every message that any peer can ever send to it. This is an
 /// over-approximation, because some of those combinations never occur in a real cluster, but no
@@ -34,8 +34,9 @@ struct PeerStateGraph {
     /// discovery.
     private(set) var inboxes: [[Int]]
 
-    /// The possible results of each action in each state, indexed first by the state and then by a
-    /// column.
+    /// The transition table, which has a row for each state and a column for each action.
+    ///
+    /// Each cell lists the possible results.
     ///
     /// The first columns are the actions that need no message. They are followed by one column for
     /// each message in the peer's inbox.

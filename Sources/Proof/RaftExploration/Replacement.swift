@@ -1,7 +1,9 @@
 import Raft
 
 extension Explorer {
-    /// A membership change to explore, which any leader may try to advance at any time.
+    /// A kind of membership change that the explorer can check.
+    ///
+    /// Any leader may try to take the next step of the change at any time.
     package enum Replacement: String, Hashable, Sendable, CaseIterable {
         /// The peer with the highest id joins the cluster, and peer 1 leaves it.
         case peer
@@ -23,8 +25,8 @@ extension Explorer.Replacement {
         return MembershipRecord(clusterID: 1, version: .init(.zero, 1), members: members)
     }
 
-    /// Returns every membership record that a leader may be asked to write when its current record
-    /// is `record`.
+    /// Returns the membership records that the explorer asks a leader to write next, given the
+    /// leader's current record.
     ///
     /// The explorer makes these requests at every moment, so only the node's own rules prevent a
     /// record from being written too early.

@@ -1,17 +1,20 @@
 import Raft
 
-/// Groups peer states into classes that no event can distinguish, and messages into classes that no
-/// peer can distinguish.
+/// Merges equivalent peer states, and equivalent messages, into classes by partition refinement.
 ///
-/// At first, states are separated only by what the cluster-wide checks look at (`PeerState.View`),
-/// and messages only by their receiver. Classes are then split until all members of a class lead to
-/// the same classes, which gives the coarsest partition with that property. The partition is
-/// computed from the `PeerStateGraph` alone and makes no assumptions about Raft, so it is valid for
-/// every variant of the algorithm.
+/// States are equivalent if no event can distinguish them, and messages are equivalent if no peer
+/// can distinguish them.
+///
+/// At first, states are separated only by what the cluster-wide checks look at
+/// (`PeerState.SafetySummary`), and messages only by their receiver. Classes are then split until
+/// all members of a class lead to the same classes, which gives the coarsest partition with that
+/// property. The partition is computed from the `PeerStateGraph` alone and makes no assumptions
+/// about Raft, so it is valid for every variant of the algorithm.
 ///
 /// For example, suppose that peer 2 is a follower in term 1, and has voted for peer 1 in one state
-/// and for nobody in another. The two states have the same view, so they start in the same class. A
-/// vote request from peer 3 can be granted only in the second state, so the class is split.
+/// and for nobody in another. The two states have the same safety summary, so they start in the
+/// same class. A vote request from peer 3 can be granted only in the second state, so the class is
+/// split.
 struct StateMinimization {
     let graph: PeerStateGraph
 
@@ -58,8 +61,9 @@ struct StateMinimization {
             .sorted()
     }
 
-    /// Splits every class whose members lead to different classes, and returns whether any class
-    /// was split.
+    /// Performs one round of partition refinement, and returns whether any class was split.
+    ///
+    /// A class is split if its members lead to different classes.
     private mutating func refine() -> Bool {
         var rows = InternTable<[PeerStateGraph.Edge]>()
         let columns = graph.rows.indices.map { state in

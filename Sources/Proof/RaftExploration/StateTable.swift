@@ -1,5 +1,6 @@
-/// A compact hash set of all cluster states that the search has reached, which also records the
-/// state from which each was first reached.
+/// A compact hash set of all cluster states that the search has reached.
+///
+/// It also records each state's parent, from which the search first reached the state.
 ///
 /// The table stores complete states in a packed form instead of fingerprints, so a hash collision
 /// can never make the search skip a state.
@@ -10,10 +11,10 @@ struct StateTable {
     private var words: [UInt64] = []
     private var parents: [UInt32] = []
 
-    /// The slots of the open-addressing hash table, each of which holds a state's number plus one,
-    /// or 0 if it is free.
+    /// The slots of the open-addressing hash table.
     ///
-    /// The table grows so that at most half of the slots are in use.
+    /// Each slot holds a state's number plus one, or 0 if it is free. The table grows so that at
+    /// most half of the slots are in use.
     private var slots: [UInt32] = Array(repeating: 0, count: 1 << 12)
 
     init(like cluster: ClusterState) {

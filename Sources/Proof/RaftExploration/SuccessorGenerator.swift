@@ -234,10 +234,11 @@ struct SuccessorGenerator {
         return outcome
     }
 
-    /// Returns the `TimeoutNow` messages that the guard process of a crashed leader can send to ask
-    /// another peer to take over.
+    /// Returns the `TimeoutNow` messages that may be sent after a leader has crashed.
     ///
-    /// Like any other message, each of them can arrive at any time, several times, or never.
+    /// The leader's guard process outlives it, and sends them as its last will to ask another peer
+    /// to take over. Like any other message, each of them can arrive at any time, several times, or
+    /// never.
     private func lastWill(of state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard node.isLeader else { return [] }

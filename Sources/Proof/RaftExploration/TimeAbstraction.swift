@@ -17,21 +17,24 @@ struct TimeAbstraction {
     /// The time that every peer's clock shows in every step.
     static let now = Instant(microseconds: 1_000_000_000_000)
 
-    /// The bit to flip in a sequence number so that the number appears to come from another run of
-    /// the peer.
+    /// The bit to flip in a sequence number so that it seems to date from before the peer's last
+    /// restart.
     private static let otherIncarnationBit: UInt64 = 1 << 52
 
-    /// A deadline that has not expired yet, and that is near enough to be valid for any of the
-    /// node's timers.
+    /// A deadline that has not expired yet.
+    ///
+    /// It is near enough to be valid for any of the node's timers.
     private static let nearFuture = now + .milliseconds(1)
 
-    /// The ages to try for a follower's last contact with its leader, in ascending order.
+    /// The values to try for the time since a follower last heard from its leader, in ascending
+    /// order.
     ///
-    /// There is one age from each interval that the node can distinguish.
+    /// There is one value from each range that the node treats differently.
     private let leaderContactAges: [Duration]
 
-    /// The ages to try for a leader's last contact with a follower, with one age from each interval
-    /// that the node can distinguish.
+    /// The values to try for the time since a leader last heard from a follower.
+    ///
+    /// There is one value from each range that the node treats differently.
     private let followerContactAges: [Duration]
 
     /// Whether to let similar timers expire independently, instead of all at the same time.
@@ -45,11 +48,14 @@ struct TimeAbstraction {
         followerContactAges = [.zero, minTimeout, timing.electionTimeout.upperBound]
     }
 
-    /// Returns a copy of the node in which every stored time is the same constant, so that nodes
-    /// that differ only in their times are equal.
+    /// Returns a copy of the node with every timestamp set to the same constant.
+    ///
+    /// Nodes that differ only in their timestamps then compare as equal.
     func erasingTimes(of node: RaftNode) -> RaftNode { node.mappingInstants { _, _ in Self.now } }
 
-    /// Returns one copy of the node for each combination of times that the node can distinguish.
+    /// Returns copies of the node with its erased timestamps filled in.
+    ///
+    /// There is one copy for each combination of times that the node can distinguish.
     func timedVariants(of node: RaftNode) -> [RaftNode] {
         var uses: [InstantUse] = []
         _ = node.mappingInstants { use, instant in
@@ -71,8 +77,8 @@ struct TimeAbstraction {
         }
     }
 
-    /// Returns whether all instants with the given use are assigned the same time, which reduces
-    /// the number of combinations.
+    /// Returns whether all timers of this kind are made to expire together, which reduces the
+    /// number of combinations to try.
     ///
     /// Two kinds of instant can share a time without hiding any behaviour. The instants that decide
     /// when a follower starts an election matter only as one combined deadline. Retransmissions can
@@ -84,7 +90,7 @@ struct TimeAbstraction {
         }
     }
 
-    /// Returns the sequence numbers with which to deliver a message to a peer.
+    /// Returns the sequence numbers to try when delivering a message to a peer.
     ///
     /// The receiver of a request only echoes the sequence number, so one number is enough. In a
     /// reply, the number tells the peer when it sent the request. A reply is therefore tried as the

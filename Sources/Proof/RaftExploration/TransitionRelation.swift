@@ -37,8 +37,10 @@ struct TransitionRelation {
         return !move.isWipe || cluster.wipes < bounds.wipes
     }
 
-    /// Returns the cluster state that results when one peer makes a move, and all peers then send
-    /// every reply that does not change their own state.
+    /// Returns the cluster state after one peer has made a move.
+    ///
+    /// The result also includes every reply that a peer can then send without changing its own
+    /// state.
     func successor(after move: PeerAutomaton.Move, of peer: Int, in cluster: ClusterState)
         -> ClusterState
     {
@@ -115,7 +117,7 @@ struct TransitionRelation {
         for term in 1..<max(1, oldest) { cluster.setLeader(of: term, to: nil) }
     }
 
-    /// Returns the message that stands for `message` when its receiver is in the given state class.
+    /// Returns the canonical equivalent of a message, given the state class of its receiver.
     ///
     /// The result is `nil` if the message can never have an effect again.
     func representative(of message: Int, receiverState state: Int) -> Int? {
@@ -123,22 +125,23 @@ struct TransitionRelation {
         return replacement == MessageSubsumption.dropped ? nil : replacement
     }
 
-    /// Returns the message that stands for `message`, given the state of its receiver in the
-    /// cluster.
+    /// Returns the canonical equivalent of a message in the given cluster state.
     ///
     /// The result is `nil` if the message can never have an effect again.
     func representative(of message: Int, in cluster: ClusterState) -> Int? {
         representative(of: message, receiverState: cluster.peerStates[automaton.receivers[message]])
     }
 
-    /// Adds a message, or the equivalent message that stands for it, to the network, and returns
-    /// whether the network has changed.
+    /// Adds the canonical equivalent of a message to the network, and returns whether the network
+    /// has changed.
     private func send(_ message: Int, in cluster: inout ClusterState) -> Bool {
         representative(of: message, in: cluster).map { cluster.insertMessage($0) } ?? false
     }
 
-    /// Removes the messages to a peer that can have no effect in its new state, and merges those
-    /// that have become equivalent.
+    /// Prunes the messages that are addressed to a peer, after the peer's state has changed.
+    ///
+    /// Messages that can no longer have an effect are removed, and those that have become
+    /// equivalent are merged.
     private func removeRedundantMessages(to peer: Int, in cluster: inout ClusterState) {
         let replacements = subsumption.representatives[cluster.peerStates[peer]]
         var changes: [(Int, Int)] = []

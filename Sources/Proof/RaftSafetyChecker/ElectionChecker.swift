@@ -17,10 +17,11 @@ package struct ElectionChecker: Sendable {
     private var leaders: [Term: NodeID] = [:]
     private var terms: [NodeID: Term] = [:]
 
-    /// The candidacies whose process died before the candidate had saved its vote for itself.
+    /// The candidates that crashed before saving their own vote, each with the term of its
+    /// election.
     private var unsavedCandidacies: Set<Ballot> = []
 
-    /// The votes that still count, although their voter has lost the disk on which they were saved.
+    /// The votes that still count even though the voter has since lost its disk.
     private var forgottenVotes: Set<Ballot> = []
 
     /// A voter and a term, which together identify at most one legitimate vote.
@@ -87,8 +88,9 @@ package struct ElectionChecker: Sendable {
         return term < before ? ["peer \(peer)'s term decreases from \(before) to \(term)"] : []
     }
 
-    /// Records that a candidate died before it had saved its vote for itself, so that the votes it
-    /// received can no longer elect it.
+    /// Records that a candidate crashed before saving its own vote.
+    ///
+    /// The votes that it received in that term can no longer elect it.
     package mutating func recordUnsavedCandidacy(of peer: NodeID, in term: Term) {
         unsavedCandidacies.insert(Ballot(voter: peer, term: term))
         for ballot in forgottenVotes where ballot.term == term && votes[ballot] == peer {
@@ -116,11 +118,10 @@ package struct ElectionChecker: Sendable {
         forgottenVotes.formUnion(votes.keys.filter { $0.voter == peer })
     }
 
-    /// Records that a peer has a different disk, in a cluster that identifies its voters by their
-    /// disks.
+    /// Records that a peer has got a new disk and therefore counts as a new voter.
     ///
-    /// The other members treat the peer as a new voter, so none of its earlier votes or terms bind
-    /// it.
+    /// This applies to clusters that identify their voters by their disks. None of the peer's
+    /// earlier votes or terms bind it any more.
     package mutating func recordNewVoter(_ peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { $0.key.voter != peer }

@@ -16,8 +16,8 @@ package import Raft
 /// The methods that check a rule return one sentence for each violation, and an empty array if all
 /// is well.
 package struct EntryChecker: Sendable {
-    /// For every entry that has been written to a disk, its command and the term of the entry
-    /// before it.
+    /// The command and the preceding entry's term for every entry that any peer has saved, keyed by
+    /// log position.
     private var knownEntries: [LogPosition: (previous: Term, command: [UInt8])] = [:]
 
     /// The committed entries by their index, each with the term in which it was first known to be
@@ -35,8 +35,7 @@ package struct EntryChecker: Sendable {
     /// For each peer, the index of the last entry that the peer has applied since it started.
     private var lastApplied: [Int: LogIndex] = [:]
 
-    /// For each peer whose disk was replaced, the highest term that was known at the time of the
-    /// latest replacement.
+    /// The highest known term at the time when each peer last lost its disk.
     private var termsAtDiskLoss: [NodeID: Term] = [:]
 
     package init(isRecoveredCluster: Bool = false) { self.isRecoveredCluster = isRecoveredCluster }
@@ -114,8 +113,10 @@ package struct EntryChecker: Sendable {
         return broken
     }
 
-    /// Records one applied entry, and checks that it directly follows the peer's previous entry and
-    /// matches the committed entry at its index.
+    /// Records and checks one applied entry.
+    ///
+    /// The entry must directly follow the peer's previous entry, and must match the committed entry
+    /// at its index.
     private mutating func checkApplied(_ entry: LogEntry, by peerIndex: Int, in term: Term)
         -> [String]
     {
@@ -162,7 +163,7 @@ package struct EntryChecker: Sendable {
         ]
     }
 
-    /// Records that a peer's disk was replaced when the highest known term was `term`.
+    /// Records that a peer has lost its disk, where `term` is the highest term known so far.
     ///
     /// A leader of that term or an earlier one may believe that the peer still has its old log, so
     /// its match index for the peer is not checked.
@@ -170,8 +171,7 @@ package struct EntryChecker: Sendable {
         termsAtDiskLoss[peer] = term
     }
 
-    /// Checks that a follower's disk really holds the entry that the leader's match index for that
-    /// follower points to.
+    /// Checks that a follower has really saved the entry at the leader's match index for it.
     ///
     /// "Index of highest log entry known to be replicated on server" (Figure 2, matchIndex).
     package func checkMatchIndex(

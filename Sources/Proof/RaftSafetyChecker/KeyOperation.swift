@@ -11,7 +11,7 @@ package struct KeyOperation: Hashable, Sendable {
         case anything
         /// The key had this value, or did not exist if the value is `nil`.
         case value(String?)
-        /// The key was in any state but this one, where `nil` stands for a key that does not exist.
+        /// The key had anything but this value, where `nil` stands for a key that does not exist.
         case anythingBut(String?)
     }
 

@@ -31,8 +31,7 @@ package enum Linearizability {
         return search.findsValidOrder()
     }
 
-    /// Returns the history up to the first response that no order can explain, which it finds by
-    /// binary search.
+    /// Returns the shortest prefix of the history that is not linearizable, using binary search.
     private static func shortestFailingPrefix(of operations: [KeyOperation]) -> [KeyOperation] {
         let responseTimes = operations.compactMap(\.end).sorted()
         var first = 0
@@ -45,8 +44,8 @@ package enum Linearizability {
         return operations.truncated(at: responseTimes[first])
     }
 
-    /// Shrinks a history that is not linearizable by removing operations that the contradiction
-    /// does not need.
+    /// Shrinks a non-linearizable history by removing operations that play no part in the
+    /// violation.
     ///
     /// It first tries to remove large chunks of operations, and halves the chunk size after each
     /// pass.

@@ -36,8 +36,8 @@ struct LinearizationSearch {
     private struct State: Hashable {
         var value: Int
 
-        /// The indexes, in ascending order, of the operations that have already taken effect but
-        /// have not had a response yet.
+        /// The indexes of the operations that have taken effect but are still awaiting their
+        /// response, in ascending order.
         var applied: [Int] = []
 
         mutating func apply(_ index: Int, writing value: Int?) {
@@ -49,8 +49,9 @@ struct LinearizationSearch {
     /// The request or the response of the operation with the given index.
     private enum HistoryEvent { case request(Int), response(Int) }
 
-    /// The number that stands for all values that no response depends on, since the search need not
-    /// tell them apart.
+    /// The placeholder for any value that no response depends on.
+    ///
+    /// The search need not tell such values apart.
     static let unobservedValue = -1
     /// The number that stands for a key that does not exist.
     private static let missingValue = 0
@@ -63,15 +64,17 @@ struct LinearizationSearch {
     ///
     /// The initial absence of the key counts as one write.
     private var writeCounts: [Int: Int] = [missingValue: 1]
-    /// For each value, the position in `events` of the last request that requires the value and
-    /// gets a response.
+    /// For each value, the index in `events` of the last request that requires the key to have that
+    /// value.
+    ///
+    /// Requests that never get a response do not count.
     private var lastRequestRequiring: [Int: Int] = [:]
-    /// Whether any operation requires the key not to have some value, as a rejected conditional
-    /// write does.
+    /// Whether the history contains an operation that excludes a value, such as a rejected
+    /// conditional write.
     private var hasConflicts = false
 
-    /// The indexes of the operations whose request has been processed, and whose response is still
-    /// to come.
+    /// The indexes of the operations that are in progress, between their request and their
+    /// response.
     private var pendingOperations: [Int] = []
 
     /// The indexes of the writes that have been requested but never get a response, oldest first.
@@ -133,8 +136,10 @@ struct LinearizationSearch {
             index)
     }
 
-    /// Returns every state that is reachable from the current states, and in which the given
-    /// operation has taken effect.
+    /// Returns the possible states after the response to the operation at `index`.
+    ///
+    /// These are the states that are reachable from the current ones, and in which that operation
+    /// has taken effect.
     private func states(afterResponseTo index: Int, _ now: Int) -> Set<State> {
         var found = Set<State>()
         var seen = Set<State>()
@@ -165,8 +170,10 @@ struct LinearizationSearch {
         }
     }
 
-    /// Returns whether the key must keep the given value, because a later operation requires it and
-    /// no other operation writes it again.
+    /// Returns whether the given value must not be overwritten yet.
+    ///
+    /// That is the case if a later operation requires the value, and no other operation writes it
+    /// again.
     private func mustKeep(_ value: Int, _ now: Int) -> Bool {
         guard writeCounts[value] == 1, let lastRequest = lastRequestRequiring[value] else {
             return false
@@ -204,7 +211,10 @@ struct LinearizationSearch {
             }
     }
 
-    /// Returns whether a write leaves no trace if another write directly follows it.
+    /// Returns whether a write is unconditional, and stores a value that no response depends on.
+    ///
+    /// Such a write leaves no trace if another write directly follows it. The result is always
+    /// `false` if the history contains a rejected conditional write.
     private func isUnobservableWrite(_ index: Int) -> Bool {
         !hasConflicts && operations[index].requiredValue == nil
             && operations[index].writtenValue == Self.unobservedValue
@@ -226,8 +236,7 @@ struct LinearizationSearch {
         return state
     }
 
-    /// Stops tracking the writes that never get a response and have already taken effect in every
-    /// possible state.
+    /// Stops tracking unanswered writes once they have taken effect in every possible state.
     private mutating func discardSettledWrites() {
         guard let first = states.first else { return }
         let certain = first.applied.filter { index in
@@ -251,8 +260,10 @@ struct LinearizationSearch {
             })
     }
 
-    /// Assigns a number to each value that a response depends on, either directly or through a
-    /// chain of conditional writes that got no response.
+    /// Assigns a number to each value that some response depends on.
+    ///
+    /// The dependency may be direct, or may run through a chain of conditional writes that got no
+    /// response.
     private static func numberObservedValues(in observed: [KeyOperation]) -> [String?: Int] {
         var numbers: [String?: Int] = [:]
         var open: [String?] = []

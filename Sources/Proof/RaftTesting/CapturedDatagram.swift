@@ -5,7 +5,7 @@ package struct CapturedDatagram: Hashable, Sendable {
     /// The time at which the datagram reached the proxy.
     package let arrivalTime: Instant
 
-    /// The peers that sent the datagram and were meant to receive it.
+    /// The sender and the intended receiver of the datagram.
     package let route: Route
 
     package let bytes: [UInt8]

@@ -38,7 +38,7 @@ extension Cluster {
         return nil
     }
 
-    /// Returns the time at which the query that a peer answered most recently was sent.
+    /// Returns the send time of the last query that a peer has answered.
     ///
     /// The result is `nil` if the peer has not replied yet, or if no wait is in progress.
     package func lastQueryTime(of id: NodeID) -> Instant? {
@@ -154,7 +154,7 @@ extension Cluster {
         try proxy?.forwardDatagrams(Array(ready.dropFirst(logs.count)))
     }
 
-    /// The recent replies to the query that is in progress.
+    /// The state that each peer has recently reported during the current poll.
     private var reports: Reports {
         let view = queries.first?.recentView(of: configuration, at: .now)
         return Dictionary(

@@ -48,7 +48,9 @@ package final class Cluster {
 
     var client: ClusterClient
 
-    /// The queries that are in progress, which is empty unless a caller is polling the peers.
+    /// The state queries that are in progress.
+    ///
+    /// The array is empty unless a caller is polling the peers.
     var queries: [PeerQuery] = []
 
     /// Writes the configuration and key files of a cluster, without starting any peer.

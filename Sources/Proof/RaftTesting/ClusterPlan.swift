@@ -18,13 +18,15 @@ package struct ClusterPlan: Sendable {
     /// If this is `nil`, the cluster gets a random IPv4 loopback address of its own.
     package var host: String?
 
-    /// The lines with which every key file starts out, or an empty array for a cluster that does
-    /// not sign its datagrams.
+    /// The initial lines of every key file.
     ///
-    /// Each peer has its own key file, `cluster-ID.key`, and clients use `cluster.key`.
+    /// If the array is empty, the cluster does not sign its datagrams. Each peer has its own key
+    /// file, `cluster-ID.key`, and clients use `cluster.key`.
     package var keys: [String] = []
 
-    /// The election priority of each peer that should not have the default priority.
+    /// The election priorities of individual peers.
+    ///
+    /// A peer that is not listed has the default priority.
     package var priorities: [NodeID: Int] = [:]
 
     /// Whether all datagrams between the peers go through a ``DatagramProxy``.
@@ -49,8 +51,7 @@ package struct ClusterPlan: Sendable {
     /// stays the same. If this is `nil`, `raftd` is started directly.
     package var wrapper: (@Sendable (_ id: NodeID, _ path: String) -> [String])?
 
-    /// A wrapper that makes the cluster's directory the working directory of each peer and of the
-    /// service that it starts.
+    /// A wrapper command that runs each peer, and thus its service, in the cluster's directory.
     package static let clusterDirectoryWrapper: @Sendable (NodeID, String) -> [String] = {
         _, path in
         let directory = path.split(separator: "/").dropLast().joined(separator: "/")

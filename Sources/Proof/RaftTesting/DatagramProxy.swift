@@ -27,7 +27,9 @@ package final class DatagramProxy {
     private var standIns: [StandInSocket] = []
     private var delayed: [(due: Instant, route: Route, bytes: [UInt8])] = []
 
-    /// A socket of the proxy that the sender on a route believes to be the receiver.
+    /// A proxy socket that poses as one peer towards another peer.
+    ///
+    /// The sender on a route believes this socket to be the receiver.
     private final class StandInSocket {
         let route: Route
         let socket: UDPSocket
@@ -52,8 +54,9 @@ package final class DatagramProxy {
         }
     }
 
-    /// Returns the addresses to put in one peer's cluster file, which are its own real address and
-    /// a socket of the proxy for each other peer.
+    /// Returns the peer addresses to write into `observer`'s cluster file.
+    ///
+    /// The observer's own address is real. Every other peer's address is that of a proxy socket.
     func addresses(seenBy observer: NodeID) -> [SocketAddress] {
         peers.map { id, address in
             id == observer
@@ -146,8 +149,7 @@ extension DatagramProxy {
         delayed.append((.now + delay, route, datagram.bytes))
     }
 
-    /// Sends a datagram to the receiver on a route, from the address at which that receiver expects
-    /// the route's sender.
+    /// Sends a datagram to the route's receiver, as if it came from the route's sender.
     package func inject(_ bytes: [UInt8], on route: Route) {
         let sender = standIn(on: Route(from: route.to, to: route.from))
         // If the system refuses to send the datagram, the datagram is lost, as it would be without

@@ -4,8 +4,9 @@ internal import Raft
 /// A histogram of measured durations, which can be printed as a bar chart with one row for each
 /// range of durations.
 package struct Histogram: Hashable, Sendable {
-    /// The range of durations that each row covers, which is 1, 2 or 5 times a power of ten
-    /// microseconds.
+    /// The range of durations that each row covers.
+    ///
+    /// In microseconds, it is 1, 2 or 5 times a power of ten.
     package let width: Duration
 
     /// The lower bound of the first row, which is a multiple of ``width``.
@@ -16,7 +17,7 @@ package struct Histogram: Hashable, Sendable {
     /// The first and the last row are never empty.
     package let counts: [Int]
 
-    /// Creates a histogram with the narrowest rows for which the sample fits into `limit` rows.
+    /// Creates a histogram of at most `limit` rows, each as narrow as possible.
     ///
     /// - Precondition: `limit` is at least 2, because even a very short range of durations may
     ///   straddle the boundary between two rows.

@@ -9,8 +9,9 @@ package struct JSONLogLine: Sendable, CustomStringConvertible {
 
     private let object: JSONValue
 
-    /// Parses a log line, or returns `nil` if the bytes are not a JSON object, as with the output
-    /// of the peer's service.
+    /// Parses a log line, or returns `nil` if it is not a JSON object.
+    ///
+    /// The log can contain such lines, because it includes the output of the peer's service.
     init?(_ bytes: some Collection<UInt8>) {
         guard let object = try? JSONParser.parseValue(Array(bytes)), case .object = object else {
             return nil

@@ -25,8 +25,9 @@ package struct TrafficChecker: Sendable {
 
     private var elections = ElectionChecker()
 
-    /// The time at which each vote was first observed, after which the voter must remember the
-    /// vote.
+    /// The time at which each vote was first observed.
+    ///
+    /// From then on, the voter must remember the vote.
     private var voteFirstSeenTimes: [Ballot: Instant] = [:]
     /// The term of the latest message that was checked on each route.
     private var lastSentTerms: [Route: Term] = [:]

@@ -3,7 +3,7 @@ import RaftPOSIX
 import Raft
 import RaftTesting
 
-/// One start of the stand-in service that the benchmarks run on the leader.
+/// A record of one launch of the dummy service that the benchmarks run on the leader.
 ///
 /// The service is `raftbench` itself. It announces its start with a line on standard error, which
 /// the benchmark finds in the peer's log.
@@ -15,17 +15,18 @@ struct CommandStart {
     /// store.
     let socket: String?
 
-    /// The hidden argument that makes `raftbench` act as a service that only announces when it has
-    /// started.
+    /// The hidden argument that makes `raftbench` act as a dummy service, which only announces its
+    /// start.
     static let announceArgument = "--stamp"
 
-    /// The hidden argument that makes `raftbench` act as a service that reads the key `cursor` from
-    /// the store before it announces its start.
+    /// The hidden argument that makes `raftbench` act as a dummy service that uses the store.
+    ///
+    /// The service reads the key `cursor`, and then announces its start.
     static let readAndAnnounceArgument = "--stamp-with-cursor"
 
     fileprivate static let linePrefix = "raftbench-stamp"
 
-    /// Acts as the service by announcing its start on standard error, and then waiting until it is
+    /// Runs the dummy service, which announces its start on standard error and then waits to be
     /// killed.
     static func announceAndWait(readsCursor: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
@@ -38,8 +39,8 @@ struct CommandStart {
         while true { _ = try Poll.wait(for: [], until: nil) }
     }
 
-    /// Returns the most recent start that is announced near the end of a peer's log, or `nil` if
-    /// there is none.
+    /// Parses the service's most recent launch announcement from the end of a peer's log, or
+    /// returns `nil` if there is none.
     fileprivate static func last(in log: String) -> CommandStart? {
         let line = log.utf8.suffix(8_192).split(separator: UInt8(ascii: "\n"))
             .last { $0.starts(with: linePrefix.utf8) }
@@ -63,8 +64,8 @@ extension Cluster {
             .count { $0.starts(with: CommandStart.linePrefix.utf8) }
     }
 
-    /// Waits until the service has announced its start, and returns the path of the store's socket
-    /// on the peer that runs it.
+    /// Waits until the service has started, and returns the path of the key-value store's socket on
+    /// its peer.
     func waitForStoreSocket() throws -> String {
         try wait(for: "the command to start", upTo: .seconds(20)) { _ in
             commandStarts.max { $0.term < $1.term }?.socket

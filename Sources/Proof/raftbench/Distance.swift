@@ -23,8 +23,9 @@ extension Benchmark {
     }
 }
 
-/// Measures how long a 64 KiB write and the catch-up of a wiped follower take over links with a
-/// round trip of 50 ms.
+/// Measures replication over links with a round-trip time of 50 ms.
+///
+/// It times writes of 64 KiB, and the catch-up of a follower whose disk was wiped.
 private func measureDistance(
     _ variant: Variant, _ options: Options, _ progress: ProgressIndicator
 ) throws -> Report {

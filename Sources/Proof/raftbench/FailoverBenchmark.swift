@@ -57,8 +57,10 @@ struct FailoverBenchmark {
 
     /// The measurements of a single failover.
     struct Round {
-        /// The time from the fault until a new leader was elected, or until its service started if
-        /// the benchmark waits for that.
+        /// The time from the fault until a new leader was elected.
+        ///
+        /// If `waitsForService` is set, the time runs until the service has started on the new
+        /// leader.
         let duration: Duration
         let termsUsed: UInt64
         /// The reason for the election, as the new leader reports it.

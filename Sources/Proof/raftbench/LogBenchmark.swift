@@ -32,7 +32,7 @@ struct LogBenchmark {
     /// The number of clients that write concurrently.
     private static let writerCount = 32
 
-    /// The size of each command in bytes, of which the key and the header take up 52.
+    /// The size of each command in bytes, including 52 bytes for the key and the header.
     private let commandSize: Int
 
     /// One `PUT` request for each writer, which produces a command of `commandSize` bytes.
@@ -43,7 +43,7 @@ struct LogBenchmark {
         }
     }
 
-    /// The number of values of the maximum size that fit into the store.
+    /// How many maximum-size values fit into the store.
     private static let maxLargeValues = 62
 
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
@@ -108,8 +108,8 @@ struct LogBenchmark {
         return try (0..<count).map { _ in try HTTPClient(at: path) }
     }
 
-    /// Measures the latency of sequential commands, and the throughput and processor time per
-    /// command under load.
+    /// Measures the latency of sequential writes, and the throughput and CPU cost of concurrent
+    /// writes.
     ///
     /// For comparison, each round also measures sequential proposals through the `RaftPeer`
     /// library.
@@ -142,8 +142,10 @@ struct LogBenchmark {
         }
     }
 
-    /// Repeatedly kills the leader under write load, and measures the time until there is a new
-    /// leader and until the next command is committed.
+    /// Repeatedly kills the leader under write load, and times each failover.
+    ///
+    /// The result has the times until a new leader is elected, and the times until the next command
+    /// is committed.
     private func measureFailovers(_ rounds: Int) throws -> (leader: [Duration], command: [Duration])
     {
         let key = try StoreKey(checking: Array("failover".utf8))
@@ -165,8 +167,9 @@ struct LogBenchmark {
         return durations
     }
 
-    /// Repeatedly wipes a follower's disk, and measures how long the follower takes to catch up and
-    /// how many heartbeats are late meanwhile.
+    /// Repeatedly wipes a follower's disk, and measures how long the follower takes to catch up.
+    ///
+    /// It also counts the heartbeats that are late meanwhile.
     private func measureCatchUps() throws -> (durations: [Duration], lateHeartbeats: Int) {
         let (leader, follower) = try waitForLeaderAndFollower()
         let client = try connect(1)[0]

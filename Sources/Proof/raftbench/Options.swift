@@ -14,8 +14,9 @@ struct Options {
     let variants: [Variant]
     let program: String
 
-    /// The etcd executable to compare the store with, or `nil` if none was given and none is on the
-    /// `PATH`.
+    /// The path of the etcd executable to benchmark for comparison.
+    ///
+    /// It is `nil` if none was given and none is on the `PATH`.
     let etcd: String?
     let seconds: Int
     let minutes: Int

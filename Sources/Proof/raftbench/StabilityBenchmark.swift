@@ -29,7 +29,7 @@ struct StabilityBenchmark {
     private let options: Options
     private let start = Instant.now
     private let initialLeader: LeaderAndTerm
-    /// The number of times that the service had started before the measurement began.
+    /// How many times the service had already started when the measurement began.
     private let initialStartCount: Int
     private var latestLeader: LeaderAndTerm
     private var highestTerm: Term

@@ -36,16 +36,18 @@ struct StandbyBenchmark {
     /// For each round, the time from the fault until the new leader's service first responded.
     private var gaps: [Duration] = []
 
-    /// For each round in which the old service exited before the new one responded, the time from
-    /// the fault until that exit.
+    /// The times from the fault until the old leader's service exited.
+    ///
+    /// Rounds in which the new service responded first are left out.
     private var exitTimes: [Duration] = []
 
     /// For each round in `exitTimes`, the time from the old service's exit until the new one
     /// responded.
     private var timesAfterExit: [Duration] = []
 
-    /// Measures a cluster with standbys, a cluster without them, and a cluster whose service starts
-    /// instantly, in alternating rounds.
+    /// Measures failovers in three clusters, in alternating rounds.
+    ///
+    /// One cluster has standbys, one has none, and one runs a service that starts instantly.
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         if let problem = LaunchConfiguration.problem(ofProgram: "java") {
             throw Timeout("java cannot be started: \(problem)")
@@ -77,8 +79,9 @@ struct StandbyBenchmark {
         try cluster.startAll()
     }
 
-    /// Waits until the service responds on the leader and no standby is still warming up, and
-    /// returns the leader and the service's process id.
+    /// Waits until the service responds on the leader and all standbys have warmed up.
+    ///
+    /// - Returns: The leader with its term, and the process id of the service.
     private func waitUntilServiceIsReady() throws -> (LeaderAndTerm, ProcessID) {
         let found = try cluster.poll(for: .seconds(120), every: .milliseconds(50)) {
             reports -> (LeaderAndTerm, ProcessID)? in

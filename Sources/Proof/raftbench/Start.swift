@@ -41,8 +41,10 @@ private func measureStarts(_ options: Options, _ progress: ProgressIndicator) th
     }
 }
 
-/// Starts a new cluster, and returns the term of its first leader and the time from just before the
-/// first process was launched until all peers agreed on that leader.
+/// Starts a new cluster, and measures the time until all peers agree on a leader.
+///
+/// The clock starts just before the first process is launched. The result also has the leader's
+/// term.
 private func measureLaunch(of cluster: Cluster) throws -> (duration: Duration, term: Term) {
     let start = Instant.now
     try cluster.startAll()

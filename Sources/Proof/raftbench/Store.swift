@@ -19,8 +19,9 @@ extension Benchmark {
         minimumPeers: 3, measure: measureStores)
 }
 
-/// Measures the key-value store through the Unix socket that the service uses, in rounds that
-/// alternate with etcd if etcd is available.
+/// Benchmarks the key-value store through its Unix socket.
+///
+/// If etcd is available, it is measured too, in alternating rounds.
 private func measureStores(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
     let cluster = try Cluster.started(
         options.plan(), guarding: CommandStart.readAndAnnounceArgument)
@@ -51,8 +52,9 @@ private struct MeasuredStore {
     /// The number of concurrent clients with which throughput is measured.
     private static let clientCount = 32
 
-    /// The value that the read benchmark fetches, which is short because etcd would send a long
-    /// value in chunks.
+    /// The value that the read benchmark fetches.
+    ///
+    /// It is short, because etcd would send a long value in chunks.
     private static let shortValue = String(repeating: "x", count: 100)
 
     private let name: String
@@ -76,10 +78,10 @@ private struct MeasuredStore {
     /// The average private memory of a peer after the last round, in bytes.
     private var memory: UInt64 = 0
 
-    /// The times from `kill -9` of the leader until the service runs on another peer and has read
-    /// its key from the store.
+    /// The measured failover times, or `nil` if this store's failover is not measured.
     ///
-    /// This is `nil` for a store whose failover is not measured.
+    /// Each time runs from `kill -9` of the leader until the service has started on another peer
+    /// and has read its key from the store.
     var failoverTimes: DurationSample?
 
     /// Connects clients to the store of a `raftd` cluster, whose memory use includes that of its

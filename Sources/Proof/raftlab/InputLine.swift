@@ -13,8 +13,7 @@ enum InputLine {
     case propose(command: [UInt8])
     /// Asks for the peer's current term and whether the peer is the leader.
     case state
-    /// Supplies the test program's state after the command with the given index, to be saved as a
-    /// snapshot.
+    /// Supplies a snapshot of the test program's state, which covers the commands up to `index`.
     case snapshot(index: UInt64, data: [UInt8])
 
     init(_ bytes: [UInt8]) throws {

@@ -30,10 +30,10 @@ struct LabPeer: ~Copyable {
     /// The log position of each command that has been applied since the latest snapshot.
     private var appliedPositions: [LogPosition] = []
 
-    /// The server's actions whose applied commands and installed snapshots have not been reported
-    /// yet.
+    /// The server actions that have not been reported to the test program yet.
     ///
-    /// They are reported only after the event loop has finished its writes to the disk.
+    /// Their applied commands and installed snapshots are reported only after the event loop has
+    /// finished its writes to the disk.
     private var unreportedActions: [ServerActions] = []
 
     init(_ options: Options) throws {
@@ -149,11 +149,10 @@ struct LabPeer: ~Copyable {
         return commandsInSnapshot + UInt64(appliedPositions.count + waiting)
     }
 
-    /// Saves the test program's state after the command with the given index as a snapshot, and
-    /// reports the remaining size of the log.
+    /// Saves a snapshot of the test program's state, which covers the commands up to `index`.
     ///
-    /// Nothing is saved if that command has not been applied yet, or if the latest snapshot already
-    /// covers it.
+    /// The peer then reports the remaining size of the log. Nothing is saved if the command at
+    /// `index` has not been applied yet, or if the latest snapshot already covers it.
     private mutating func takeSnapshot(after index: UInt64, _ data: [UInt8]) throws {
         if index > commandsInSnapshot, index - commandsInSnapshot <= UInt64(appliedPositions.count)
         {

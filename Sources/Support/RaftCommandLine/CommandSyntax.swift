@@ -48,9 +48,9 @@ package struct CommandSyntax: Sendable {
 
     let operands: [Operand]
 
-    /// The help entry for the arguments after `--`, which form a command to run.
+    /// The help entry for a command line that the user passes after `--`, for the program to run.
     ///
-    /// It is `nil` if those arguments are ordinary operands.
+    /// It is `nil` if the arguments after `--` are ordinary operands.
     let trailingArguments: ProgramSyntax.Section?
 
     /// The program's global flags that this subcommand rejects, because they would have no effect.

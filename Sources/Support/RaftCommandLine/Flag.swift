@@ -25,7 +25,9 @@ package struct Flag: Sendable {
     /// The flag's purpose in a few words, which the help wraps to fit.
     let summary: String
 
-    /// Whether the flag is left out of the help, because the program only passes it to itself.
+    /// Whether the flag is left out of the help.
+    ///
+    /// Such a flag is either internal to this project's programs, or accepted for compatibility.
     let isHidden: Bool
 
     /// Whether the flag accepts an empty value, which a script may pass if a variable is not set.

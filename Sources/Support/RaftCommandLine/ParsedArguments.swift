@@ -127,7 +127,8 @@ extension ParsedArguments {
     /// Returns all values that were given for a flag, in command-line order.
     package func values(_ flag: Flag) -> [String] { values[flag.name] ?? [] }
 
-    /// Returns the arguments that pass the given flags on to another program, with the same values.
+    /// Converts the given flags and their parsed values back into arguments, for passing to another
+    /// program.
     package func commandLine(for flags: [Flag]) -> [String] {
         flags.flatMap { flag in
             values(flag).flatMap { value -> [String] in
@@ -211,7 +212,7 @@ extension String {
     /// with dashes.
     fileprivate var looksLikeFlag: Bool { self != "-" && first?.isDash == true }
 
-    /// Returns a hint for the error message about this unknown flag.
+    /// Returns a hint on how to correct this unknown flag, for the error message.
     ///
     /// The hint is empty unless it is clear which of the known flags was meant.
     fileprivate func flagHint(_ known: [String]) -> String {

@@ -98,8 +98,9 @@ package struct Checklist: Hashable, Sendable {
         if mark == .bad { hasPassed = false }
     }
 
-    /// Adds the warnings, the failures and the last line of another checklist, each prefixed with
-    /// `name`.
+    /// Appends a summary of another checklist: its warnings, its failures and its last line.
+    ///
+    /// Each line is prefixed with `name`.
     package mutating func add(summaryOf other: Checklist, _ name: String) {
         let notable = other.lines.dropLast().filter { !$0.hasPrefix(Mark.good.rawValue) }
         lines += (notable + other.lines.suffix(1)).map {

@@ -92,9 +92,9 @@ extension ProgramSyntax {
         return UsageError("unexpected argument \"\(word.printable)\"\(hint)", command: command)
     }
 
-    /// Creates the error for a command to run that is not preceded by `--`.
+    /// Creates the error for a missing `--` before the command line that the program should run.
     ///
-    /// That command begins at `index` in the arguments.
+    /// That command line begins at `index` in the arguments.
     private func missingSeparatorError(_ arguments: [String], at index: Int) -> UsageError {
         let flags = arguments.prefix(index)
         let words = arguments.dropFirst(index)

@@ -40,16 +40,17 @@ package struct ProgramSyntax: Sendable {
 
     let commands: [CommandSyntax]
 
-    /// Maps words that are familiar from other programs to the subcommand to suggest instead, such
-    /// as `status` to `state`.
+    /// The subcommand to suggest when the user types a word that is familiar from other programs.
+    ///
+    /// For example, `status` maps to `state`.
     let suggestedCommands: [String: String]
 
     /// Whether the program requires a subcommand.
     let needsCommand: Bool
 
-    /// The help entry for the arguments after `--`, which form a command to run.
+    /// The help entry for a command line that the user passes after `--`, for the program to run.
     ///
-    /// It is `nil` if the program takes no such command.
+    /// It is `nil` if the program takes no such command line.
     let trailingArguments: Section?
 
     let sections: [Section]

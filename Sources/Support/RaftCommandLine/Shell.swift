@@ -70,8 +70,9 @@ extension ProgramSyntax {
         "        \(pattern)) words=\"\((words + flags.map(\.name)).joined(separator: " "))\" ;;"
     }
 
-    /// The branches of a bash `case` statement that complete the value after each flag that
-    /// requires one.
+    /// The branches of a bash `case` statement that complete flag values.
+    ///
+    /// There is one branch for each flag that requires a value.
     private var bashValueCases: [String] {
         allFlags.reduce(into: []) { lines, flag in
             guard let action = flag.bashCompletion else { return }

@@ -57,7 +57,7 @@ extension String {
 }
 
 extension String {
-    /// A message that says why this text is probably not the intended path, and how to fix it.
+    /// A warning that this path is probably mistyped, with advice on how to fix it.
     ///
     /// It is `nil` if the path looks right.
     ///

@@ -52,8 +52,9 @@ struct Connection: Sendable {
     /// bytes.
     private(set) var lastActivityTime: Instant
 
-    /// How many more bytes of input the connection will discard after its last response before it
-    /// closes.
+    /// How many more input bytes may be discarded after the last response.
+    ///
+    /// The connection closes when this allowance is used up.
     private var remainingLingerBytes: Int
 
     /// Whether the first bytes of the next request have arrived.
@@ -84,8 +85,10 @@ struct Connection: Sendable {
         }
     }
 
-    /// The parts of a connection's state that `HTTPServer` indexes, so that it does not have to
-    /// scan every connection.
+    /// A connection's deadline, and whether it is waiting for a response or streaming events.
+    ///
+    /// `HTTPServer` keeps an index of these values, so that it does not have to scan every
+    /// connection.
     struct IndexedState {
         var deadline: Instant?
         var isWaiting = false
@@ -225,8 +228,9 @@ struct Connection: Sendable {
 
     // MARK: Sending
 
-    /// The size in bytes from which a response body is shared instead of being copied into the
-    /// output buffer.
+    /// The size in bytes at which a response body counts as large.
+    ///
+    /// A large body is shared instead of being copied into the output buffer.
     private static let largeBodyBytes = 1 << 14
 
     mutating func respond(_ response: Response, at now: Instant) {
@@ -275,8 +279,9 @@ struct Connection: Sendable {
         if output.count > limits.streamBacklogBytes { phase = .closed }
     }
 
-    /// Removes bytes that have been written to the socket from the output, and moves on to the next
-    /// phase once the response is complete.
+    /// Removes the bytes that were just sent from the output buffer.
+    ///
+    /// Once the response is complete, the connection moves on to its next phase.
     mutating func didSend(_ count: Int, at now: Instant) {
         output.removeFirst(count)
         if output.isEmpty {

@@ -23,8 +23,9 @@ struct ContentParser: Sendable {
         case complete
     }
 
-    /// The maximum length in bytes of a line between two chunks, and of all trailer fields
-    /// together.
+    /// The size limit in bytes for a chunk's size line.
+    ///
+    /// The same limit applies to all trailer fields together.
     private static let maximumLineBytes = 1_024
 
     /// The part of the body that has been decoded so far.

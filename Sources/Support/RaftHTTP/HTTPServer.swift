@@ -106,7 +106,9 @@ package struct HTTPServer: Sendable {
         }
     }
 
-    /// Evicts one of the candidate connections, taking it from the client that has the most.
+    /// Evicts a connection from the client that has the most connections.
+    ///
+    /// Only connections that satisfy `isCandidate` are considered.
     ///
     /// The server picks the network with the most connections, and then the client in that network
     /// with the most. It closes that client's connection that has been idle the longest. Event
@@ -153,11 +155,11 @@ package struct HTTPServer: Sendable {
     /// The total number of response bytes that have not been sent yet.
     package var unsentBytes: Int { connections.values.reduce(0) { $0 + $1.unsentBytes } }
 
-    /// Returns whether the last response on a connection has been sent, so that the caller can shut
-    /// down the socket's writing side.
+    /// Returns whether a connection has sent its last response, and is only waiting for the client
+    /// to close.
     ///
-    /// The caller must keep reading for a moment. Otherwise the kernel would reset the connection,
-    /// and the client might lose the response.
+    /// The caller can then shut down the socket's writing side, but must keep reading for a moment.
+    /// Otherwise the kernel would reset the connection, and the client might lose the response.
     package func isLingering(_ number: Int) -> Bool { connections[number]?.isLingering ?? false }
 
     /// Records that a client has closed its sending side of the connection.
@@ -288,7 +290,8 @@ package struct ClientIdentity: Hashable, Sendable {
         self.sharesNetwork = sharesNetwork
     }
 
-    /// The identity of the client's /64 network, or of the client itself if its addresses are not
-    /// grouped by network.
+    /// The identity of the client's /64 network.
+    ///
+    /// If `sharesNetwork` is false, this is the client's own identity.
     var network: ClientIdentity { sharesNetwork ? ClientIdentity(high, 0) : self }
 }

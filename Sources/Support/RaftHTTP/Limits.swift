@@ -55,7 +55,7 @@ package struct Limits: Sendable {
     /// How long a connection may stay idle while it waits for the next request.
     package var idleTimeout = Duration.seconds(30)
 
-    /// How long a client may go without reading any of the bytes that are waiting for it.
+    /// How long a client may leave pending output unread before it is disconnected.
     package var stalledSendTimeout = Duration.seconds(10)
 
     /// How long a client may take to read a response, from the first byte to the last.

@@ -56,9 +56,10 @@ extension ArraySlice<UInt8> {
         return self[..<end].dropLast()
     }
 
-    /// Returns the value of this header line if the line begins with the given name, ignoring case.
+    /// Returns the value in this header line, or `nil` if the line does not begin with the given
+    /// name.
     ///
-    /// Otherwise the result is `nil`.
+    /// Case is ignored.
     fileprivate func value(of name: String) -> ArraySlice<UInt8>? {
         guard starts(with: name.utf8, by: { $0.lowercased == $1 }) else { return nil }
         return dropFirst(name.utf8.count).trimmed

@@ -6,7 +6,8 @@ package struct Request: Hashable, Sendable {
     package enum Method: String, Hashable, Sendable, CaseIterable {
         case get = "GET"
         case head = "HEAD"
-        /// Asks for the status that a GET request would have, and for the allowed methods.
+        /// The `OPTIONS` method, which reports the allowed methods and the status that a GET
+        /// request would get.
         ///
         /// HAProxy uses this method for its default health check.
         case options = "OPTIONS"
@@ -61,7 +62,7 @@ package struct Request: Hashable, Sendable {
 }
 
 extension Request.Method {
-    /// Encodes a request with this method for a socket on the local machine.
+    /// Returns the bytes of an HTTP request with this method, for sending to a local server.
     ///
     /// Each element of `fields` is an additional header line.
     package func encodeRequest(_ target: String, fields: [String] = [], content: [UInt8] = [])

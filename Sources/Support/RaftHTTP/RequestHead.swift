@@ -86,9 +86,9 @@ private struct RequestLine {
 
     /// Splits a request target into its host, path and query.
     ///
-    /// The target is either a path, or the absolute URL that is meant for proxies but that "a
-    /// server MUST accept" (RFC 9112, §3.2.2). The target `*` is valid only for a method that may
-    /// refer to the server as a whole.
+    /// The target is either a path or an absolute URL. The absolute form is meant for proxies, but
+    /// "a server MUST accept" it (RFC 9112, §3.2.2). The target `*` is valid only for a method that
+    /// may refer to the server as a whole.
     private static func parseTarget(
         _ target: ArraySlice<UInt8>, allowsAsterisk: Bool
     ) throws(Status) -> (host: String?, path: String, query: String?) {
@@ -112,7 +112,7 @@ private struct RequestLine {
     }
 }
 
-/// Collects the header fields of a request that this server uses, and ignores all other fields.
+/// Collects the request headers that this server needs, and ignores all others.
 private struct HeaderFields {
     /// Whether the `Connection` header asks to keep the connection open.
     ///

@@ -58,8 +58,9 @@ package struct RequestParser: Sendable {
         return pending?.request.path ?? lines.first.flatMap { RequestHead.path(in: buffer[$0]) }
     }
 
-    /// Whether the buffer holds so much pipelined input that the server should stop reading until
-    /// it has responded to the current request.
+    /// Whether the buffer is full of pipelined requests.
+    ///
+    /// The server should then stop reading until it has responded to the current request.
     var isFull: Bool { buffer.count > limits.headBytes }
 
     /// The number of request bytes that the parser is buffering.

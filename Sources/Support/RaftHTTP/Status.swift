@@ -10,15 +10,15 @@ package enum Status: Int, Error {
     case notFound = 404
     case methodNotAllowed = 405
     case requestTimeout = 408
-    /// The request was made for a state that no longer holds, such as an earlier term.
+    /// The request relies on outdated information, such as an earlier Raft term.
     case conflict = 409
     case preconditionFailed = 412
     case contentTooLarge = 413
     case uriTooLong = 414
     /// The request body is compressed, which the server does not support.
     case unsupportedMediaType = 415
-    /// The request names a host that is not this server, although the name resolves to this
-    /// server's address.
+    /// The request reached this server, but under a host name that the server does not accept as
+    /// its own.
     case misdirectedRequest = 421
     /// The request's headers are too long or too many.
     case headerFieldsTooLarge = 431

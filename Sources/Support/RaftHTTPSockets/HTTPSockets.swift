@@ -74,8 +74,9 @@ package struct HTTPSockets: ~Copyable {
 
     // MARK: Receiving
 
-    /// Accepts the new connections that `next` returns, and passes what the clients have sent to
-    /// the server.
+    /// Accepts new connections, and passes the bytes received from clients to the `HTTPServer`.
+    ///
+    /// `next` returns the next new connection.
     ///
     /// - Returns: The numbers of the connections that may have output to send, or may need to be
     ///   closed.
@@ -174,8 +175,7 @@ package struct HTTPSockets: ~Copyable {
 }
 
 extension ClientIdentity {
-    /// Creates the identity under which a client with the given IP address counts toward the
-    /// server's limits.
+    /// Identifies a client by its IP address, for the server's connection limits.
     ///
     /// All clients without an IP address count as a single client. One machine can own a whole IPv6
     /// /64 network, so IPv6 addresses are grouped by network, except for link-local addresses.

@@ -27,10 +27,9 @@ package enum Base64 {
         return decode(characters.span)
     }
 
-    /// Decodes the Base64 content of a JSON string that starts at `position`, and advances
-    /// `position` to the closing quotation mark.
+    /// Decodes a JSON string that contains Base64, or returns `nil` if the Base64 is invalid.
     ///
-    /// The result is `nil` if the content is not valid Base64.
+    /// The string's content starts at `position`, which is advanced to the closing quotation mark.
     package static func decodeJSONString(in text: Span<UInt8>, at position: inout Int) -> [UInt8]? {
         let start = position
         position = unsafe text.extracting(start...).withUnsafeBufferPointer {

@@ -53,10 +53,10 @@ extension [UInt8] {
 }
 
 extension Span<UInt8> {
-    /// Returns the index at which a run of printable ASCII without quotation marks or backslashes
-    /// ends.
+    /// Returns the index of the first byte from `start` on that is not plain text.
     ///
-    /// Most JSON strings consist of a single such run.
+    /// Plain text is printable ASCII other than quotation marks and backslashes. Most JSON strings
+    /// contain nothing else.
     @inline(__always)
     func endOfPlainText(from start: Int) -> Int {
         var end = unsafe extracting(start...).withUnsafeBufferPointer {

@@ -8,8 +8,9 @@ package struct TextBuffer: Sendable {
     private var buffer: [UInt8]
     private var count = 0
 
-    /// The initial size of the buffer in bytes, which holds most datagrams but is small enough for
-    /// the allocator's fast path.
+    /// The initial size of the buffer in bytes.
+    ///
+    /// It is large enough for most datagrams, but small enough for the allocator's fast path.
     private static let initialCapacity = 984
 
     package init() { buffer = Self.uninitializedBytes(count: Self.initialCapacity) }

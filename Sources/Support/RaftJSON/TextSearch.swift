@@ -21,8 +21,9 @@ extension StringProtocol {
 
     package func contains(text: String) -> Bool { parts(separatedBy: text).count > 1 }
 
-    /// Replaces every occurrence of a text, comparing bytes so that the result is safe to use for
-    /// escaping.
+    /// Replaces every occurrence of a substring, comparing bytes instead of characters.
+    ///
+    /// This makes the method safe to use for escaping.
     ///
     /// A search by `Character` would miss an apostrophe that is followed by a combining accent,
     /// because Swift counts the two as one character. A shell still sees the apostrophe.

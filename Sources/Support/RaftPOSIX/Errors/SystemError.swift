@@ -14,7 +14,7 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The name of the system call that failed, such as `bind`.
     package let call: String
 
-    /// The address, path or option that was passed to the call.
+    /// What the failed call operated on, such as an address, a path or a socket option.
     ///
     /// The value is `nil` if there is nothing that would help the reader of the message.
     package let subject: String?
@@ -57,7 +57,7 @@ func systemCall<Result: SignedInteger & FixedWidthInteger>(
     throw SystemError(call: call, subject: subject(), number: number)
 }
 
-/// Repeats a system call until it is not interrupted by a signal, and returns its result.
+/// Makes a system call, retries it on `EINTR`, and returns its result.
 ///
 /// If the result is −1, `errno` still holds the error of the call.
 func retryingOnInterrupt<Result: SignedInteger & FixedWidthInteger>(_ body: () -> Result) -> Result

@@ -70,7 +70,7 @@ extension FileUtilities {
 
     /// Writes and flushes a temporary file, and renames it over the target.
     ///
-    /// Errors name `path`, which is the path that the caller asked for.
+    /// Error messages mention `path`, which is the path that the caller asked for.
     private static func writeAndRename(
         _ file: borrowing FileDescriptor, _ temporaryPath: String, with bytes: [UInt8],
         to target: String,

@@ -12,7 +12,8 @@ package struct SocketDirectory: Hashable, Sendable {
 
     package init(existing path: String) { self.path = path }
 
-    /// Creates the directory in the first suitable parent, and fails if no parent is suitable.
+    /// Creates the socket directory inside the first suitable directory in `parents`, and fails if
+    /// none is suitable.
     ///
     /// A parent is unsuitable if the directory cannot be created in it, or if the paths of the
     /// sockets would be too long. Any sockets that an earlier process left in the directory are
@@ -71,10 +72,10 @@ package struct SocketDirectory: Hashable, Sendable {
         _ = unsafe rmdir(path.systemString)
     }
 
-    /// Returns a directory name that is made of the program's name and the device and inode numbers
-    /// of an open file.
+    /// Returns a directory name that is unique on this machine for as long as the given open file
+    /// exists.
     ///
-    /// The name is unique on this machine for as long as that file exists.
+    /// The name consists of the program's name and the file's device and inode numbers.
     package static func name(for descriptor: CInt, of program: String) -> String {
         var status = stat()
         _ = unsafe fstat(descriptor, &status)

@@ -1,7 +1,6 @@
 import Glibc
 
-/// A name that is published to all processes in this machine's network namespace for as long as
-/// this value exists.
+/// A name that other processes in the same network namespace can discover while this value exists.
 ///
 /// The name is the address of an abstract Unix domain socket that accepts no connections. It
 /// therefore needs no directory, never wakes the process, and leaves nothing behind after a crash.

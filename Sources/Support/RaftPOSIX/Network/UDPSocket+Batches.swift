@@ -14,8 +14,9 @@ package final class ReceiveBuffer {
 
     package init() {}
 
-    /// Splits the received message at `index` into the datagrams that the kernel has coalesced, and
-    /// appends them to `datagrams`.
+    /// Splits one received message into its datagrams, and appends them to `datagrams`.
+    ///
+    /// The kernel may have coalesced several datagrams into the message at `index`.
     fileprivate func splitMessage(_ index: Int, maximumBytes: Int, into datagrams: inout [Datagram])
     {
         let message = messages[index]
@@ -38,8 +39,9 @@ package final class ReceiveBuffer {
 
 // Sending and receiving many datagrams with one system call.
 extension UDPSocket {
-    /// Enlarges the socket's send and receive buffers, so that each can hold all the datagrams that
-    /// a sender may have in flight.
+    /// Enlarges the socket's send and receive buffers.
+    ///
+    /// Each buffer must hold all the datagrams that a sender may have in flight.
     package borrowing func enlargeBuffers() {
         // The kernel caps the size at its configured limit, which by default gives twice the usual
         // buffer.
@@ -84,8 +86,7 @@ extension UDPSocket {
         }
     }
 
-    /// Receives a batch of waiting datagrams, and returns them together with whether more may be
-    /// waiting.
+    /// Receives a batch of waiting datagrams, and reports whether more may be waiting.
     ///
     /// The ``Datagram/destination`` of these datagrams is always `nil`.
     ///

@@ -41,8 +41,9 @@ extension UDPSocket {
         }
     }
 
-    /// Clears a socket error that did not fit in the error queue, which ``Poll`` would otherwise
-    /// report forever.
+    /// Clears the socket's pending error.
+    ///
+    /// If an error did not fit in the error queue, ``Poll`` would otherwise report it forever.
     private borrowing func clearPendingError() {
         var number: CInt = 0
         var length = socklen_t(MemoryLayout<CInt>.size)

@@ -74,8 +74,9 @@ extension SendOutcome {
 }
 
 extension ErrorNumber {
-    /// Whether the error means that the call would have blocked or that the kernel was short of
-    /// memory, so that a retry may succeed.
+    /// Whether the error is temporary, so that a retry may succeed.
+    ///
+    /// That is the case if the call would have blocked, or if the kernel was short of memory.
     var isTemporaryShortage: Bool {
         rawValue == EAGAIN || rawValue == ENOBUFS || rawValue == ENOMEM
     }

@@ -17,8 +17,7 @@ import Glibc
 /// ``Readiness/failed`` while that queue is not empty, and ``nextDeliveryFailure()`` reads from it.
 /// If nothing is refused, this costs no additional system call.
 package struct UDPSocket: ~Copyable, Sendable {
-    /// The maximum number of attempts at a call that keeps failing with the errors of earlier
-    /// datagrams.
+    /// How many times to try a send or receive call that fails because of an earlier datagram.
     ///
     /// A few attempts are enough. Only one error is pending at a time, so a retry fails only if
     /// another error has arrived since the previous attempt.

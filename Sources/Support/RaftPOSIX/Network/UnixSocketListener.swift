@@ -59,7 +59,7 @@ extension FileDescriptor {
         try self.init("connect", path) { unsafe csystem_connect_at(path.systemString) }
     }
 
-    /// Shuts down the sending direction of a connection, while the other end can still send.
+    /// Half-closes a connection: this end stops sending, but can still receive.
     package borrowing func endWriting() { shutdown(rawValue, CInt(SHUT_WR)) }
 }
 

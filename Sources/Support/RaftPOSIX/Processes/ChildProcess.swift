@@ -91,8 +91,9 @@ package struct ChildProcess: ~Copyable {
         Self.reap(id, until: .now + .seconds(1))
     }
 
-    /// Waits until a killed child has ended and reaps it, but gives up at `limit`, because the
-    /// child may be stuck waiting for a disk.
+    /// Waits until a killed child has ended, and reaps it.
+    ///
+    /// The wait ends at `limit`, because the child may be stuck waiting for a disk.
     private static func reap(_ id: ProcessID, until limit: Instant) {
         do throws(SystemError) {
             while try reap(id, wait: false) == nil, Instant.now < limit {

@@ -32,8 +32,8 @@ extension LaunchConfiguration {
             + "/bin/sh -c"
     }
 
-    /// Returns a better explanation for a failed start if the system's error is misleading, and
-    /// otherwise `nil`.
+    /// Explains why a program failed to start, or returns `nil` unless the system's error is
+    /// misleading.
     ///
     /// The system reports "no such file" even if the program exists and only its interpreter or its
     /// dynamic loader is missing.

@@ -39,7 +39,7 @@ package struct LaunchConfiguration: Sendable {
     /// Up to eight descriptors that the child inherits under the numbers 3, 4, and so on.
     package var inheritedDescriptors: [CInt]
 
-    /// Whether the kernel kills the child when the thread that started it ends for any reason.
+    /// Whether the kernel kills the child when its parent thread exits, for whatever reason.
     ///
     /// The kernel watches the thread, not the process, so start such a child from a thread that
     /// lives as long as the process, such as the main thread. The child's own children are not

@@ -90,7 +90,7 @@ extension ProcessID {
         return false
     }
 
-    /// The first process that is stopped by a signal, among this process and its descendants.
+    /// The first process in this process tree that has been stopped by a signal.
     ///
     /// Descendants are included because a program is often started through another one, such as a
     /// shell. The value is `nil` if no stopped process is found.
@@ -126,8 +126,9 @@ extension ProcessID {
     }
 }
 
-/// Returns the names in a directory that do not begin with a dot, or an empty array if the
-/// directory cannot be read.
+/// Lists a directory, leaving out names that begin with a dot.
+///
+/// The result is empty if the directory cannot be read.
 func directoryEntries(_ path: String) -> [String] {
     guard let directory = unsafe opendir(path.systemString) else { return [] }
     defer { unsafe closedir(directory) }
@@ -143,8 +144,7 @@ func directoryEntries(_ path: String) -> [String] {
     return names
 }
 
-/// Finds and reaps the children of the current process that have ended, including children that it
-/// has adopted.
+/// Finds and reaps child processes that have ended, including adopted orphans.
 package enum ChildReaper {
     /// The result of checking for a child that has ended.
     package enum Outcome: Hashable, Sendable {

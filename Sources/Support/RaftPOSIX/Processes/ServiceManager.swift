@@ -43,8 +43,8 @@ package enum ServiceManager {
         return count == bytes.count
     }
 
-    /// Returns the first descriptor that systemd has passed to a process through socket activation,
-    /// or `nil` if it has passed none.
+    /// Returns the first socket that systemd has passed through socket activation, or `nil` if
+    /// there is none.
     ///
     /// The process ID must match `LISTEN_PID`, because a child process may have inherited the
     /// environment variables without the socket.

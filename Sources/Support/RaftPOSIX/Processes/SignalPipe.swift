@@ -1,8 +1,9 @@
 import Glibc
 import Synchronization
 
-/// A bit set of the signals that have arrived and have not been consumed yet, in which bit n stands
-/// for signal n.
+/// The signals that have arrived but have not been consumed yet.
+///
+/// Bit n stands for signal n.
 private let pendingSignals = Atomic<UInt64>(0)
 
 /// The descriptor to which the signal handler writes, or −1 while no ``SignalPipe`` exists.

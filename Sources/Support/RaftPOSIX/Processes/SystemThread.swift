@@ -32,8 +32,9 @@ package final class SystemThread {
     /// Waits until the thread has ended.
     func join() { if let handle = handle.take() { pthread_join(handle, nil) } }
 
-    /// Starts a thread with signals blocked, for use by a library, which must leave signals to the
-    /// application.
+    /// Starts a thread with signals blocked.
+    ///
+    /// This is meant for library code, which must leave signal handling to the application.
     ///
     /// The new thread and any threads that it starts receive only the signals of a crash. In
     /// particular, a `SIGPIPE` that they cause does not kill the process.

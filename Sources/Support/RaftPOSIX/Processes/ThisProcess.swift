@@ -25,8 +25,8 @@ package enum ThisProcess {
         return result == 0 && !name.isEmpty ? String(decoding: name, as: UTF8.self) : nil
     }
 
-    /// Whether a child of this process could switch to another user, after which this process could
-    /// not kill it.
+    /// Whether a child process could switch to another user, and so become impossible for this
+    /// process to kill.
     ///
     /// That is the case if this process has `CAP_SETUID` but not `CAP_KILL`.
     package static var mayStartUnkillableChildren: Bool {

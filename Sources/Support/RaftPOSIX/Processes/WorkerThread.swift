@@ -41,21 +41,23 @@ package final class WorkerThread<Job: Sendable, Output: Sendable> {
         }
     }
 
-    /// Waits until the thread has finished all its jobs and has released the values that its `work`
-    /// function captured.
+    /// Waits until the thread has finished all its jobs and has exited.
+    ///
+    /// By then, the thread has released the values that its `work` function captured.
     package func finish() {
         jobs = nil
         thread.join()
     }
 
-    /// Returns the result of the oldest job whose result has not been collected, or `nil` if that
-    /// job has not finished.
+    /// Returns the next job result in submission order, or `nil` if that job has not finished.
     package func nextResult() throws(SystemError) -> Output? {
         try TransferBox.receive(from: results)
     }
 }
 
-/// A heap box for passing a value to another thread, which receives only the address of the box.
+/// A heap box that carries a value to another thread.
+///
+/// Only the address of the box is sent, through a pipe.
 final class TransferBox<Value> {
     let value: Value
 

@@ -43,7 +43,7 @@ package enum StandardStream: Hashable, Sendable {
         return name == "\(status.st_dev):\(status.st_ino)"
     }
 
-    /// Whether the file to which the stream is redirected is empty or ends with a newline.
+    /// Whether the stream's output file is empty or ends with a newline.
     ///
     /// The value is `nil` if the last byte cannot be read back, as with a pipe.
     package var endsWithNewline: Bool? {
@@ -113,7 +113,7 @@ package enum StandardStream: Hashable, Sendable {
         return true
     }
 
-    /// Opens `/dev/null` on each of the standard descriptors 0, 1 and 2 that is closed.
+    /// Opens `/dev/null` in place of any closed standard descriptor (0, 1 or 2).
     ///
     /// Otherwise the next file or socket to be opened would get one of these numbers, and messages
     /// for standard error could end up in it. `/dev/null` is opened in the wrong direction, so

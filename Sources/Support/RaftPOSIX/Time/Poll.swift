@@ -137,7 +137,7 @@ package struct PollList: Sendable {
 
     package func isReady(_ descriptor: CInt?) -> Bool { !self[descriptor].isEmpty }
 
-    /// Updates the readiness of a descriptor after the caller has handled its events.
+    /// Resets the recorded poll result of a descriptor, after the caller has handled its events.
     ///
     /// The error flag is cleared, and the descriptor stays ready only if `isReadable` says that it
     /// may still have data.
