@@ -42,12 +42,12 @@ package struct ClientTransport: ~Copyable {
     /// Some of them arise while requests are being sent.
     private var events: [PeerQuery.Event] = []
 
-    /// The earliest time at which to check again whether a peer on this machine has announced a
-    /// different address (see `LocalRedirect`).
+    /// The earliest time at which to look again for local peers that listen at an unexpected
+    /// address (see `LocalRedirect`).
     private var nextRedirectCheckTime = Instant.zero
 
-    /// How long a peer must leave a request unanswered before the client checks whether the peer
-    /// listens at another address on this machine.
+    /// How long the client waits for a peer's reply before it looks for that peer at another
+    /// address on this machine.
     private static let redirectCheckDelay = Duration.milliseconds(20)
 
     /// A request such as Drain, which changes the peer that receives it and so must reach the right
@@ -113,11 +113,11 @@ package struct ClientTransport: ~Copyable {
         }
     }
 
-    /// Returns the address that received a peer's control request, if that is no longer among the
-    /// peer's addresses.
+    /// Returns the address to which a peer's control request was sent, if the peer's address has
+    /// changed since.
     ///
-    /// A name lookup may replace the address in the meantime. The request must not go to a second
-    /// address, so its reply can only come from the old one.
+    /// A new name lookup can cause such a change. The request must not go to a second address, so
+    /// its reply can only come from the old one.
     private func formerReceiver(of index: Int) -> SocketAddress? {
         controlRequests[index]?.receiver.flatMap {
             peerAddresses.addresses(of: index).contains($0) ? nil : $0
@@ -153,10 +153,10 @@ package struct ClientTransport: ~Copyable {
         }
     }
 
-    /// Checks whether peers on this machine announce that they listen at other addresses than the
-    /// cluster file lists.
+    /// Learns the actual addresses of local peers that do not listen where the cluster file says.
     ///
-    /// The check runs at most once a second.
+    /// Such peers announce their address with a `LocalRedirect`. The check runs at most once a
+    /// second.
     private mutating func checkLocalRedirects() {
         guard .now >= nextRedirectCheckTime else { return }
         nextRedirectCheckTime = .now + .seconds(1)
@@ -171,8 +171,8 @@ package struct ClientTransport: ~Copyable {
     /// address's IP version.
     ///
     /// Requests to a peer on this machine are always sent from a loopback address. A peer without
-    /// keys obeys control requests only from such an address, because no datagram from another
-    /// machine can have it as its source.
+    /// keys obeys control requests only from loopback, because other machines cannot send from
+    /// there.
     private mutating func socket(to address: SocketAddress) -> SharedUDPSocket? {
         let local: SocketAddress =
             address.isLocal(among: machineAddresses)
@@ -208,7 +208,7 @@ extension ClientTransport {
         return events
     }
 
-    /// Sends the requests that were waiting for name lookups that have now finished.
+    /// Applies the finished name lookups, and sends the requests that were waiting for them.
     private mutating func sendUndeliveredRequests() {
         for index in peerAddresses.finishLookups() {
             guard let bytes = undelivered.removeValue(forKey: index) else { continue }
@@ -254,8 +254,8 @@ extension ClientTransport {
         if case .state = reply { sendControlRequest(sequence, to: index, at: source) }
     }
 
-    /// Sends the control request that was waiting for the peer to confirm its id at `source`, if
-    /// there is such a request.
+    /// Sends a peer its pending control request, if any, now that the peer has confirmed its id
+    /// from `source`.
     private mutating func sendControlRequest(
         _ sequence: UInt64, to index: Int, at source: SocketAddress
     ) {

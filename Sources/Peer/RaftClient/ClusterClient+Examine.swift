@@ -58,20 +58,21 @@ extension ClusterClient {
 }
 
 extension ClusterView {
-    /// Whether any peer is still probing its network path to another peer that this client can
-    /// reach.
+    /// Whether any peer is still testing its connection to another peer.
+    ///
+    /// Connections to peers that have not replied to this client are ignored.
     fileprivate var isProbingPaths: Bool {
         reports.contains { $0.membersBeingProbed.contains { report(of: $0) != nil } }
     }
 
-    /// Marks a network path between two peers as cut if it has been probed without success for
-    /// several round trips.
+    /// Marks the connection between two peers as broken if probing has failed for several round
+    /// trips.
     ///
     /// With a long election timeout, the peers would reach that conclusion themselves only after
     /// the client's deadline.
     ///
-    /// A path to or from the leader needs no probing, because heartbeats have already failed on it.
-    /// It counts as cut even if a slow peer has left no time for several round trips.
+    /// A connection to or from the leader needs no probing, because heartbeats have already failed
+    /// on it. It counts as broken even if a slow peer has left no time for several round trips.
     package mutating func markUnconfirmedPathsAsCut(of query: PeerQuery, since start: Instant) {
         let slowestRoundTrip = query.targets.compactMap(\.roundTrip).max() ?? .zero
         let probeDuration = .milliseconds(200) + slowestRoundTrip * 3

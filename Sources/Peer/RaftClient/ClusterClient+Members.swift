@@ -21,10 +21,9 @@ package struct MembersReport: Hashable, Sendable {
     /// It is `nil` if the peer has none, or if some of its pieces did not arrive.
     package let record: MembershipRecord?
 
-    /// A machine that uses this cluster's name and that the peer hears from, but that the peer does
-    /// not accept as a member.
+    /// A machine that sends datagrams under this cluster's name, but is not accepted as a member.
     ///
-    /// It is `nil` if there is none.
+    /// It is `nil` if the peer hears from no such machine.
     package let foreignPeer: ForeignPeer?
 }
 
@@ -67,7 +66,7 @@ extension ClusterClient {
         return addMembers(from: record)
     }
 
-    /// Adds the members that the peers in a view report but this client does not know yet.
+    /// Adds any unknown members from a view's reports to this client's configuration.
     ///
     /// Returns whether any were added.
     package func discoverMembers(in view: ClusterView, until deadline: Instant) -> Bool {
@@ -84,11 +83,11 @@ extension ClusterClient {
         try use(file.including(here))
     }
 
-    /// Forgets the peers that are neither in the cluster file nor members any longer, and returns
-    /// whether there were any.
+    /// Forgets former members that the cluster file does not list, and returns whether there were
+    /// any.
     ///
-    /// A peer is kept if it is known to run on this machine, either from the caller or from a
-    /// `LocalRedirect`. The caller must restart any query that is in progress.
+    /// A peer is kept if the caller or a `LocalRedirect` says that it runs on this machine. The
+    /// caller must restart any query that is in progress.
     package func dropFormerMembers(in view: ClusterView) -> Bool {
         guard let members = view.newestMembershipReport?.members else { return false }
         let kept = configuration.peers.indices.filter { index in
@@ -100,7 +99,7 @@ extension ClusterClient {
         return narrower != configuration && (try? use(narrower)) != nil
     }
 
-    /// Adds the voting members of a membership record that this client does not know yet.
+    /// Adds any unknown voting members from a membership record to this client's configuration.
     ///
     /// Returns whether any were added.
     package func addMembers(from record: MembershipRecord) -> Bool {
@@ -114,8 +113,9 @@ extension ClusterClient {
 }
 
 extension ClusterConfiguration {
-    /// Returns this configuration with each of the given peers added, unless it already has a peer
-    /// with that id.
+    /// Returns this configuration with the given peers added.
+    ///
+    /// Peers whose ids it already has are skipped.
     func including(_ others: [Peer]) -> Self {
         others.filter { peer($0.id) == nil }.reduce(self) {
             $0.adding($1.id, at: $1.address, priority: $1.priority)

@@ -3,8 +3,8 @@ internal import Raft
 internal import RaftWire
 
 extension ClusterClient {
-    /// Returns the indices of the given peers that this machine can reach with short datagrams but
-    /// not with long ones.
+    /// Returns the indices of the peers that are reachable with short datagrams but not with long
+    /// ones.
     ///
     /// The test uses a request for metrics, which has the maximum length and gets a reply that is
     /// nearly as long. That exercises both directions, and works with peers of every release.

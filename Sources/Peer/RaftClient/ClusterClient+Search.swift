@@ -6,7 +6,7 @@ internal import RaftWire
 // Finds peers that are not where the cluster file says. During a membership change, the file may
 // omit peers, or list addresses that they do not use yet.
 extension ClusterClient {
-    /// The maximum time that a search for moved peers may take away from the query that needs it.
+    /// The maximum time that a query spends searching for peers whose addresses have changed.
     private static let searchTimeout = Duration.milliseconds(250)
 
     /// Returns the address from which a peer last replied, if that differs from its address in the
@@ -22,8 +22,8 @@ extension ClusterClient {
         (try? localPeerIndices())?.contains { configuration.peers[$0].id == id } ?? false
     }
 
-    /// Records the new addresses of moved peers that a state report mentions, and returns the
-    /// indices of those peers.
+    /// Learns the new addresses of moved peers from another peer's state report, and returns the
+    /// moved peers' indices.
     ///
     /// The report is used only if one of the queries is waiting for it, because anybody could forge
     /// an unsolicited reply.
@@ -48,9 +48,9 @@ extension ClusterClient {
         }
     }
 
-    /// Asks the peers which addresses they receive each other's datagrams from.
+    /// Finds peers that have moved, by asking all peers where the others' datagrams come from.
     ///
-    /// Returns whether any peer replies at a different address than the cluster file lists.
+    /// Returns whether any peer replies from an address other than the one in the cluster file.
     package func findMovedPeers(until deadline: Instant) throws(SystemError) -> Bool {
         var search = makeQuery(.state)
         try run(
@@ -91,10 +91,11 @@ extension ClusterClient {
         return hasReply && !isWaitingForMovedPeer
     }
 
-    /// Finds the peers that announce that they run on this machine although the cluster file says
-    /// otherwise, and sends their requests there from now on.
+    /// Sends all further requests for local peers to the addresses that those peers have announced.
     ///
-    /// This may add peers, in which case the caller must restart any query that is in progress.
+    /// A peer announces its address with a `LocalRedirect` if the cluster file omits the peer or
+    /// lists it elsewhere. This method may therefore add peers, in which case the caller must
+    /// restart any query that is in progress.
     package func followLocalRedirects() throws(SystemError) {
         for redirect in LocalRedirect.all(for: configuration) {
             if index(of: redirect.id) == nil, let address = try? PeerAddress("\(redirect.address)")
@@ -107,10 +108,10 @@ extension ClusterClient {
         }
     }
 
-    /// Searches for peers on this machine that the cluster file omits or lists at another address,
-    /// so that ``localPeerIndices()`` includes them.
+    /// Searches for peers that run on this machine although the cluster file does not say so.
     ///
-    /// The search uses at most half of the time that is left until the deadline.
+    /// Afterwards, ``localPeerIndices()`` includes them. The search uses at most half of the time
+    /// that is left until the deadline.
     package func searchForLocalPeers(until deadline: Instant) throws(SystemError) {
         try followLocalRedirects()
         let now = Instant.now

@@ -84,8 +84,8 @@ package final class ClusterClient {
             of: configuration.peers.count, query, policy, sequence: sequence, at: .now)
     }
 
-    /// Sends the query's requests that are due, waits for the next events, and passes them to the
-    /// query.
+    /// Runs one step of a query: sends the requests that are due, waits for replies or errors, and
+    /// records them.
     ///
     /// The wait also ends at `limit`, when one of `descriptors` becomes readable, or when the
     /// reader of `output` closes its end.
@@ -98,8 +98,8 @@ package final class ClusterClient {
         query = queries[0]
     }
 
-    /// Sends the due requests of several queries, waits for the next events, and passes them to
-    /// every query.
+    /// Runs one step of several queries: sends the requests that are due, waits for replies or
+    /// errors, and passes them to every query.
     package func advance(
         _ queries: inout [PeerQuery], until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
@@ -128,8 +128,9 @@ package final class ClusterClient {
         markUnresolvedPeers(in: &query)
     }
 
-    /// Marks each peer whose host name is still being resolved as unreachable, so that a query that
-    /// ends now can say why the peer did not reply.
+    /// Marks peers as unreachable if their host names are still being resolved.
+    ///
+    /// The query can then report why those peers did not reply.
     func markUnresolvedPeers(in query: inout PeerQuery) {
         for index in query.targets.indices {
             if let reason = transport.peerAddresses.pendingLookupReason(of: index, at: .now) {
@@ -183,12 +184,11 @@ package final class ClusterClient {
         return query.view(of: configuration, at: .now)
     }
 
-    /// Asks a peer whether it holds the leader lease, in a way that lets the caller rely on the
-    /// lease until it expires.
+    /// Asks a peer whether it holds the leader lease.
     ///
-    /// This query has a cost. A successor must then wait until the reported lease has expired, and
-    /// so must the peer itself before it hands over leadership. So ask only a peer that probably
-    /// holds the lease.
+    /// The caller may rely on a reported lease until it expires, which has a cost. Until then, the
+    /// peer cannot hand over leadership, and any successor must wait. So ask only a peer that
+    /// probably holds the lease.
     package func hasLease(
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
@@ -247,7 +247,7 @@ extension ClusterClient {
         }
     }
 
-    /// Starts resolving the host names of silent peers again.
+    /// Starts a new host name lookup for each peer that has stopped replying.
     ///
     /// A later call of `advance` picks up the results.
     package func refreshNameLookups() throws(SystemError) {
@@ -293,12 +293,11 @@ extension ClusterClient {
         if let index = designatedLocalPeer { transport.peerAddresses.markAsLocal(index) }
     }
 
-    /// Finds the leader, without waiting for a majority if a peer on this machine leads and holds
-    /// the lease.
+    /// Finds the leader, and returns early if it is a peer on this machine that holds the lease.
     ///
-    /// A lease needs no confirmation from other peers. If no local peer holds one, the result is
-    /// the leader that a majority agrees on. If there is still no agreement when all peers have
-    /// replied or the deadline passes, the result is the leader that the local peer knows.
+    /// A lease needs no confirmation from other peers. Otherwise the result is the leader that a
+    /// majority agrees on. If the query ends without such an agreement, the result is the leader
+    /// that the local peer knows.
     package func leaderPreferringLocalPeer(
         until deadline: Instant
     ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {

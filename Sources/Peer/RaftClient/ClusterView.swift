@@ -54,8 +54,7 @@ package struct ClusterView: Hashable, Sendable {
     /// or recover a cluster without an operator.
     package var mayBootstrap = true
 
-    /// The name under which messages refer to the client's own cluster file, such as
-    /// `/etc/raft/web.json`.
+    /// The name of the client's cluster file for use in messages, such as `/etc/raft/web.json`.
     package var fileName = ClusterConfiguration.localPath
 
     /// The path of `run-cluster.sh` if that script started the peers, so that error messages can
@@ -171,7 +170,8 @@ package enum UnreachableReason: Hashable, Sendable {
     ///
     /// The value is the resolver's error message.
     case unknownHost(String)
-    /// No name server responded to the lookup of the peer's host name within the given time.
+    /// The lookup of the peer's host name got no response from any name server within the given
+    /// time.
     case unresolved(String, within: Duration)
     /// The peer's replies are not signed, although the client has a key and requires signatures.
     case unsigned

@@ -14,9 +14,9 @@ package import RaftWire
 /// - Now the partition heals, and peer 3 crashes. The other four peers name it until they notice.
 ///   The result is ``leaderSilent(_:)``, because a majority alone would point to a dead leader.
 package enum LeaderAgreement: Hashable, Sendable {
-    /// A majority of the members, including the leader itself, name this leader in this term.
+    /// A majority of the members, including the leader itself, agree on this leader and term.
     ///
-    /// `peers` is the number of members that do.
+    /// `peers` is the number of members that agree.
     case leader(LeaderAndTerm, peers: Int)
 
     /// Fewer than a majority of the members replied.
@@ -96,14 +96,14 @@ extension StateReport {
 }
 
 extension Sequence<StateReport> {
-    /// Returns the leader that at least `count` of these reports name in the same term, including
-    /// the leader's own report.
+    /// Returns the leader that at least `count` of these reports agree on.
     ///
-    /// This is the one rule by which clients decide who leads. If several leaders satisfy it, the
-    /// one with the newest term wins.
+    /// The reports must name the same term, and one of them must come from the leader itself. This
+    /// is the one rule by which clients decide who leads. If several leaders satisfy it, the one
+    /// with the newest term wins.
     ///
-    /// - Parameter count: A majority of the *configured* peers, so that the smaller side of a
-    ///   partition never agrees on a leader.
+    /// - Parameter count: A majority of all members, and not just of those that replied, so that
+    ///   the smaller side of a partition never agrees on a leader.
     /// - Returns: The leader, or `nil` if the reports do not agree on one.
     package func agreedLeader(namedBy count: Int) -> LeaderAndTerm? {
         filter(\.isLeader).compactMap(\.leaderAndTerm)

@@ -19,8 +19,7 @@ struct PeerAddresses {
     /// The IP addresses of this machine, with the port set to 0.
     private let machineAddresses: [SocketAddress]
 
-    /// How long after a peer's last reply the client ignores reports that the peer is at another
-    /// address.
+    /// How long a peer's own reply outweighs other peers' reports that it has moved.
     private static let recentReplyPeriod = Duration.seconds(1)
 
     private struct PeerEntry {
@@ -123,10 +122,8 @@ struct PeerAddresses {
     /// Records that a peer runs on this machine.
     mutating func markAsLocal(_ index: Int) { entries[index].isDeclaredLocal = true }
 
-    /// Returns an `unresolved` reason if the client is still waiting for a name server to resolve
-    /// the peer's host name.
-    ///
-    /// Returns `nil` otherwise.
+    /// Returns `UnreachableReason.unresolved` if the lookup of a peer's host name is still pending,
+    /// and `nil` otherwise.
     func pendingLookupReason(of index: Int, at now: Instant) -> UnreachableReason? {
         guard isAwaitingLookup(index) else { return nil }
         return .unresolved(
@@ -223,8 +220,9 @@ struct PeerAddresses {
 
 // Peers that are not at the address that the cluster file lists.
 extension PeerAddresses {
-    /// Returns the address from which a peer last replied, if that is its alternate address rather
-    /// than the one in the cluster file.
+    /// Returns a peer's alternate address if its latest reply came from there.
+    ///
+    /// An alternate address is one that the cluster file does not list.
     func otherAddress(of index: Int) -> SocketAddress? {
         entries[index].lastReplyAddress == entries[index].alternateAddress
             ? entries[index].lastReplyAddress : nil
@@ -256,18 +254,19 @@ extension PeerAddresses {
         return true
     }
 
-    /// Sends a peer's requests only to the given address on this machine, until the peer is gone
-    /// from there.
+    /// Restricts a peer's requests to one address on this machine, until the peer is no longer
+    /// there.
     ///
-    /// A replacement machine may already reply under the same peer id while the service is still
-    /// running on this one.
+    /// Otherwise they could reach a replacement machine with the same peer id, while the service is
+    /// still running on this one.
     mutating func pin(_ index: Int, to address: SocketAddress) {
         entries[index].alternateAddress = address
         entries[index].isPinned = true
     }
 
-    /// Carries over what the client had learned under the previous cluster file, because editing
-    /// the file does not move any running process.
+    /// Copies the addresses that the client learned before the cluster file changed.
+    ///
+    /// They are still valid, because editing the file does not move any running process.
     mutating func inherit(from earlier: PeerAddresses) {
         for (index, entry) in entries.enumerated() {
             guard let old = earlier.entries.first(where: { $0.id == entry.id }) else { continue }

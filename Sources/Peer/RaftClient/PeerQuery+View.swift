@@ -29,12 +29,13 @@ extension PeerQuery {
             mayBootstrap: configuration.mayBootstrap, fileName: configuration.fileName)
     }
 
-    /// How long the client waits for a peer's own reply before it believes other peers' reports
-    /// that nothing listens on that peer's port.
+    /// How long the client waits for a peer's reply before it trusts second-hand reports that the
+    /// peer's port is closed.
     private static let directReplyTimeout = Duration.milliseconds(200)
 
-    /// Builds a view of the cluster from the replies of the last quarter of a second, for a client
-    /// that is polling for a change.
+    /// Builds a view of the cluster from only the replies of the last 250 ms.
+    ///
+    /// This suits a client that is polling for a change.
     package func recentView(of configuration: ClusterConfiguration, at now: Instant) -> ClusterView
     {
         view(of: configuration, at: now, notOlderThan: .milliseconds(250))

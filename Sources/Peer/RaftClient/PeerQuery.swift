@@ -18,8 +18,10 @@ package struct PeerQuery: Sendable {
         fileprivate(set) var sequence: UInt64
         fileprivate(set) var attempt = 0
 
-        /// Whether requests to this peer, and thus its replies, are kept short because a long
-        /// request got no reply.
+        /// Whether the client uses only short datagrams with this peer, because a long request got
+        /// no reply.
+        ///
+        /// A short request also limits the length of the reply.
         fileprivate(set) var usesShortDatagrams = false
 
         /// Whether the peer had to shorten a state report to make it fit.
@@ -66,7 +68,8 @@ package struct PeerQuery: Sendable {
         }
     }
 
-    /// A peer's reply, with the times at which its request was first sent and the reply arrived.
+    /// A peer's reply, together with its arrival time and the time at which the request was first
+    /// sent.
     package struct ReceivedReply: Hashable, Sendable {
         package let reply: Reply
         package let arrivalTime: Instant
@@ -105,7 +108,7 @@ package struct PeerQuery: Sendable {
 
     private(set) var policy: RetryPolicy
     private var lastSequence: UInt64
-    /// The time since which the caller has seen no leader.
+    /// The time at which the caller noticed that the cluster had no leader.
     ///
     /// It is `nil` while there is a leader, or if the caller is not watching for one.
     private var leaderLossTime: Instant?
@@ -193,7 +196,10 @@ package struct PeerQuery: Sendable {
         repeatOrEnd(index, now)
     }
 
-    /// Whether any peer that has not replied is unreachable or has left two requests unanswered.
+    /// Whether some peer appears to be missing.
+    ///
+    /// Such a peer has not replied at all, and either is unreachable or has left two requests
+    /// unanswered.
     var hasMissingPeer: Bool {
         targets.contains { $0.replies.isEmpty && ($0.unreachable != nil || $0.attempt > 2) }
     }
@@ -299,11 +305,11 @@ package struct RetryPolicy: Hashable, Sendable {
     package static let once = RetryPolicy(
         retries: [.milliseconds(50), .milliseconds(100), .milliseconds(200)], pollInterval: nil)
 
-    /// The policy for noticing a change as soon as it happens, which polls every 10 ms.
+    /// The policy that polls every 10 ms, to notice a change as soon as it happens.
     package static let fastPolling = RetryPolicy(
         retries: [.milliseconds(25)] + once.retries, pollInterval: .milliseconds(10))
 
-    /// The policy for staying up to date for hours at little cost, which polls every 100 ms.
+    /// The policy that polls every 100 ms, which is cheap enough to run for hours.
     package static let slowPolling = RetryPolicy(
         retries: once.retries, pollInterval: .milliseconds(100))
 

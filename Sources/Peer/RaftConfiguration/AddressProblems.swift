@@ -2,8 +2,7 @@ package import RaftPOSIX
 internal import Raft
 
 extension ClusterConfiguration {
-    /// Returns one sentence for each reason why some peers cannot reach each other at their
-    /// addresses.
+    /// Returns a message for each address problem that keeps peers from reaching each other.
     ///
     /// The most basic problems come first. `lookUp` must return the known socket addresses of a
     /// peer. A cluster file with such problems is still accepted, because the other peers may form
@@ -65,9 +64,7 @@ private struct ResolvedPeer {
 }
 
 extension [ResolvedPeer] {
-    /// A message that reports that some peers have loopback addresses while others do not.
-    ///
-    /// It is `nil` if there is no such mix.
+    /// A warning if only some of the peers have loopback addresses, and `nil` otherwise.
     fileprivate var loopbackProblem: String? {
         let inside = filter(\.isLoopback)
         let outside = filter { !$0.isLoopback }
@@ -77,10 +74,7 @@ extension [ResolvedPeer] {
             + (outside.count == 1 ? "another machine" : "other machines") + " cannot reach"
     }
 
-    /// A message that reports that some peers have only IPv4 addresses while others have only IPv6
-    /// addresses.
-    ///
-    /// It is `nil` if there is no such mix.
+    /// A warning if the cluster mixes IPv4-only peers with IPv6-only peers, and `nil` otherwise.
     fileprivate var familyProblem: String? {
         let ipv4Only = filter { $0.hasOnlyAddresses(of: .ipv4) }
         let ipv6Only = filter { $0.hasOnlyAddresses(of: .ipv6) }

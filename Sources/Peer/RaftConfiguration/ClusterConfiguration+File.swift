@@ -36,9 +36,9 @@ extension ClusterConfiguration {
     /// The relative path of the cluster file in the working directory.
     package static let localPath = "cluster.json"
 
-    /// Chooses a cluster file when ``usualPath(given:)`` has found none.
+    /// Chooses a cluster file when ``findClusterFile(given:)`` has found none.
     ///
-    /// If `directory` holds exactly one JSON file and `takesOnlyCluster` is true, the result is
+    /// If `directory` holds exactly one JSON file and the caller accepts a sole file, the result is
     /// that file. If the directory holds none, the result is ``localPath``. In any other case, the
     /// method throws an error that lists the files to choose from.
     package static func fallbackPath(
@@ -103,8 +103,9 @@ extension ClusterConfiguration {
         return "\(groups.joined(separator: "; ")); \(consequence)"
     }
 
-    /// Returns a warning if the cluster file has the `unsigned` setting, which has no effect
-    /// without a key file.
+    /// Returns a warning if the `unsigned` setting is present although there is no key file.
+    ///
+    /// The setting says whether to accept unsigned datagrams, so it has no effect without keys.
     package func unsignedSettingWarning(keyFile: String?) -> String? {
         guard hasUnsignedSetting, keyFile == nil else { return nil }
         return "unsigned: has no effect without keys; nothing is signed"
@@ -116,8 +117,8 @@ extension Timing {
     /// file.
     ///
     /// The shortest election timeout must be at least twice the heartbeat interval. The longest
-    /// must be at least 1.5 times the shortest, and at most 5 s. The upper bound of each value is
-    /// chosen so that a valid next value always exists.
+    /// must be at least 1.5 times the shortest, and at most 5 s. The heartbeat interval and the
+    /// shortest timeout are capped so that these rules can always be met.
     init(_ file: ConfigurationValue) throws(ConfigurationError) {
         let longestLimit = UInt64(Self.longestTimeout.milliseconds)
         let shortestLimit = longestLimit * 2 / 3

@@ -5,15 +5,16 @@ internal import RaftPOSIX
 // RaftMembers makes no system calls, so it is given each address both as text and as a parsed
 // endpoint.
 extension ClusterConfiguration {
-    /// The peers and settings of this cluster file, in the form that the membership policy uses.
+    /// The peers and settings of this cluster file, converted for the code that decides on
+    /// membership changes.
     package var file: ClusterFile {
         ClusterFile(
             peers: listedPeers.map(ClusterFile.Peer.init), isProbing: timing.isProbing,
             isPreempting: isPreempting, mayBootstrap: mayBootstrap)
     }
 
-    /// The digest that a peer with this cluster file reports, so that peers can detect differences
-    /// between their files.
+    /// A digest of this cluster file, which peers exchange to detect differences between their
+    /// files.
     package var digest: ConfigurationDigest { file.digest(with: timing) }
 }
 

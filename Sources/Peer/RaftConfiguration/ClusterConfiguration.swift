@@ -71,8 +71,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// The peers that the cluster file itself lists, without any that were added later.
     package var listedPeers: ArraySlice<Peer> { peers.dropLast(addedCount) }
 
-    /// Sentences that describe problems in the cluster file that do not prevent a peer from
-    /// starting.
+    /// Messages about problems in the cluster file that do not prevent a peer from starting.
     ///
     /// Only `--check` rejects such a file, because a cluster that already runs with it must still
     /// start after an upgrade.
@@ -141,8 +140,8 @@ extension ClusterConfiguration {
         return name.utf8.allSatisfy { $0.isLetter || $0.isDigit || "._-".utf8.contains($0) }
     }
 
-    /// Returns the JSON keys whose values differ in `other` and take effect only after peer `id`
-    /// restarts.
+    /// Returns the names of the settings that differ in `other` and cannot be applied without
+    /// restarting peer `id`.
     package func keysRequiringRestart(of id: NodeID, for other: ClusterConfiguration) -> [String] {
         let isSame = [
             ("cluster", cluster == other.cluster),

@@ -32,8 +32,8 @@ struct ConfigurationValue {
         return isDefault ? "\(short) (the default)" : short + unusualCharacterHint
     }
 
-    /// A phrase for error messages that names the first invisible or look-alike character in a
-    /// string value.
+    /// A hint for error messages that points out the first invisible or look-alike character in
+    /// this string value.
     ///
     /// It is empty if there is no such character.
     private var unusualCharacterHint: String {

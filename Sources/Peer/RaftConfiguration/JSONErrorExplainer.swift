@@ -48,8 +48,8 @@ struct JSONErrorExplainer {
         return error(at: start, expected: "{, because the file must be JSON")
     }
 
-    /// The error for a character that looks right in an editor, such as a curly quotation mark or a
-    /// byte that is not UTF-8.
+    /// The error for a wrong character that is hard to spot in an editor, such as a curly quotation
+    /// mark or a byte that is not UTF-8.
     ///
     /// It is `nil` if the parser stopped for another reason.
     private var wrongCharacterError: ConfigurationError? {

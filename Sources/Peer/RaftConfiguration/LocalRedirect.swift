@@ -2,11 +2,11 @@ internal import RaftAuthentication
 package import RaftPOSIX
 package import Raft
 
-/// Tells the clients on a peer's machine where the peer is listening, when the cluster file omits
-/// the peer or lists another address for it.
+/// A peer's announcement of its actual address to the clients on the same machine.
 ///
-/// The peer publishes the redirect by binding an abstract Unix socket, whose name contains the
-/// peer's id and address.
+/// It is needed when the cluster file omits the peer or lists another address for it. The peer
+/// publishes the redirect by binding an abstract Unix socket, whose name contains the peer's id and
+/// address.
 ///
 /// Suppose that an operator changes the port of every peer from 7001 to 7002. Until the first peer
 /// restarts, no address in the new file responds, and `raftctl` could not reach the cluster at all.
@@ -23,8 +23,9 @@ package struct LocalRedirect: Hashable, Sendable {
         self.address = address.isWildcard ? .loopback(address.family, port: address.port) : address
     }
 
-    /// Returns the name of the abstract Unix socket that the peer binds so that clients with the
-    /// given cluster file find it.
+    /// Returns the name of the abstract Unix socket that publishes this redirect.
+    ///
+    /// Only clients with the given cluster file look for that name.
     package func socketName(for file: ClusterConfiguration) -> String {
         "\(Self.prefix(for: file))\(id)/\(address)"
     }

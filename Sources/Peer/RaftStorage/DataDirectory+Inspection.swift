@@ -3,7 +3,7 @@ import Raft
 
 // Detects and handles files that are removed, replaced or made unwritable while the peer runs.
 extension DataDirectory {
-    /// The free space on the disk and the used size of the log file, in bytes, if the disk is
+    /// The free disk space and the log file's used size in bytes, reported only when the disk is
     /// nearly full.
     ///
     /// The value is `nil` if there is enough space, or if the free space is unknown. The disk
@@ -17,10 +17,9 @@ extension DataDirectory {
         return (free, logFile.usedSize)
     }
 
-    /// Checks that a change could be saved now, and rewrites from memory any files that have been
-    /// lost.
+    /// Checks that the data files are still writable, and rewrites any lost files from memory.
     ///
-    /// The result is stored in ``saveBlocker``. If nothing is wrong, this method only queries
+    /// Any problem is stored in ``saveBlocker``. If nothing is wrong, this method only queries
     /// metadata, and neither reads nor writes the contents of a file.
     package mutating func checkAndRestoreFiles() {
         if let writeAccessError {
@@ -59,9 +58,9 @@ extension DataDirectory {
     ///
     /// If the files cannot be rewritten, this method sets ``saveBlocker``.
     ///
-    /// Pass `afterAppending` after a save that has only appended entries. It is then enough to find
-    /// the log file intact, which costs a third of the full check. If another file is missing, it
-    /// is treated as if it had been lost just after the save.
+    /// Pass `afterAppending` after a save that has only appended entries. If the log file is
+    /// intact, the other files are then not checked, which cuts the cost to a third. A loss of one
+    /// of them is handled later, as if it had happened just after the save.
     mutating func restoreFiles(afterAppending: Bool = false) {
         if afterAppending, let logFile,
             (try? isIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector))
@@ -100,8 +99,8 @@ extension DataDirectory {
         return lost
     }
 
-    /// Returns whether the path of `name` still leads to the open `file`, and that file has not
-    /// been truncated below `size` bytes.
+    /// Returns whether an open file is still at its path and has not been truncated below `size`
+    /// bytes.
     private func isIntact(
         _ name: FileName, _ file: OpenFile, _ size: Int, _ detector: TruncationDetector
     ) throws(SystemError) -> Bool {
@@ -113,12 +112,12 @@ extension DataDirectory {
         try opener.files.status(of: opener.path(of: name))
     }
 
-    /// Recreates and locks the data directory if it has been deleted, and checks that its path does
-    /// not now hold another peer's files.
+    /// Recreates and locks the data directory if it has been deleted.
+    ///
+    /// It also checks that the path does not now hold another peer's files.
     ///
     /// A directory that was only moved or unmounted is not recreated. Its files may be used again
-    /// later, and they would be an outdated copy if the peer had saved anything elsewhere in the
-    /// meantime.
+    /// later, and they would be outdated if the peer had saved anything elsewhere in the meantime.
     private mutating func reclaimDirectory() throws(StorageError) {
         var opener = self.opener
         let isAtPath = try withStorageErrors { () throws(SystemError) in
@@ -138,11 +137,11 @@ extension DataDirectory {
         self.opener = opener
     }
 
-    /// Rewrites the stale files from the data in memory.
+    /// Rewrites the lost or outdated files from the data in memory.
     ///
     /// The file `identity` is written first. If the peer crashes before the other files are
-    /// written, the next start therefore sees a damaged directory, and does not treat it as a
-    /// new one.
+    /// written, the next start therefore sees a damaged directory, and does not treat it as a new
+    /// one.
     private mutating func rewriteStaleFiles() throws(SystemError) {
         guard !staleFiles.isEmpty else { return }
         // A deleted log file keeps its disk space for as long as it is open.

@@ -4,8 +4,8 @@ import Raft
 // When the other peers have recovered the cluster without this peer, their log replaces its own.
 // The old log is kept, because it may be the last copy of a confirmed change.
 extension DataDirectory {
-    /// Copies the log and its snapshot to a `log.replaced` file, and waits until the copy is on the
-    /// disk.
+    /// Backs up the log and its snapshot in a `log.replaced` file, and waits until the copy is on
+    /// the disk.
     ///
     /// An earlier copy is never overwritten. If an identical copy already exists, no second one is
     /// made.

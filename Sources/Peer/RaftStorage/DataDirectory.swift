@@ -62,10 +62,10 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     package var isDrained: Bool { stateFile.newest.isDrained }
     package var isPaused: Bool { stateFile.newest.isPaused }
 
-    /// How long the peer promises not to help elect another leader each time it acknowledges the
-    /// current leader.
+    /// How long the peer refuses to help elect another leader after it acknowledges the current
+    /// one.
     ///
-    /// The value is `nil` if no duration has been saved.
+    /// The leader's lease relies on this promise. The value is `nil` if no duration has been saved.
     package var promiseDuration: Duration? { stateFile.newest.promiseDuration }
 
     /// The random id of this data directory, which distinguishes it from a replacement disk of the
@@ -127,8 +127,9 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// denied.
     var staleFiles: Set<FileName> = []
 
-    /// The error of a write that left the contents of the files unknown, which every later save
-    /// throws again.
+    /// The error from a failed write that left the files in an unknown state.
+    ///
+    /// Every later save throws this error again.
     private var permanentFailure: StorageError?
 
     init(
@@ -164,8 +165,8 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         return try opener.load(isNew: isNew, keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
     }
 
-    /// Saves a change of the term, the vote, the snapshot or the log, and waits until the next
-    /// start would find it.
+    /// Saves a change of the term, the vote, the snapshot or the log, and waits until it is
+    /// durable.
     ///
     /// - Throws: ``StorageError``. If ``isFull`` or ``saveBlocker`` is set afterwards, the change
     ///   can be saved again later. Otherwise every later call throws the same error, and only
@@ -277,11 +278,11 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// If the log is damaged, this is the extent that was last saved in the file `state`.
     var logExtent: LogExtent { logFile?.extent ?? stateFile.newest.log }
 
-    /// Saves the size of the log file in `state` if the entries now extend beyond the size that was
-    /// last saved.
+    /// Records the log file's size in the file `state` if the entries have outgrown the size
+    /// recorded there.
     ///
-    /// Every acknowledged entry therefore lies within the saved size. If a truncation removes such
-    /// an entry, the next start notices that the file is shorter than `state` says.
+    /// Every acknowledged entry therefore lies within the recorded size. If a truncation removes
+    /// such an entry, the next start notices that the log file is shorter than `state` says.
     mutating func saveLogSizeIfGrown() throws(SystemError) {
         guard logExtent.end > stateFile.newest.log.size else { return }
         try stateFile.write(state, isDrained: isDrained, log: logExtent)

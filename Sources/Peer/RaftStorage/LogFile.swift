@@ -85,17 +85,15 @@ struct LogFile<Handle: File> {
         try handle.flush()
     }
 
-    /// Returns how many bytes to preallocate after a log of this size, because a flush is faster if
-    /// the file does not grow.
+    /// Returns how many bytes to preallocate at the end of a log of this size.
     ///
-    /// The result is only a small share of the disk's free space, because the next snapshot needs
-    /// that space.
+    /// Preallocation helps because a flush is faster if the file does not grow. The result is only
+    /// a small share of the disk's free space, because the next snapshot needs that space.
     private static func preallocationSize(forLogSize size: Int, _ freeBytes: Int) -> Int {
         max(min(size / 4, 1 << 20, freeBytes / 16), 1 << 12)
     }
 
-    /// The batch size in bytes from which space is preallocated with `fallocate` instead of by
-    /// writing zeros.
+    /// The minimum batch size in bytes for preallocating with `fallocate` instead of writing zeros.
     ///
     /// For batches this large, writing the zeros costs more time than it saves.
     private static var largeBatchSize: Int { 1 << 15 }
@@ -168,8 +166,9 @@ struct LogFile<Handle: File> {
         try handle.writeFinalZero(fileSize: fileSize)
     }
 
-    /// Erases whatever a failed write of `count` bytes has left after the last batch, so that a
-    /// shorter batch can follow.
+    /// Erases the remains of a failed write of `count` bytes.
+    ///
+    /// Otherwise, a shorter batch written in the same place would be followed by garbage.
     private func erasePartialWrite(of count: Int) throws(SystemError) {
         try handle.truncate(to: capacity)
         try handle.write(

@@ -53,8 +53,9 @@ struct PeersFileFormat {
 
     let owner: DataDirectoryOwner
 
-    /// One version of the contents of the file `peers`, with a sequence number that identifies the
-    /// newer of two versions.
+    /// One version of the contents of the file `peers`.
+    ///
+    /// A higher sequence number means a newer version.
     struct Revision: Hashable {
         let sequence: UInt64
         let memory: ClusterMemory

@@ -62,14 +62,14 @@ struct StateRevision: Hashable {
     var isDrained = false
     var isPaused = false
 
-    /// How long the peer promises not to help elect another leader each time it acknowledges the
-    /// current leader.
+    /// How long the peer refuses to help elect another leader after it acknowledges the current
+    /// one.
     ///
     /// The value is `nil` if the duration is unknown. An older release overwrites this field with
     /// zeros whenever it starts, so it never leaves an outdated duration behind.
     var promiseDuration: Duration?
 
-    /// The length in bytes of the log that had been flushed when this revision was written.
+    /// The number of log bytes that had been flushed when this revision was written.
     ///
     /// A shorter log has lost entries that the peer acknowledged.
     let logEnd: Int
@@ -241,8 +241,9 @@ struct StateFileFormat {
         return (slots[0].sequence > slots[1].sequence ? slots[0] : slots[1], unreadable)
     }
 
-    /// Returns whether any readable copy has a term, a vote or voting rights, which shows that the
-    /// peer has run before.
+    /// Returns whether the file shows that the peer has run before.
+    ///
+    /// That is the case if any readable revision has a term, a vote or voting rights.
     func hasNonEmptyState(_ bytes: [UInt8], of file: String) throws(StorageError) -> Bool {
         for offset in stride(from: 0, to: bytes.count, by: Self.copySpacing) {
             let revision = try readCopy(at: offset, of: bytes, file)

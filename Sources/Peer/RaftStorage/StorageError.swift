@@ -47,12 +47,14 @@ package enum StorageError: Error, Hashable, Sendable {
         /// explain it.
         case entries
 
-        /// The log entries end too early, because they had been flushed up to the byte offset in
-        /// the associated value.
+        /// Entries are missing from the end of the log.
+        ///
+        /// The value is the byte offset up to which entries had been flushed.
         case endsBefore(Int)
 
-        /// The log file is too short, because it had been flushed with the size in the associated
-        /// value.
+        /// The log file has been truncated.
+        ///
+        /// The value is the size in bytes that it had when it was flushed.
         case truncated(from: Int)
     }
 }
@@ -86,8 +88,9 @@ extension StorageError: CustomStringConvertible {
         }
     }
 
-    /// Whether the error means that the file `log` is damaged or missing, which the peer can repair
-    /// with the help of the other peers.
+    /// Whether the error means that the file `log` is damaged or missing.
+    ///
+    /// The peer can recover from this with the help of the other peers.
     package var isLogDamage: Bool {
         guard case .damaged(let file, _, _) = self else { return false }
         return file.hasSuffix("/\(FileName.log.rawValue)")

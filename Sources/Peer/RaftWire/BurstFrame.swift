@@ -1,29 +1,31 @@
 internal import RaftJSON
 package import Raft
 
-/// A template for quickly encoding and decoding a burst of AppendEntries requests that differ only
-/// in their entries and previous log position.
+/// A fast encoder and decoder for a burst of similar AppendEntries requests.
 ///
-/// A large value takes 150 datagrams to replicate. ``DatagramCodec`` handles the first datagram of
-/// the burst, and a frame made from that datagram handles the rest at a fifth of the cost. The
-/// frame produces exactly the bytes that the codec would.
+/// The requests may differ only in their entries and their previous log position.
+///
+/// A large value takes 150 datagrams to replicate. ``DatagramCodec`` handles the first of them.
+/// This type uses that datagram as a template, and handles the rest at a fifth of the cost. It
+/// produces exactly the bytes that ``DatagramCodec`` would.
 package struct BurstFrame {
     private let firstDatagram: [UInt8]
 
-    /// The number of bytes before the value of `prevLogTerm`, which all datagrams of the burst
-    /// share.
-    private let headCount: Int
-    /// The bytes that come after the entries, as a range of the first datagram.
+    /// The length of the prefix that all datagrams of the burst share.
     ///
-    /// All datagrams of the burst share these bytes, which exclude the signature.
+    /// The prefix ends just before the value of `prevLogTerm`.
+    private let headCount: Int
+    /// The range of the suffix that all datagrams of the burst share, within the first datagram.
+    ///
+    /// The suffix begins after the entries, and excludes the signature.
     private let tail: Range<Int>
 
     private let signatureBytes: Int
 
-    /// Creates a frame from the first AppendEntries datagram of a burst.
+    /// Creates a codec that uses the first AppendEntries datagram of a burst as its template.
     ///
-    /// Returns `nil` if the datagram is not laid out the way the codec writes it. The last
-    /// `signatureBytes` bytes are left out of the frame, because each datagram has its own
+    /// Returns `nil` if the datagram is not laid out the way ``DatagramCodec`` writes it. The last
+    /// `signatureBytes` bytes are left out of the template, because each datagram has its own
     /// signature.
     package init?(of datagram: [UInt8], signatureBytes: Int = 0) {
         let text = datagram.span
@@ -73,8 +75,8 @@ package struct BurstFrame {
     /// whether it did.
     ///
     /// The new entries must directly follow the last one in `entries`, and none may have a term
-    /// above `term`. Otherwise nothing changes, and the caller must decode the datagram with the
-    /// codec. This method never traps, whatever the input.
+    /// above `term`. Otherwise nothing changes, and the caller must decode the datagram with
+    /// ``DatagramCodec``. This method never traps, whatever the input.
     package func read(_ datagram: [UInt8], into entries: inout [LogEntry], in term: Term) -> Bool {
         let text = datagram.span
         let frame = firstDatagram.span
@@ -123,7 +125,7 @@ private enum FixedText {
 }
 
 extension Span<UInt8> {
-    /// Reads a decimal number as the codec writes it, and advances `offset` past it.
+    /// Reads a decimal number as ``DatagramCodec`` writes it, and advances `offset` past it.
     ///
     /// Returns `nil` if there is no digit, if the number has a leading zero, or if it is too large.
     fileprivate func number(at offset: inout Int) -> UInt64? {

@@ -89,10 +89,11 @@ package struct DatagramCodec: Hashable, Sendable {
 extension DatagramCodec {
     /// Encodes a Raft message together with the digest of its sender's configuration.
     ///
-    /// A log may hold entries of the maximum size from a release whose datagrams had no membership
-    /// header (the sender's disk id, cluster id and membership version). Those entries must still
-    /// fit, so an AppendEntries request always omits the membership version. If long names and
-    /// numbers still make it too large, it also omits the fields that are only hints.
+    /// Some fields are dropped from an AppendEntries request to make room for its entries. Older
+    /// releases sent no membership header (disk id, cluster id and membership version), so they
+    /// allowed larger entries, which may still be in the log. The request therefore always omits
+    /// the membership version. If long names and numbers still make it too large, it also omits the
+    /// fields that are only hints.
     package func encode(
         _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {

@@ -10,11 +10,11 @@ package enum Query: Hashable, Sendable {
     /// Asks for the peer's view of the cluster (`GetState` with `lease` set to false).
     case state
 
-    /// Asks for the peer's view of the cluster, and for how long the client may rely on the peer's
-    /// leader lease (`GetState`).
+    /// Asks for the peer's view of the cluster, including the time left on its leader lease
+    /// (`GetState`).
     ///
-    /// A leader that has replied to this query does not hand over leadership until that time has
-    /// passed.
+    /// The client may rely on that time, because the leader will not hand over leadership before it
+    /// has passed.
     case lease
 
     /// Asks for the peer's view of the cluster, and makes the peer test its network paths to the
@@ -33,15 +33,18 @@ package enum Query: Hashable, Sendable {
     /// Allows a drained peer to lead again (`Undrain`).
     case undrain
 
-    /// Tells the leader to leave control of its service to the operator, or to resume control if
-    /// the value is false (`Pause`).
+    /// Tells the leader to stop managing its service and leave that to the operator (`Pause`).
+    ///
+    /// If the value is false, the leader resumes managing the service.
     case pause(Bool)
 
-    /// Assures the peer that no process has ever run under its id, so that it may vote (`Vouch`).
+    /// Lets a new peer vote, by assuring it that its id has never been used before (`Vouch`).
     case vouch
 
-    /// Assures the peer that its `cluster.json` is current, so that it may vote even though it
-    /// remembers different members (`Vouch` with `file`).
+    /// Lets a peer vote although its `cluster.json` lists other members than it remembers (`Vouch`
+    /// with `file`).
+    ///
+    /// The operator thereby confirms that the file is current.
     case vouchForFile
 
     /// Asks for the peer's membership record, starting at the given byte offset (`GetMembers`).
@@ -49,8 +52,9 @@ package enum Query: Hashable, Sendable {
     /// An offset of `nil` asks for the summary page that comes before the record.
     case members(from: Int?)
 
-    /// Tells the peer that the given members are gone for good, so that the peers in its cluster
-    /// file become the whole cluster (`Recover`).
+    /// Tells the peer that the given members are permanently lost (`Recover`).
+    ///
+    /// The peers in its cluster file then become the whole cluster.
     case recover(gone: [NodeID])
 
     /// Asks for the leader changes that follow the change with the given number (`History`).
@@ -78,8 +82,7 @@ package enum Query: Hashable, Sendable {
     /// protected data.
     package var isPrivileged: Bool { rpc.isPrivileged }
 
-    /// Whether the query changes the particular peer that receives it, so that it must not reach
-    /// the wrong peer.
+    /// Whether the query changes the peer that receives it, and so must not reach the wrong peer.
     ///
     /// Store requests do not count, because the store is the same on whichever peer leads.
     package var changesReceiver: Bool {

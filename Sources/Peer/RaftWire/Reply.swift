@@ -43,7 +43,7 @@ package enum Reply: Hashable, Sendable {
     /// It is `nil` if there are no more pages.
     package var nextPage: Query? { wireForm.report.nextPage }
 
-    /// The peer id that the body of the reply gives as its sender.
+    /// The sender's peer id as stated in the body of the reply.
     ///
     /// It is `nil` for replies that contain no such id.
     package var claimedSender: NodeID? { wireForm.report.claimedSender }
@@ -78,7 +78,7 @@ protocol ReplyBody: WireObject {
     /// It is `nil` if there are no more pages.
     var nextPage: Query? { get }
 
-    /// The peer id that the body of the reply gives as its sender.
+    /// The sender's peer id as stated in the body of the reply.
     ///
     /// It is `nil` for replies that contain no such id.
     var claimedSender: NodeID? { get }

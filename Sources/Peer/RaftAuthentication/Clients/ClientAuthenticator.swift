@@ -30,8 +30,9 @@ package enum QueryAuthenticationResult: Hashable, Sendable {
 ///
 /// A peer cannot know a client's address or session id in advance, so it challenges the client's
 /// first request for a change. The challenge offers a random session id, and the client signs its
-/// request again with that id. From then on, the peer accepts each counter once for as long as the
-/// client stays active. Challenges and sessions are limited in number, and expire quickly.
+/// request again with that id. From then on, the peer accepts each counter only once. The session
+/// lasts as long as the client stays active. Challenges and sessions are limited in number, and
+/// expire quickly.
 ///
 /// Suppose that an attacker records a signed `Drain` request to peer 2, and sends it again an hour
 /// later. The signature is still valid, so without this type peer 2 would be drained again. But the
@@ -67,9 +68,9 @@ struct ClientAuthenticator: Hashable, Sendable {
         }
     }
 
-    /// The session id that this peer puts in the sender field of every signed reply.
+    /// A placeholder for the sender's session id in the signatures of this peer's replies.
     ///
-    /// It only fills the field, and no client has to send it back.
+    /// The signature format requires an id, but no client has to send this one back.
     private let replySessionID: SessionID
     private var keys: PairwiseKeys
     /// The challenges that no client has responded to yet, oldest first.
@@ -105,10 +106,10 @@ struct ClientAuthenticator: Hashable, Sendable {
         return acceptIfFresh(claims, at: now) ? .fresh(sender) : .signed(sender)
     }
 
-    /// Returns whether a query has an unused counter in a known or offered session, and if so marks
-    /// the counter as used.
+    /// Returns whether a query is not a replay, and if so marks its counter as used.
     ///
-    /// The first such query in an offered session establishes that session.
+    /// The counter must be unused, and the session must be established or have been offered in a
+    /// challenge. The first accepted query establishes an offered session.
     private mutating func acceptIfFresh(_ claims: Signature.Claims, at now: Duration) -> Bool {
         var session: SessionState
         if let known = sessions.firstIndex(where: { $0.matches(claims) }) {

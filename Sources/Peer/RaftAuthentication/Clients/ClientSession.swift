@@ -1,8 +1,8 @@
-/// The client's end of a session with one peer, which signs the client's queries and verifies the
-/// peer's replies.
+/// The client's end of an authenticated session with one peer.
 ///
-/// A reply is accepted only if its signature carries this session's id and the counter of a recent
-/// query. Each new value of this type starts a new session.
+/// It signs the client's queries and verifies the peer's replies. A reply is accepted only if its
+/// signature carries this session's id and the counter of a recent query. Each new value of this
+/// type starts a new session.
 package struct ClientSession: Hashable, Sendable {
     /// The result of checking the signature of a datagram from the peer.
     package enum ReplyAuthenticationResult: Hashable, Sendable {
@@ -38,7 +38,7 @@ package struct ClientSession: Hashable, Sendable {
         localID = .random(using: &generator)
     }
 
-    /// Returns the query with a signature that uses the next counter.
+    /// Signs a query with the session's next counter, and returns the signed bytes.
     ///
     /// - Precondition: The query is a JSON object with at least one member, optionally followed by
     ///   white space.

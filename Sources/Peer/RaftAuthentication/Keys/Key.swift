@@ -81,7 +81,7 @@ struct PairwiseKeys: Hashable, Sendable {
         challengeText = out.challengeText
     }
 
-    /// Returns the datagram with a signature that is made with the ring's first key.
+    /// Signs a datagram with the key ring's first key, and returns the signed bytes.
     func sign(_ datagram: [UInt8], _ claims: Signature.Claims) -> [UInt8] {
         Signature.append(claims, to: datagram, keyID: pairs[0].id, using: pairs[0].outgoing)
     }

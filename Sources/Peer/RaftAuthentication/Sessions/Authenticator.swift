@@ -6,7 +6,7 @@ package enum UnsignedPolicy: String, CaseIterable, Sendable {
     /// Operators use this while they turn signing on or off in a running cluster.
     case accepted
 
-    /// The kind of signature that a peer with this policy puts on its messages.
+    /// The kind of signature that tells receivers which policy this peer has.
     var signatureKind: Signature.Kind {
         switch self {
         case .refused: .message
@@ -115,10 +115,10 @@ package struct Authenticator: Hashable, Sendable {
 
 // Datagrams between peers.
 extension Authenticator {
-    /// Returns the datagram with a signature for the given peer, or `nil` if there is no such peer.
+    /// Signs a datagram for a peer, or returns `nil` if the peer is unknown.
     ///
-    /// The authenticator remembers the datagram, and resends it if the peer responds with a
-    /// challenge within a second because it does not know this process yet.
+    /// The authenticator keeps a copy. A peer that does not know this process yet responds with a
+    /// challenge. If that happens within a second, the copy is resent.
     ///
     /// - Precondition: The datagram is a JSON object with at least one member, optionally followed
     ///   by white space.
@@ -128,8 +128,9 @@ extension Authenticator {
         index(of: peer).map { peers[$0].sign(datagram, at: now) }
     }
 
-    /// Signs a datagram in advance, so that the guard process can send it after this process has
-    /// died (the last will).
+    /// Signs a datagram in advance, so that it can be sent after this process has died.
+    ///
+    /// The guard, a separate watchdog process, sends it as this process's last will.
     ///
     /// The peer accepts the datagram once in the current session, however many other datagrams are
     /// sent in the meantime. If two datagrams were signed in advance, the peer rejects the first
@@ -155,11 +156,10 @@ extension Authenticator {
         return peers[index].receive(signature, of: datagram.count, at: now, using: &generator)
     }
 
-    /// Returns whether a datagram is an authentic message of the current session whose counter was
-    /// already used.
+    /// Returns whether an authentic message reuses a counter of the current session.
     ///
-    /// Such datagrams are the sign of a machine that was reverted to a VM snapshot. A peer that
-    /// merely starts or dies does not cause them.
+    /// This suggests that the sender's machine was reverted to a VM snapshot. A peer that merely
+    /// starts or dies does not reuse counters.
     package func repeatsCounter(_ datagram: [UInt8], from peer: UInt64) -> Bool {
         guard let index = index(of: peer), let signature = Signature(endOf: datagram) else {
             return false
@@ -197,9 +197,10 @@ extension Authenticator {
         clients.challenge(sender, at: now, using: &generator)
     }
 
-    /// Returns whether a client was first challenged within the last two seconds.
+    /// Returns whether a client's authentication handshake began within the last two seconds.
     ///
-    /// During that time, repeated queries from the client are normal and need no warning.
+    /// The handshake begins with the first challenge. During it, repeated queries are normal and
+    /// need no warning.
     package func isInHandshake(_ sender: QuerySender, at now: Duration) -> Bool {
         clients.isInHandshake(sender, at: now)
     }
@@ -213,8 +214,9 @@ package struct ReceiveOutcome: Hashable, Sendable {
     /// The signed datagrams to send back to the sender's address, in this order.
     package let replies: [[UInt8]]
 
-    /// Whether the datagram was dropped as a kind of replay that healthy peers also cause, so that
-    /// no warning is needed.
+    /// Whether the datagram was dropped as a harmless replay.
+    ///
+    /// Healthy peers cause such replays too, so no warning is needed.
     package let isExpectedReplay: Bool
 
     init(_ result: AuthenticationResult, replies: [[UInt8]] = [], isExpectedReplay: Bool = false) {
@@ -226,8 +228,9 @@ package struct ReceiveOutcome: Hashable, Sendable {
 
 /// The decision whether to accept a datagram that claims to come from a peer.
 package enum AuthenticationResult: Hashable, Sendable {
-    /// The peer signed the datagram for the current run of this process, and it has not been
-    /// accepted before.
+    /// The datagram is authentic and not a replay.
+    ///
+    /// The peer signed it for the current run of this process, and it has not been accepted before.
     case accepted
 
     /// The datagram has no signature, and this peer is configured to accept unsigned datagrams.
@@ -240,10 +243,9 @@ package enum AuthenticationResult: Hashable, Sendable {
     /// sends its message again in a new session.
     case challenged
 
-    /// The datagram was a challenge, which means that the peer did not accept this process's recent
-    /// datagrams.
+    /// The peer sent a challenge, because it did not accept this process's recent datagrams.
     ///
-    /// The response consists of those datagrams, signed again for a new session.
+    /// This process responds by resending those datagrams, signed for a new session.
     case answeredChallenge
 
     /// The datagram cannot be trusted, and must be ignored.

@@ -48,15 +48,15 @@ struct PeerSessions: Hashable, Sendable {
     /// If the peer challenges them, they are resent in the next session.
     private var sent: [SentDatagram] = []
     private var limiter = ChallengeLimiter()
-    /// The session ids for which replays are expected for a short time.
+    /// The session ids of recent handshakes, during which replays are normal.
     ///
     /// These are the peer's ids that this process has challenged, and this process's own ids that
     /// it has stopped using.
     private var handshakes = RecentHandshakes()
-    /// The time at which this process accepted the peer's last will, a datagram that was signed in
-    /// advance to announce the peer's death.
+    /// The time at which this process accepted the peer's last will, or `nil` if none has arrived
+    /// in this session.
     ///
-    /// It is `nil` if none has arrived in the current session.
+    /// A last will is a datagram that is signed in advance and announces the peer's death.
     private var lastWillAcceptTime: Duration?
     /// The number of sessions with the peer that have begun so far.
     private(set) var sessionCount: UInt64 = 0
@@ -113,23 +113,27 @@ struct PeerSessions: Hashable, Sendable {
 
 // Incoming datagrams.
 extension PeerSessions {
-    /// How an incoming datagram relates to the known sessions, judging by its unverified signature.
+    /// The session status of an incoming datagram, judging by its signature before that is
+    /// verified.
     private enum SessionRelation {
         /// The datagram belongs to the current session, and has an unused counter.
         case fresh
-        /// The datagram is the first of the session that this process offered in a challenge.
+        /// The datagram starts a new session, using the id that this process offered in a
+        /// challenge.
         case beginsSession(Session)
         /// The datagram belongs to an unknown session, because one of the two processes does not
         /// know the current run of the other.
         case unknownSession
-        /// The datagram is the peer's challenge to the current session.
+        /// The datagram is a challenge: the peer did not accept this process's current session, and
+        /// offers a new one.
         case challenge
     }
 
-    /// Decides what to do with a datagram of `bytes` bytes whose signature is well formed but not
-    /// verified yet.
+    /// Verifies a datagram's signature, and decides whether to accept, challenge or drop the
+    /// datagram.
     ///
-    /// The cheap checks come first. No state changes until the signature's tag has been verified.
+    /// `bytes` is the size of the datagram. The cheap checks come first. No state changes until the
+    /// signature's tag has been verified.
     mutating func receive(
         _ signature: Signature, of bytes: Int, at now: Duration,
         using generator: inout some RandomNumberGenerator
@@ -216,8 +220,9 @@ extension PeerSessions {
             .dropped(.replayed), isExpectedReplay: isExpected && keys.verify(signature))
     }
 
-    /// Returns whether a signature is authentic and belongs to an ordinary message of the current
-    /// session whose counter was already used.
+    /// Returns whether an authentic signature reuses a counter of the current session.
+    ///
+    /// Challenges and datagrams that were signed in advance do not count.
     func repeatsCounter(_ signature: Signature) -> Bool {
         let claims = signature.claims
         let isOrdinaryMessage =

@@ -24,17 +24,17 @@ struct RecentHandshakes: Hashable, Sendable {
 
     private var handshakes: [Handshake] = []
 
-    /// Starts the grace period of a session id, unless the id is already known.
+    /// Starts the grace period of a session id, during which its replays cause no warning.
     ///
-    /// Otherwise, a handshake that never succeeds would extend its grace period with every
-    /// challenge.
+    /// A known id keeps its original start time. Otherwise, a handshake that never succeeds would
+    /// extend its grace period with every challenge.
     mutating func add(_ id: SessionID, at start: Duration) {
         guard !handshakes.contains(where: { $0.id == id }) else { return }
         if handshakes.count == Self.capacity { handshakes.removeFirst() }
         handshakes.append(Handshake(id: id, start: start))
     }
 
-    /// Returns whether the session id is still in its grace period.
+    /// Returns whether the session's handshake began so recently that replays are still expected.
     func contains(_ id: SessionID?, at now: Duration) -> Bool {
         handshakes.contains { $0.id == id && now - $0.start < Self.gracePeriod }
     }

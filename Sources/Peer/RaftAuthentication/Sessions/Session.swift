@@ -1,4 +1,4 @@
-/// The ids and counters of a session between one run of this process and one run of another peer.
+/// The ids and counters of an authenticated session between this process and another peer.
 ///
 /// The session ends when either process restarts.
 struct Session: Hashable, Sendable {
@@ -59,11 +59,10 @@ struct Session: Hashable, Sendable {
     }
 }
 
-/// A random, nonzero 64-bit number with which one end of a session identifies that session.
+/// A random, nonzero 64-bit number that identifies one end of a session.
 ///
-/// Each end has its own id, and uses it for only one session with one other process. So a peer
-/// whose signature contains the id must have learned it from the current run of the process that
-/// chose it.
+/// Each end picks its own id, and never uses it for another session. So a signature that contains
+/// the id must have been made during the current run of the process that picked it.
 struct SessionID: Hashable, Sendable {
     let number: UInt64
 

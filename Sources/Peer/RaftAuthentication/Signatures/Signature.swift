@@ -4,8 +4,9 @@
 /// datagram. So a receiver can verify it before parsing any JSON. The article "Wire protocol"
 /// describes the layout.
 struct Signature: Sendable {
-    /// The fields of a signature that place the datagram in a session: everything except the key's
-    /// id and the authentication tag.
+    /// The fields of a signature that identify the datagram's session and its position in it.
+    ///
+    /// These are all fields except the key's id and the authentication tag.
     struct Claims: Hashable, Sendable {
         var kind: Kind
         /// The id that the sender chose for the session.
@@ -45,7 +46,7 @@ struct Signature: Sendable {
     let keyID: KeyID
     private let tag: UInt128
     private let datagram: [UInt8]
-    /// The number of bytes at the start of the datagram that the tag covers.
+    /// The number of leading bytes of the datagram that the HMAC tag authenticates.
     private let signedCount: Int
 }
 
@@ -77,9 +78,10 @@ extension Signature {
         signedCount = count - Self.memberSuffix.count - Self.tagDigits
     }
 
-    /// Returns whether the tag is the key's HMAC of all the bytes before it.
+    /// Returns whether the signature was made with this key.
     ///
-    /// The comparison takes constant time.
+    /// The signature's tag must be the HMAC of all the bytes before it. The comparison takes
+    /// constant time.
     func isValid(for key: HMAC) -> Bool {
         let code = key.code(of: datagram.span.extracting(first: signedCount))
         let differences = code.leading128Bits ^ tag
@@ -154,8 +156,8 @@ package struct ClaimedSignature: Hashable, Sendable {
 
     /// Whether the sender accepts only signed datagrams.
     ///
-    /// Such a sender ignores a peer that has no keys. That peer then ignores the sender too, so
-    /// that both sides notice the mismatch.
+    /// Such a sender ignores any peer without keys. The peer without keys ignores the sender in
+    /// return, so that both sides notice the mismatch.
     package let refusesUnsigned: Bool
 
     /// Parses the signature at the end of a datagram.

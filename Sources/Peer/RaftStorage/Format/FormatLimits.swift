@@ -14,8 +14,8 @@ enum FormatLimits {
     /// largest membership record.
     static let maximumIdentitySize = 1 << 20
 
-    /// The number of bytes by which the file `log` may exceed the size that is saved in the file
-    /// `state`.
+    /// The maximum number of bytes by which the file `log` may exceed its size as recorded in the
+    /// file `state`.
     ///
     /// The sizes differ if the peer crashed after writing `log` and before writing `state`. The
     /// limit allows for a new file with the largest snapshot, four times that size in entries, and

@@ -1,5 +1,6 @@
-/// Encodes and decodes the file `identity`, which names the directory's owner and, from version 2
-/// on, holds the membership record.
+/// Encodes and decodes the file `identity`, which names the peer that owns the directory.
+///
+/// From version 2 on, the file also holds the membership record.
 ///
 /// Older releases take the membership from the cluster file, so they must refuse a directory that
 /// has a membership record. Version 2 makes them do so. The version and the record are written

@@ -15,10 +15,11 @@ struct LogBatch {
 
     private static let magic = Array("RAFT".utf8)
 
-    /// The last byte of every batch in a file that ends with preallocated zeros.
+    /// The byte that ends every batch, so that it can be told apart from the preallocated zeros
+    /// after it.
     ///
-    /// The last nonzero byte marks the end of the log, and a single flipped bit cannot turn 0xFF
-    /// into zero.
+    /// Only files with preallocated space use it. The last nonzero byte marks the end of the log,
+    /// and a single flipped bit cannot turn 0xFF into zero.
     private static let endMark: UInt8 = 0xFF
 
     /// The offset in the file at which the header of the batch begins.
@@ -102,10 +103,9 @@ struct LogBatch {
 }
 
 extension LogBatch {
-    /// Encodes these entries as one or more batches, and appends them to `file`.
+    /// Encodes these entries as one or more batches, and appends them to the buffer `file`.
     ///
-    /// `written` is the number of bytes of the file that have already been written and are not part
-    /// of `file`.
+    /// `written` is the number of bytes that precede this buffer in the log file.
     static func append(
         _ entries: [LogEntry], to file: inout [UInt8], after written: Int = 0, _ layout: LogLayout
     ) {

@@ -31,14 +31,14 @@ struct LogFileFormat {
     /// The contents of the file `log` for a peer that has never run.
     var initialContents: [UInt8] { FileHeader(kind: .log, owner: owner).encoded }
 
-    /// The byte position at which a `log.replaced` copy claims to begin, which is far beyond any
-    /// length that a real log reaches.
+    /// The artificial starting position of a backup (`log.replaced`), far beyond the length of any
+    /// real log.
     ///
-    /// The copy therefore never looks truncated, and can be opened with any later `state` file of
+    /// The backup therefore never looks truncated. It can be opened with any later `state` file of
     /// its directory in order to export the store.
     private static let copyPosition = 1 << 60
 
-    /// Encodes a snapshot and a log as the contents of a `log.replaced` file.
+    /// Encodes a snapshot and a log as the contents of a backup file (`log.replaced`).
     ///
     /// The file has no preallocated zeros, and the same log always produces the same bytes.
     func encodeCopy(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
@@ -71,13 +71,13 @@ struct LogFileFormat {
         }
     }
 
-    /// Decodes a log file up to its last complete batch, and checks it against the numbers that are
-    /// saved in `state`.
+    /// Decodes a log file up to its last complete batch, and checks that nothing is missing from
+    /// its end.
     ///
-    /// The batches must reach at least `savedEnd`, because that many bytes are known to have been
-    /// flushed. The file must also have at least `savedSize` bytes, because later batches may have
-    /// been written into its preallocated space. Both numbers include the earlier files that this
-    /// file replaced.
+    /// The file `state` records two lengths for this check. The batches must reach at least
+    /// `savedEnd`, because that many bytes are known to have been flushed. The file must also have
+    /// at least `savedSize` bytes, because later batches may have been written into its
+    /// preallocated space. Both lengths include the earlier files that this file replaced.
     ///
     /// - Throws: ``StorageError`` if the file is too short, or if a part is unreadable and an
     ///   interrupted last write does not explain it.

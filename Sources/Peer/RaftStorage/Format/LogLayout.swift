@@ -1,9 +1,9 @@
 import Raft
 
-/// Describes how a log file is laid out: its format version, where its batches begin, and how their
-/// positions and checksums are computed.
+/// The layout of a log file: its format version, the offset of its first batch, and the starting
+/// values for positions and checksums.
 ///
-/// The file begins with a file header, which from version 2 on is followed by a snapshot. A cluster
+/// The file begins with a file header. From version 2 on, a snapshot follows the header. A cluster
 /// that only elects leaders and never has an entry keeps version 1, which older releases can read.
 struct LogLayout: Hashable {
     /// The size in bytes of the fields between the file header and the snapshot's data.
@@ -43,7 +43,7 @@ struct LogLayout: Hashable {
         headerChecksum = Checksum.of(header)
     }
 
-    /// Encodes a log file of version 2 that has this snapshot, if any, and no batches.
+    /// Encodes a version 2 log file that holds only the snapshot, if any, and no entries.
     static func encode(
         _ snapshot: Snapshot?, after precedingBytes: Int, of owner: DataDirectoryOwner
     ) -> (bytes: [UInt8], layout: LogLayout) {
@@ -68,7 +68,9 @@ struct LogLayout: Hashable {
         return (bytes, layout)
     }
 
-    /// Reads `precedingBytes` from the first bytes of a log file, without verifying any checksum.
+    /// Reads from a log file's header the total size of the earlier files that it replaced.
+    ///
+    /// No checksum is verified.
     static func precedingBytes(in start: [UInt8]) -> Int {
         guard start.count >= FileHeader.size + 8, start[...].number(at: 8) as UInt32 > 1 else {
             return 0

@@ -52,8 +52,8 @@ extension DirectoryOpener {
         )
     }
 
-    /// Reads the file `log` without writing anything, and checks that it is as long as this
-    /// revision of the state says.
+    /// Reads the file `log` without writing anything, and checks its length against the one
+    /// recorded in `revision`.
     func recoverLog(
         _ revision: StateRevision
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8], recovery: LogFileFormat.RecoveredLog)

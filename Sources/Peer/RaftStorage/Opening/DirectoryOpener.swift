@@ -91,17 +91,18 @@ enum FileName: String {
     /// The most recent log that was found damaged, which is kept for the operator.
     case damagedLog = "log.damaged"
 
-    /// A copy of a log that was replaced because the other peers recovered the cluster without this
-    /// peer.
+    /// A backup of a log that this peer had to give up.
     ///
-    /// The copy is kept for the operator. Further copies have a number appended to the name.
+    /// This happens when the other peers have recovered the cluster without this peer. The backup
+    /// is kept for the operator. Further backups have a number appended to the name.
     case replacedLog = "log.replaced"
 
     /// An optional file that holds what the peer remembers about the other peers.
     case peers
 
-    /// The name under which a replacement for this file is written before it is renamed, such as
-    /// `log.new`.
+    /// The temporary name for a new version of this file, such as `log.new`.
+    ///
+    /// The new version is renamed once it is complete.
     var temporaryName: String { rawValue + ".new" }
 }
 

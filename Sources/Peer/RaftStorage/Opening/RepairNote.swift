@@ -1,4 +1,6 @@
-/// A problem that was found and repaired when a data directory was opened, for the daemon to log.
+/// A problem that was found and repaired while opening a data directory.
+///
+/// The daemon logs these notes.
 package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
     /// No saved state was found, so the directory was initialized and the peer starts empty.
     case createdDirectory(directory: String)
@@ -8,8 +10,7 @@ package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
     /// The peer had not acknowledged those entries.
     case tornTail(file: String, offset: Int, bytes: Int)
 
-    /// One of the two copies of a revision in the file `state` is damaged, so the other copy is
-    /// used.
+    /// The file `state` stores each revision twice, and one copy is damaged, so the other is used.
     case damagedCopy(file: String, offset: Int)
 
     /// A one-line message that gives the location and the problem.

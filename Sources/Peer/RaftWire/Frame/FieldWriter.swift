@@ -101,8 +101,8 @@ struct FieldWriter {
 }
 
 extension WireError {
-    /// Returns the error with the name of the enclosing object added to the front of its field
-    /// path.
+    /// Returns this error with the enclosing object's name prepended to its field path, so that
+    /// `term` becomes `args.term`.
     fileprivate func nested(in object: String) -> WireError {
         if case .malformed(let field) = self {
             .malformed(field: "\(object).\(field)")

@@ -18,8 +18,7 @@ extension DatagramCodec {
         return third.map { bytes.dropFirst($0).starts(with: #","seq""#.utf8) } ?? false
     }
 
-    /// Returns whether a datagram begins the way this codec writes a client's query, without
-    /// parsing it.
+    /// Returns whether a datagram looks like a client's query, judging only by its first bytes.
     package func isQuery(_ bytes: [UInt8]) -> Bool {
         let start = #"{"v":1,"cluster":"","#.utf8.count + cluster.utf8.count
         return bytes.dropFirst(start).starts(with: #""seq""#.utf8)

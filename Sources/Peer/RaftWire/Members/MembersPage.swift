@@ -4,9 +4,10 @@ internal import Raft
 package enum MembersPage: Hashable, Sendable {
     /// The first page, which summarizes the peer's view of the membership.
     ///
-    /// It has the digest of the peer's cluster file, including the membership header. If the peer
-    /// leads and a membership change is blocked, `waitingFor` says why. The last value is a machine
-    /// that the peer hears from but does not work with, if there is one.
+    /// The first value is the digest of the peer's cluster file, including its disk id, cluster id
+    /// and membership version. If the peer leads and a membership change is blocked, `waitingFor`
+    /// says why. The last value is any machine that uses this cluster's name but is not accepted as
+    /// a member.
     case first(ConfigurationDigest, waitingFor: String?, ForeignPeer?)
 
     /// A later page, which holds a piece of the peer's membership record.
@@ -26,7 +27,7 @@ extension RPC {
 
     /// The RPC with which a peer sends its membership record to another peer.
     ///
-    /// It has no reply, because every later datagram of the receiver shows which record it has.
+    /// It needs no reply, because the receiver's later datagrams show which record it has.
     static let setMembers = RPC(
         name: "SetMembers",
         decodeRequest: { fields throws(WireError) in

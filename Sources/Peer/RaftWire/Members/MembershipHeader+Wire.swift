@@ -29,8 +29,8 @@ extension FieldWriter {
 }
 
 extension FieldReader {
-    /// Reads the foreign peer in a report, which is a machine that the reporting peer hears from
-    /// but does not work with.
+    /// Reads a report's foreign peer: a machine that uses the cluster's name but is not accepted as
+    /// a member.
     ///
     /// Returns `nil` if the report has none, or if its kind is known only to a later release.
     func foreignPeer() throws(WireError) -> ForeignPeer? {

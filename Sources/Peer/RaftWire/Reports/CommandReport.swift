@@ -25,12 +25,13 @@ package struct CommandReport: Hashable, Sendable {
     /// The state of a standby, which is a service that `--standby` starts ahead of time so that it
     /// can take over quickly.
     package enum Standby: String, Hashable, Sendable, CaseIterable {
-        /// The standby cannot take over yet, because it has not asked to lead or because its peer
-        /// is unwilling to lead.
+        /// The standby service cannot take over yet.
+        ///
+        /// Either it has not asked to lead, or its peer is unwilling to lead.
         case warming
         /// The standby has asked to lead, and is waiting for its peer to become the leader.
         case ready
-        /// The peer has become the leader and has told the standby its term.
+        /// The standby service has taken over: its peer became the leader, and told it the term.
         ///
         /// From then on, ``CommandReport/state`` describes the service.
         case answered
@@ -43,7 +44,7 @@ package struct CommandReport: Hashable, Sendable {
     /// It is `nil` unless the service consists of exactly one unit.
     package var unit: String?
 
-    /// The state of the service as a standby that waits to take over.
+    /// The state of a service that was started in advance with `--standby`.
     ///
     /// It is `nil` if the peer runs without `--standby`, is a witness that never leads, or runs an
     /// earlier release.
@@ -92,7 +93,7 @@ package struct CommandReport: Hashable, Sendable {
     /// The shortest election timeout that would have prevented the lease expiries counted in
     /// ``interruptions``.
     ///
-    /// It is `nil` if no allowed timeout would have.
+    /// It is `nil` if even the longest allowed timeout is too short.
     package var suggestedElectionTimeout: Duration?
 
     /// How the service's `--cleanup` command failed, such as `took too long`.
@@ -100,35 +101,39 @@ package struct CommandReport: Hashable, Sendable {
     /// It is `nil` unless the peer is still retrying the cleanup.
     package var cleanupFailure: String?
 
-    /// Whether the service can start processes as another user, which the peer would not be
-    /// permitted to kill.
+    /// Whether the service could start processes that the peer cannot kill, because they run as
+    /// another user.
     package var mayEscape = false
 
-    /// Whether the service has a health check that the current run has not passed yet.
+    /// Whether the service has yet to pass its health check in the current run.
+    ///
+    /// It is false if the service has no health check.
     package var isUnchecked = false
 
-    /// Whether one of the service's systemd units lacks a working gate, the drop-in that keeps a
-    /// unit from starting without the leader lease.
+    /// Whether one of the service's systemd units lacks a working gate.
+    ///
+    /// A gate is a drop-in that keeps a unit from starting without the leader lease.
     package var lacksGate = false
 
-    /// The name of a systemd unit that does the service's real work, but can start without the
-    /// leader lease.
+    /// The name of a systemd unit that can start without the leader lease, although it does the
+    /// service's real work.
     ///
-    /// The configured unit has a gate (a drop-in that checks the lease), but merely pulls in this
-    /// unit, which has none. The value is `nil` if there is no such unit.
+    /// The configured unit checks the lease, but is only a wrapper that pulls in this unit. This
+    /// unit has no gate (a drop-in that checks the lease). The value is `nil` if there is no such
+    /// unit.
     package var ungatedUnit: String?
 
-    /// Whether a unit's gate, the systemd drop-in that checks the leader lease, should be
-    /// rewritten.
+    /// Whether the gate of one of the service's units should be rewritten.
     ///
-    /// An outdated gate either runs as root unnecessarily, or may fail inside the unit's sandbox.
+    /// A gate is a systemd drop-in that checks the leader lease. An outdated gate either runs as
+    /// root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
-    /// A file system path through which another user could gain root on the peer's machine, or
+    /// A file system path that a non-root user could change to gain root on the peer's machine, or
     /// `nil` if there is none.
     ///
-    /// This applies if a unit's gate, the systemd drop-in that checks the leader lease, has to run
-    /// as root. Whoever controls the path can then influence what the gate does.
+    /// The risk arises when a unit's lease check (its gate) has to run as root. Whoever controls
+    /// the path can then make that check run their code.
     package var pathThatExposesRoot: String?
 
     /// The service's floating IP addresses, in the form that ``summary(ofAddresses:)`` returns.
@@ -139,17 +144,20 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the floating IP addresses are currently assigned to the peer's machine.
     package var holdsAddresses = false
 
-    /// Whether the machine has one of the floating IP addresses although the peer's guard process,
-    /// which manages them, did not assign it.
+    /// Whether the machine has one of the service's floating IP addresses although this peer did
+    /// not assign it.
+    ///
+    /// Normally only the peer's guard process assigns these addresses.
     package var hasStrayAddress = false
 
-    /// Whether the peer declines to lead because its machine could not serve at the floating IP
-    /// addresses.
+    /// Whether the peer declines to lead because a network problem would make the service's
+    /// floating IP addresses unusable on its machine.
     package var isUnfit = false
 
-    /// The reason why other peers are preferred over this one as the leader.
+    /// The reason why the service does not work on this peer, which makes other peers preferable as
+    /// the leader.
     ///
-    /// It is `nil` if the peer is not failing, or does not report a reason.
+    /// It is `nil` if the service is not failing, or if the peer does not report a reason.
     package var failing: Fitness.Reason?
 
     /// Returns a short description of a list of addresses.

@@ -19,8 +19,9 @@ package struct ControlReport: Hashable, Sendable {
     /// It is limited to a few dozen bytes so that the reply fits.
     package var reason: String?
 
-    /// The reason that a peer without keys gives when it rejects a control request from another
-    /// machine.
+    /// The error message for a control request that came from another machine.
+    ///
+    /// Only a peer without keys rejects such requests.
     package static let notLocalReason =
         "accepted only from its own machine, over a loopback address"
 

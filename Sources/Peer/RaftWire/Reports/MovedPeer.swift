@@ -1,7 +1,8 @@
 package import Raft
 
-/// A member whose datagrams come from a different address than the one in the reporting peer's
-/// cluster file.
+/// A member that sends its datagrams from an address other than the one in the cluster file.
+///
+/// Each peer judges this by its own copy of the file.
 package struct MovedPeer: Hashable, Sendable {
     package let id: NodeID
 

@@ -1,6 +1,6 @@
 package import Raft
 
-/// A change of leader as one peer remembers it, which `raftctl history` shows.
+/// One entry in a peer's history of leader changes, as shown by `raftctl history`.
 package struct LeaderChange: Hashable, Sendable {
     /// The sequence number of the change, counting from 1 since the peer started.
     package var number: UInt64
@@ -36,8 +36,9 @@ package struct LeaderChange: Hashable, Sendable {
     /// Only that leader knows them, so other peers report none.
     package var gaps: [ServiceGap] = []
 
-    /// Whether the leader was already leading when the reporting peer started, so that the time of
-    /// its election is unknown.
+    /// Whether the leader was elected before the reporting peer started.
+    ///
+    /// If so, the time of the election is unknown.
     package var beganEarlier: Bool
 
     package init(

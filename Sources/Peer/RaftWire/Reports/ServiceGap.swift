@@ -1,10 +1,11 @@
-/// A period in which the service did not run on a leader, as that leader remembers it.
+/// A period during which a leader was not running the service, as recorded by that leader.
 package struct ServiceGap: Hashable, Sendable {
     package enum Cause: String, Sendable { case failed, lease, stopped }
 
     /// How long a restarted service must stay up to count as restored.
     ///
-    /// If it fails sooner, the previous gap continues, so a crash loop is reported as a single gap.
+    /// If it fails sooner, the previous downtime continues, so a crash loop is reported as a single
+    /// downtime.
     package static let minimumUptime = Duration.seconds(1)
 
     package var cause: Cause

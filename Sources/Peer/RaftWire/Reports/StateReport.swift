@@ -82,8 +82,8 @@ package struct StateReport: Hashable, Sendable {
     /// report this.
     ///
     /// A peer whose disk was replaced must not vote until it has heard from the other peers. A
-    /// follower that has lost its log reports false until it has the lost entries again, because it
-    /// requires a candidate to have them.
+    /// follower that has lost its log also reports false until it has the lost entries again,
+    /// because it votes only for candidates that have those entries.
     package var mayVote: Bool?
 
     /// The peers that must reply before the reporting peer may vote.
@@ -91,10 +91,10 @@ package struct StateReport: Hashable, Sendable {
     /// The list is empty if the peer may already vote, or runs an earlier release.
     package var awaitedPeers: [NodeID] = []
 
-    /// The peers whose hosts reported within the last few seconds that no process listens on their
-    /// port.
+    /// The peers whose ports were closed within the last few seconds, according to ICMP errors from
+    /// their hosts.
     ///
-    /// Linux sends this ICMP error at most once a second, so a client may not receive one itself.
+    /// Linux sends this error at most once a second, so a client may not receive one itself.
     package var refusingPeers: [NodeID] = []
 
     /// The members from which the peer receives no datagrams.
@@ -129,8 +129,8 @@ package struct StateReport: Hashable, Sendable {
     /// reason.
     package var reloadError: String?
 
-    /// The comma-separated keys of the reloaded cluster file whose new values take effect only
-    /// after the peer restarts.
+    /// The settings that changed in the last reload but take effect only after a restart, as
+    /// comma-separated JSON keys.
     package var restartKeys: String?
 
     /// The ids of the members according to the peer's membership record.
@@ -139,8 +139,7 @@ package struct StateReport: Hashable, Sendable {
     /// file.
     package var members: [NodeID] = []
 
-    /// The members whose datagrams come from different addresses than the peer's cluster file
-    /// lists.
+    /// The members that send from an address other than the one in this peer's cluster file.
     ///
     /// The leader comes first if it is among them.
     package var moved: [MovedPeer] = []
@@ -149,11 +148,10 @@ package struct StateReport: Hashable, Sendable {
     /// they belong to a separate cluster.
     package var peersWithOtherClusterID: [NodeID] = []
 
-    /// A machine that uses this cluster's name and that the peer hears from, but that the peer does
-    /// not accept as a member.
+    /// A machine that sends datagrams under this cluster's name, but is not accepted as a member.
     ///
     /// Such a machine either blocks a bootstrap or a recovery, or has a different cluster id. The
-    /// value is `nil` if there is none.
+    /// value is `nil` if the peer hears from no such machine.
     package var foreignPeer: ForeignPeer?
 
     /// The `bootstrap` setting in the peer's cluster file, which allows the peers to create or
@@ -184,7 +182,8 @@ package struct StateReport: Hashable, Sendable {
     /// It is `nil` if there is none, or if the peer runs an earlier release.
     package var diskFault: DiskFault?
 
-    /// The most serious problem with the state machine of a peer that runs in the RaftPeer library.
+    /// The most serious problem with the application's state machine, for a peer that is embedded
+    /// with the RaftPeer library.
     ///
     /// It is `nil` if there is none.
     package var stateMachineFault: StateMachineFault?

@@ -1,9 +1,11 @@
 package import Raft
 
-/// The arguments of one Store RPC, with which a client sends part of a request to the leader's
-/// key-value store or fetches part of the response.
+/// The arguments of one RPC to the leader's key-value store.
+///
+/// Requests and responses may span several datagrams. Each RPC either sends one piece of the
+/// request or fetches one piece of the response.
 package struct StoreDatagram: Hashable, Sendable {
-    /// What a store datagram carries or asks for.
+    /// Whether the datagram sends a piece of the request or fetches a piece of the response.
     package enum Part: Hashable, Sendable {
         /// Carries a piece of the client's request.
         case request(Piece)
@@ -45,11 +47,11 @@ package enum StoreReply: Hashable, Sendable {
     ///
     /// The requested changes may or may not take effect.
     case undecided
-    /// The client may not use the store.
+    /// The client is not allowed to use the store.
     ///
-    /// In a cluster without keys, only clients on the peers' own machines may.
+    /// In a cluster without keys, only clients on the peers' own machines are allowed to.
     case forbidden
-    /// The peer has no key-value store that it can read.
+    /// The peer has no readable key-value store.
     case noStore
 }
 
