@@ -39,9 +39,8 @@ extension MembersPolicy {
     /// Returns whether the leader has nothing to change, because its members already match the
     /// cluster file.
     ///
-    /// Differences in addresses and priorities count only if a majority of the peers has the same
-    /// values as the leader in their files. The result is nearly always true, so this check has to
-    /// be cheap.
+    /// A different address or priority counts only if a majority of the peers' cluster files agree
+    /// with the leader's file. The result is nearly always true, so this check has to be cheap.
     func membersMatchFile(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest)
         -> Bool
     {
@@ -66,8 +65,9 @@ extension MembersPolicy {
         return agreeingPeers <= peers.count / 2
     }
 
-    /// Returns whether the leader can write the first membership record, because every peer is
-    /// replying with a disk id and has no record yet.
+    /// Returns whether every peer has reported its disk id and has no membership record yet.
+    ///
+    /// The leader can then write the first record.
     func knowsDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
             guard let header = contacts[peer]?.membershipHeader else { return false }
@@ -75,8 +75,8 @@ extension MembersPolicy {
         }
     }
 
-    /// Returns whether the node's data directory comes from a single-peer cluster of an earlier
-    /// release, which had no membership record.
+    /// Returns whether this peer ran as a single-peer cluster under an earlier release, and so has
+    /// no membership record.
     ///
     /// Such a peer needs a record and a cluster id before it meets any newcomers, because they may
     /// have bootstrapped a cluster of their own.
@@ -111,8 +111,9 @@ extension MembershipPlanner {
             members: peers.compactMap(makeMember).sorted { $0.id < $1.id })
     }
 
-    /// Returns the step that starts to bring the members in line with the cluster file, or that
-    /// says why the change has to wait.
+    /// Plans the next membership change that is needed to match the cluster file.
+    ///
+    /// If the change has to wait, the returned step says why.
     func planNextChange() -> MembershipChangeStep {
         guard let record = node.record else { return MembershipChangeStep(now: now) }
         var next = record
@@ -130,8 +131,9 @@ extension MembershipPlanner {
             ?? MembershipChangeStep(decision: .write(next), blocker: reason, now: now)
     }
 
-    /// Returns the step that completes a joint consensus or a recovery from a lost majority, or
-    /// that says why it cannot be completed yet.
+    /// Plans how to complete the current joint consensus or recovery from a lost majority.
+    ///
+    /// If it cannot be completed yet, the returned step says why.
     func planEndOfChange() -> MembershipChangeStep {
         guard let record = node.record else { return MembershipChangeStep(now: now) }
         if let step = stepToCommit(record) { return step }
@@ -176,10 +178,11 @@ extension MembershipPlanner {
         file.lists(node.id) && record.ids.count(where: agreesOnIDs) > record.ids.count / 2
     }
 
-    /// Updates `record` with replacement disks, and with the addresses and priorities that a
-    /// majority of the cluster files agrees on.
+    /// Updates the members' disks, addresses and priorities in `record`.
     ///
-    /// Returns the reason why a replacement disk has to wait, or `nil` if none has to.
+    /// An address or a priority changes only if a majority of the peers' cluster files agree on it.
+    ///
+    /// - Returns: The reason why a replacement disk has to wait, or `nil` if none has to.
     private func applyFileSettings(_ record: inout MembershipRecord) -> String? {
         // Ignore the files of peers whose disks are not members. Otherwise a machine that was
         // replaced could vote itself back in.

@@ -1,14 +1,15 @@
 package import Raft
 package import RaftAddress
 
-/// The part of `cluster.json` that a reload can change, which describes the members that the
-/// operator wants.
+/// The members and settings that the operator wants, read from the reloadable part of
+/// `cluster.json`.
 package struct ClusterFile: Hashable, Sendable {
     package struct Peer: Hashable, Sendable {
         package let id: NodeID
 
-        /// The peer's address as it is written in the file, which is the form that is shown to
-        /// operators and passed to commands.
+        /// The peer's address exactly as the file spells it.
+        ///
+        /// This form is shown to operators and passed to commands.
         package let address: String
 
         /// The socket address to which `address` refers, or `nil` if `address` is a host name that

@@ -4,7 +4,9 @@ package import Raft
 ///
 /// Its address may be unknown to this peer, or it may have different keys or a different timing.
 package struct ForeignPeer: Hashable, Sendable {
-    /// The reason why a foreign peer matters to the peer that hears it.
+    /// What hearing a foreign peer means for this peer.
+    ///
+    /// A foreign peer uses this cluster's name, but its messages are not accepted.
     package enum Kind: String, Hashable, Sendable {
         /// The machine belongs to an existing cluster, so this peer must not bootstrap a new one.
         case elder

@@ -14,9 +14,9 @@ package enum RecoveryReply: Hashable, Sendable {
 // every remaining peer. So the peer with the most up-to-date log wins, and no remaining peer still
 // serves the old cluster.
 extension MembersPolicy {
-    /// Starts a recovery without an operator if no committed entry can be lost, or if none of the
-    /// missing disks can come back.
+    /// Starts to recover from a lost majority without an operator, if that is safe.
     ///
+    /// It is safe if no committed entry can be lost, or if none of the missing disks can come back.
     /// Only the peer with the lowest id in the cluster file does this.
     mutating func recoverUnattended(
         _ node: RaftNode, _ context: PolicyContext,
@@ -76,8 +76,8 @@ extension MembersPolicy {
 
     /// Returns whether the responsive members are certain to be able to elect a leader.
     ///
-    /// A peer that has lost its log does not count. It votes only for a log that is as up to date
-    /// as the one it is waiting for, and that log may have been lost with the majority.
+    /// A peer that has lost its log does not count. It votes only for a sufficiently up-to-date
+    /// log, and all such logs may have been lost with the majority.
     func canElectLeader(_ node: RaftNode, at now: Instant) -> Bool {
         node.record?.membership().isQuorum { peer in
             isPresent(peer, to: node, at: now) && hasWholeLog(peer, node)
@@ -92,8 +92,10 @@ extension MembersPolicy {
             ? node.hasWholeLog : contacts[peer]?.lastProbeResult?.reply.hasWholeLog != false
     }
 
-    /// Adds to a probe reply the facts that its receiver needs before starting a recovery or
-    /// discarding a damaged log.
+    /// Adds to a probe reply whether this peer has its whole log, and whether it opposes a recovery
+    /// from a lost majority.
+    ///
+    /// The receiver needs these answers before it starts a recovery or discards a damaged log.
     package func annotateProbeReply(_ reply: inout Probe.Reply, of node: RaftNode, at now: Instant)
     {
         guard let record = node.record else { return }
@@ -117,12 +119,12 @@ extension MembershipPlanner {
     /// number of peers in a cluster file.
     private static let maximumLostMembers = 101
 
-    /// Assesses the risks of recovering, if the responsive members are not a majority.
+    /// Assesses the risks of recovering from a lost majority.
     ///
     /// The result is `nil` if a majority is present, or if a recovery is not possible yet.
     /// `isLossless` means that the missing disks are too few to have committed an entry on their
-    /// own. `isNoneSilent` means that a different disk is replying at the address of each missing
-    /// one.
+    /// own. `isNoneSilent` means that every missing disk has been replaced, because a different
+    /// disk now replies at its address.
     fileprivate func assessLostMajority(of record: MembershipRecord)
         -> (isLossless: Bool, isNoneSilent: Bool)?
     {

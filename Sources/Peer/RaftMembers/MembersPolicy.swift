@@ -25,7 +25,7 @@ package import Raft
 package struct MembersPolicy: Hashable, Sendable {
     package internal(set) var contacts: [NodeID: PeerContact] = [:]
 
-    /// The peers among the contacts that have shown a membership record from a different cluster.
+    /// The known peers that have sent a membership record from a different cluster.
     var conflicts: [NodeID: ClusterConflict] = [:]
 
     /// The machines that use this cluster's name, but whose messages this peer does not accept.
@@ -37,14 +37,15 @@ package struct MembersPolicy: Hashable, Sendable {
     /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.
     var blockedChange: BlockedChange?
 
-    /// Whether this leader, if it is leaving the cluster, keeps running the service until a
-    /// successor can take over.
+    /// Whether a leader that is leaving the cluster keeps running the service until a successor can
+    /// take over.
     ///
     /// The value is `nil` until this peer has written a membership record as the leader.
     var keepsLeading: Bool?
 
-    /// The time until which a peer that started as the only member waits to hear from the other
-    /// peers in its cluster file.
+    /// The end of the startup wait in a single-member cluster.
+    ///
+    /// Until then, the member waits to hear from the other peers in its cluster file.
     let startupWaitEnd: Instant
 
     /// The id of the request that started the last recovery, so that a retransmitted request does
@@ -64,11 +65,13 @@ package struct MembersPolicy: Hashable, Sendable {
     /// many rounds of probes.
     package static let observationLifetime = Duration.seconds(3)
 
-    /// The state of a peer that is not the leader and has no contact with one.
+    /// The progress of a peer's search for a leader, while it neither leads nor hears from one.
     struct LeaderSearch: Hashable {
         let since: Instant
 
-        /// The time since which the peer has been listening without being suspended or idle.
+        /// The time since which the peer has been listening for other members without a break.
+        ///
+        /// It is reset after the process was suspended or the search was idle.
         var listeningSince: Instant
 
         /// When the event loop last ran.
@@ -111,7 +114,8 @@ package struct MembersPolicy: Hashable, Sendable {
 
     var isLeaderless: Bool { search != nil }
 
-    /// Returns whether the node's disk is not a member and no leader is sending it the log.
+    /// Returns whether this peer has been left out of the cluster: its disk is not a member, and no
+    /// leader sends it the log.
     ///
     /// A newcomer is not a member either, so the result becomes true only after the peer has been
     /// without a leader for several election timeouts.
@@ -241,11 +245,11 @@ package struct MembersPolicy: Hashable, Sendable {
         }
     }
 
-    /// Records whether this peer is probing for a leader, and restarts its listening period when it
-    /// starts to probe.
+    /// Records whether this peer is currently probing for a leader.
     ///
-    /// The other peers send nothing to a removed peer unless it asks, so their silence before it
-    /// starts probing proves nothing.
+    /// When it starts to probe, it also restarts the time for which it has listened for other
+    /// members. The other peers send nothing to a removed peer unless it asks, so their earlier
+    /// silence proves nothing.
     mutating func updateSearchIdleState(of node: RaftNode, _ file: ClusterFile, at now: Instant) {
         guard let wasIdle = search?.isIdle else { return }
         let isIdle = node.hasRecord && !isSearching(node, file)
@@ -253,8 +257,8 @@ package struct MembersPolicy: Hashable, Sendable {
         search?.isIdle = isIdle
     }
 
-    /// Returns a decision to log that `"bootstrap": false` is making this peer wait, unless that
-    /// has already been logged.
+    /// Returns an action that logs, only once, that this peer is waiting because of `"bootstrap":
+    /// false`.
     mutating func reportBootstrapWaitOnce(_ event: MembershipEvent) -> [PolicyDecision] {
         defer { hasReportedBootstrapWait = true }
         return hasReportedBootstrapWait ? [] : [.report(event)]

@@ -11,11 +11,13 @@ extension MembersPolicy {
         /// earlier release.
         var membershipHeader: MembershipHeader?
 
-        /// The time until which the foreign peer is known to be at an address in the cluster file,
-        /// because it replied to a query sent there.
+        /// The time until which the foreign peer counts as being at an address from the cluster
+        /// file.
+        ///
+        /// It is set when the peer replies to a query that was sent to such an address.
         var confirmedUntil = Instant.zero
 
-        /// The kind under which the foreign peer was last logged, or `nil` if it has not been
+        /// How the foreign peer was classified when it was last logged, or `nil` if it has not been
         /// logged.
         var reportedKind: ForeignPeer.Kind?
     }
@@ -25,11 +27,11 @@ extension MembersPolicy {
     /// An ordinary newcomer joins the cluster in less time, so it causes no warning.
     private static let foreignPeerReportDelay = Duration.milliseconds(300)
 
-    /// Records a datagram from a machine that uses this cluster's name but is not accepted as a
-    /// peer, and returns an event if it should be logged.
+    /// Records a datagram from a foreign peer, and returns an event if it should be logged.
     ///
-    /// `isAnswer` says whether the datagram is the reply to a query that was sent to an address in
-    /// the cluster file.
+    /// A foreign peer is a machine that uses this cluster's name but is not accepted as a peer.
+    /// `isAnswer` says whether the datagram replies to a query that was sent to an address in the
+    /// cluster file.
     package mutating func observeForeignPeer(
         _ id: NodeID, at source: SocketAddress, _ header: MembershipHeader?, isAnswer: Bool = false,
         _ node: RaftNode, _ now: Instant
@@ -57,7 +59,9 @@ extension MembersPolicy {
     /// since been replaced.
     package mutating func forgetForeignPeers() { foreignPeerTable = ForeignPeerTable() }
 
-    /// Returns why a foreign peer matters to this node, or `nil` if it does not matter.
+    /// Classifies a machine that uses this cluster's name but is not accepted as a peer.
+    ///
+    /// The result is `nil` if the machine has no effect on this node.
     private func foreignPeerKind(
         of id: NodeID, _ state: ForeignPeerState, _ node: RaftNode, at now: Instant
     )
@@ -76,8 +80,10 @@ extension MembersPolicy {
         return isOwnCluster ? nil : .foreign
     }
 
-    /// Returns the foreign peers that matter to this node, in the order in which they were first
+    /// Returns the foreign peers that affect this node, in the order in which they were first
     /// heard.
+    ///
+    /// A foreign peer is a machine that uses this cluster's name but is not accepted as a peer.
     package func foreignPeers(_ node: RaftNode, at now: Instant) -> [ForeignPeer] {
         foreignPeerTable.activeEntries(at: now).compactMap { entry in
             foreignPeerKind(of: entry.id, entry.value, node, at: now).map {
@@ -86,8 +92,10 @@ extension MembersPolicy {
         }
     }
 
-    /// Returns the foreign peers whose existing cluster keeps this peer from bootstrapping, or from
-    /// continuing a cluster that has no membership record.
+    /// Returns the foreign peers that show that a cluster with this name already exists.
+    ///
+    /// They keep this peer from bootstrapping, or from continuing without a membership record. The
+    /// result is empty if this peer has a record.
     private func peersOfExistingCluster(_ node: RaftNode, at now: Instant) -> [NodeID] {
         node.hasRecord ? [] : foreignPeers(node, at: now).map(\.id)
     }
@@ -115,8 +123,7 @@ extension MembersPolicy {
 // Unlike a foreign peer, a peer from the cluster file or the membership record can stop this peer
 // if it belongs to a different cluster.
 extension MembersPolicy {
-    /// The state that is kept for a known peer that has shown a membership record from a different
-    /// cluster.
+    /// A conflict with a known peer that has sent a membership record from a different cluster.
     struct ClusterConflict: Hashable, Sendable {
         /// The time at which the conflict expires unless the peer shows its record again.
         let until: Instant
@@ -193,11 +200,12 @@ extension MembersPolicy {
         return (ends + conflicts.values.map(\.until) + [startupWaitEnd]).filter { $0 > now }.min()
     }
 
-    /// Returns whether this peer has just started as the only member, while other peers in its
-    /// cluster file may have a newer membership record.
+    /// Returns whether this peer's single-member record may be outdated, because other peers in its
+    /// cluster file may have a newer one.
     ///
-    /// Without this check, a data directory that was restored from the time when the cluster had
-    /// one member would become the leader immediately, and undo the other peers' changes.
+    /// This applies only just after startup. Suppose that a data directory is restored from the
+    /// time when the cluster had one member. Without this check, the peer would become the leader
+    /// immediately, and undo the other peers' changes.
     package func soleMembershipMayBeOutdated(_ node: RaftNode, at now: Instant) -> Bool {
         guard now < startupWaitEnd, let record = node.record, record.ids == [node.id],
             record.phase == .settled

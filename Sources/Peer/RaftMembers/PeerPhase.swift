@@ -131,8 +131,8 @@ struct MembershipPlanner {
         peer == node.id ? context.digest : policy.contacts[peer]?.digest
     }
 
-    /// Returns the entry in a membership record for a peer from the cluster file, using the disk
-    /// that is replying for that peer.
+    /// Returns a membership record entry for a peer from the cluster file, with the disk id that
+    /// the peer has reported.
     ///
     /// The result is `nil` if the peer's disk id is not known.
     func makeMember(_ peer: ClusterFile.Peer) -> MembershipRecord.Member? {

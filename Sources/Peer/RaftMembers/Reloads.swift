@@ -18,11 +18,11 @@ package enum ReloadOutcome: Hashable, Sendable {
 }
 
 extension MembersPolicy {
-    /// Returns the members whose addresses a new cluster file assigns to different ids, each with
-    /// the peer that would get the address.
+    /// Finds the addresses that a new cluster file takes from a member and gives to another peer
+    /// id.
     ///
-    /// `address` returns the address that is currently in use for a member, including this peer
-    /// itself.
+    /// Each result names the current owner and the peer that would get the address. `address`
+    /// returns the address that is currently in use for a member, including this peer itself.
     package func reassignedAddresses(
         by file: ClusterFile, _ node: RaftNode, address: (NodeID) -> String?
     ) -> [(owner: NodeID, by: ClusterFile.Peer)] {
@@ -67,12 +67,13 @@ extension MembersPolicy {
         isSearching(node, file) ? node.others + node.learners : conflictingPeers(at: now)
     }
 
-    /// Returns the silent members that this peer, which is not a member, should query before it
-    /// recovers the cluster without them.
+    /// Returns the silent members that the cluster file no longer lists, so that they can be
+    /// queried before a recovery leaves them out.
     ///
-    /// Members ignore probes from a peer that they do not know, so this peer has to query them as a
-    /// client. A removed peer that now runs at a different address is assumed to be a rescued copy.
-    /// It queries no members, because they would not adopt its record anyway.
+    /// This is needed only if this peer is not a member. Members ignore probes from a peer that
+    /// they do not know, so this peer has to query them as a client. A removed peer that now runs
+    /// at a different address is assumed to be a rescued copy. It queries no members, because they
+    /// would not adopt its record anyway.
     package func omittedMembersToQuery(_ node: RaftNode, _ file: ClusterFile, at now: Instant)
         -> [NodeID]
     {
@@ -105,8 +106,8 @@ extension MembersPolicy {
         }.map(\.id)
     }
 
-    /// Returns the new machines in the cluster file that have not joined this cluster, if there are
-    /// enough of them to bootstrap another one.
+    /// Returns the machines in the cluster file that have not joined yet, if they are numerous
+    /// enough to bootstrap a second cluster.
     ///
     /// The members have to contact these machines first, because a newcomer cannot probe a member
     /// that its own cluster file omits.

@@ -1,6 +1,6 @@
 package import Raft
 
-/// The effect that `raftctl vouch` has on a peer.
+/// The effect of `raftctl vouch`, with which an operator assures a peer that it is safe to vote.
 package enum VouchOutcome: Hashable, Sendable {
     /// The peer may vote, because the operator has ruled out the risk that kept it from voting.
     case allowsVoting

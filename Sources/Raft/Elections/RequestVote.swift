@@ -25,8 +25,8 @@ public struct RequestVote: Hashable, Sendable {
     /// the leader" (dissertation §4.2.3).
     public let isLeadershipTransfer: Bool
 
-    /// How long an earlier lease may still last according to the leader that handed over, or `nil`
-    /// if no leader has reported that.
+    /// The time left on earlier leases, as reported by the leader that handed over, or `nil` if no
+    /// leader has reported it.
     public let lease: Duration?
 
     /// Creates a request for a vote or a pre-vote.

@@ -6,11 +6,11 @@
 package enum InstantUse: Hashable, Sendable {
     /// The time at which some action becomes due, which is compared with the clock.
     case deadline
-    /// A follower's election deadline, its election slot, or the time until which it lets another
-    /// candidate go first.
+    /// One of the three times that determine when a follower starts an election.
     ///
-    /// The clock is compared only with the start time that the election timer derives from all
-    /// three.
+    /// They are the election deadline, the election slot, and the time until which the follower
+    /// lets another candidate go first. The election timer combines them into one start time, and
+    /// only that time is compared with the clock.
     case electionStart
     /// The time at which a heartbeat or an unanswered request is sent again.
     case resend
@@ -65,9 +65,10 @@ extension RaftNode {
 }
 
 extension Roster {
-    /// Discards the confirmations that can no longer affect a decision.
+    /// Forgets which peers have saved older membership records, because that can no longer affect a
+    /// decision.
     ///
-    /// Only a leader reads confirmations, and only those of its current membership record.
+    /// Only a leader reads these confirmations, and only those of its current membership record.
     fileprivate mutating func forgetEarlierRecords(hasOwnRecord: Bool) {
         if !hasOwnRecord { lastWritten = nil }
         for index in senders.indices where senders[index].confirmedVersion != lastWritten?.version {

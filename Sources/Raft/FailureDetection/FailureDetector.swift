@@ -133,10 +133,10 @@ extension Follower {
     /// The round-trip time to the leader, plus a margin of one eighth.
     private var paddedRoundTrip: Duration { (roundTrip ?? .zero) * 9 / 8 }
 
-    /// The leader of this term or an earlier one that this follower believes to have failed, and
-    /// from which it expects no vote.
+    /// The current or former leader that this follower believes to have failed, or `nil` if there
+    /// is none.
     ///
-    /// It is `nil` if no leader is suspected.
+    /// The follower expects no vote from that peer.
     var suspectedLeader: NodeID? {
         failureDetector.suspicion == nil ? formerLeaders.suspected : leader
     }

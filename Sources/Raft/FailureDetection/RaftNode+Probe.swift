@@ -115,7 +115,8 @@ extension RaftNode {
         sendProbe(peer, &step)
     }
 
-    /// Marks the leader as suspected, and schedules a pre-vote for this peer's election slot.
+    /// Marks the leader as suspected, and schedules a pre-vote for when it is this peer's turn to
+    /// campaign (its election slot).
     private mutating func suspectLeader(_ cause: ElectionCause, _ step: inout Step) {
         guard timing.isProbing, let follower = role.follower,
             let leader = follower.leader, follower.failureDetector.suspicion == nil
@@ -151,10 +152,10 @@ extension FailureDetector {
 // A leader that receives nothing may still be able to send, in which case its followers notice no
 // problem. The leader has to detect this condition itself.
 extension RaftNode {
-    /// Returns the failure detector for a leader that has just received a message.
+    /// Returns a new detector with which a leader notices that it has stopped receiving messages.
     ///
-    /// The detector is off if probing is turned off, or if the other peers are too few to elect a
-    /// new leader.
+    /// The leader needs a new one each time that it receives a message. The detector is off if
+    /// probing is turned off, or if the other peers are too few to elect a new leader.
     func makeDeafnessDetector(at now: Instant) -> FailureDetector {
         guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
@@ -170,9 +171,9 @@ extension RaftNode {
     /// Probes all followers, because this leader has received no message for the duration of a
     /// lease.
     ///
-    /// After several unanswered probes, the leader concludes that it can no longer receive. It does
-    /// not draw that conclusion if the followers that it heard last are too few to elect another
-    /// leader, because suspended followers cause exactly the same silence.
+    /// After several unanswered probes, the leader concludes that it can no longer receive. The
+    /// exception is when the followers that it heard last are too few to elect another leader. They
+    /// may merely be suspended, which causes exactly the same silence.
     mutating func probeFollowers(_ step: inout Step) {
         guard let leader = role.leader else { return }
         let live = liveFollowers(of: leader, leader.lastContactTime)
@@ -198,7 +199,7 @@ extension Leader {
         followers.compactMap(\.lastAnsweredSendTime).max() ?? electionTime
     }
 
-    /// Returns the time as of which this leader judges whether its followers are alive.
+    /// Returns the reference time for deciding whether this leader's followers are alive.
     ///
     /// That is normally `now`. A leader that can no longer receive uses the time of its last
     /// contact instead, because all followers would otherwise look dead.

@@ -36,7 +36,8 @@ package struct Fitness: Hashable, Sendable {
         case noService
         /// The peer's network is not able to serve the floating IP addresses.
         case network
-        /// The peer is drained, and runs for election only as a last resort.
+        /// The peer was told to avoid leading (drained), and runs for election only as a last
+        /// resort.
         case drained
     }
 
@@ -71,8 +72,8 @@ package struct Fitness: Hashable, Sendable {
     package var readiness: Readiness
     package var failure: Failure?
 
-    /// Whether the backoff after a failure is still in effect, during which the peer does not
-    /// preempt a leader of lower priority.
+    /// Whether the service failed on this peer so recently that the peer does not yet preempt a
+    /// leader of lower priority.
     package var hasFailedLately = false
 
     package init(_ readiness: Readiness = .cold, failure: Failure? = nil) {

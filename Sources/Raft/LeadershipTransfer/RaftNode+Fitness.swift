@@ -1,16 +1,17 @@
 extension RaftNode {
-    /// The minimum time between two hand-overs that happen because the leader's service is warming
-    /// up or failing.
+    /// The minimum time between two hand-overs that are caused by a service that is warming up or
+    /// failing.
     package static let minFitnessHandOverInterval = Duration.seconds(1)
 
     /// Returns whether this peer has been asked not to start elections for a while, by
     /// ``Event/electionCooldown(for:)``.
     package func isCoolingDown(at now: Instant) -> Bool { now < cooldownUntil }
 
-    /// Returns a follower whose service is ready to take over, if this peer is the leader and its
-    /// own service is still warming up.
+    /// Returns a follower whose service is ready to take over while this leader's own service is
+    /// still warming up.
     ///
-    /// Otherwise, the result is `nil`.
+    /// The result is `nil` if there is no such follower, if this peer is not the leader, or if its
+    /// service is not warming up.
     ///
     /// A leader that took over in a hand-over waits for ``minFitnessHandOverInterval`` first, so
     /// that the leadership does not circle while the service fails everywhere. With `orCold`, a
@@ -56,7 +57,7 @@ extension RaftNode {
     /// it has reported none.
     package func fitness(of peer: NodeID) -> Fitness { role.leader?[peer]?.fitness ?? Fitness() }
 
-    /// The extra delay that moves this peer's election slot behind all others while its service is
+    /// The extra delay that makes this peer campaign after all other peers while its service is
     /// warming up or failing.
     var electionSlotDelay: Duration {
         fitness.rank > .healthy(.cold)
@@ -75,11 +76,11 @@ extension RaftNode {
         return Fitness(fitness.rank == .healthy(.ready) ? .ready : .cold, failure: fitness.failure)
     }
 
-    /// Returns whether this peer should start its own pre-vote at once, instead of answering a
-    /// candidate that is less fit.
+    /// Returns whether this peer should start its own pre-vote instead of answering `request`,
+    /// because it would run the service better than the candidate.
     ///
-    /// Doing so uses up this peer's election slot, so the candidate's next request does get a
-    /// reply.
+    /// A peer does this only once, because it uses up its election slot. The candidate's next
+    /// request therefore gets a reply.
     func shouldCampaign(before request: RequestVote, at now: Instant) -> Bool {
         guard advertisedFitness.rank < request.fitness.rank, let follower = role.follower else {
             return false
@@ -91,13 +92,13 @@ extension RaftNode {
             && isWillingToLead(at: now)
     }
 
-    /// Shortens the wait for a dead leader's lease when that leader's guard process reports that
-    /// the service has exited.
+    /// Shortens the wait for a dead leader's lease, on a report that the leader's service has
+    /// exited.
     ///
-    /// A large service may finish exiting only after the guard's first `TimeoutNow` has triggered
-    /// the election, so the guard then sends a second one. This peer accepts it only in the very
-    /// next term. No other leader can have come in between, so the request covers every earlier
-    /// lease.
+    /// The report comes from the guard, a process that outlives the leader. A large service may
+    /// finish exiting only after the guard's first `TimeoutNow` has triggered the election, so the
+    /// guard then sends a second one. This peer accepts it only in the very next term. No other
+    /// leader can have come in between, so the request covers every earlier lease.
     mutating func shortenLeaseWait(_ request: TimeoutNow, _ step: inout Step) {
         guard request.isLeaderDead, request.term < durable.term, request.term.next == durable.term
         else { return }

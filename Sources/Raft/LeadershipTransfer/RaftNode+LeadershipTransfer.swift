@@ -71,13 +71,13 @@ extension RaftNode {
         return heard.lazy.map(successors(at:)).first { !$0.isEmpty } ?? []
     }
 
-    /// Returns whether `target` is a successor that can be expected to receive the whole log during
-    /// a transfer.
+    /// Returns whether `target` can take over, and is fast enough to receive the whole log during a
+    /// leadership transfer.
     ///
-    /// If `target` is `nil`, any such successor is enough.
+    /// If `target` is `nil`, any such follower is enough.
     ///
-    /// Under a load that no disk keeps up with, the follower that sets the pace also qualifies.
-    /// That follower has all committed entries and is still saving new ones.
+    /// Under heavy load, every follower's disk may lag. A follower then also qualifies if it has
+    /// all committed entries and is still saving new ones.
     package func hasSuccessorThatKeepsUp(_ target: NodeID?, at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
         let referenceTime = leader.livenessReferenceTime(at: now)
@@ -116,7 +116,8 @@ extension RaftNode {
         return ranks.map { $0.peer }
     }
 
-    /// Returns the followers that have answered a request from within the minimum election timeout.
+    /// Returns the followers that have answered a request that is less than one minimum election
+    /// timeout old.
     func liveFollowers(of leader: Leader, _ now: Instant) -> [Progress] {
         leader.followers.filter { $0.isLive(at: now, timing) }
     }
@@ -127,8 +128,9 @@ extension RaftNode {
         return target == nil ? candidates.first : candidates.first { $0 == target }
     }
 
-    /// Sends `TimeoutNow` to the transfer's target once the target has the whole log, and repeats
-    /// the request until a follower takes over or the transfer times out.
+    /// Sends `TimeoutNow` to the transfer's target once the target has the whole log.
+    ///
+    /// The request is repeated until a follower takes over or the transfer times out.
     mutating func continueTransfer(_ step: inout Step) {
         replaceLaggingTarget(&step)
         guard let leader = role.leader, let transfer = leader.transfer else { return }
@@ -151,11 +153,11 @@ extension RaftNode {
         step.send(.timeoutNow(timeoutNowRequest(for: transfer, at: step.now)), to: target)
     }
 
-    /// Switches the transfer to a follower that has the whole log, if the current target has become
-    /// unsuitable before it was sent `TimeoutNow`.
+    /// Replaces an unsuitable transfer target with a follower that has the whole log.
     ///
-    /// A target is unsuitable if it has stopped replying. A target that the leader chose itself is
-    /// also unsuitable if it falls behind.
+    /// This happens only before `TimeoutNow` has been sent. A target is unsuitable if it has
+    /// stopped replying. A target that the leader chose itself is also unsuitable if it falls
+    /// behind.
     private mutating func replaceLaggingTarget(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer,
             !transfer.hasSentRequest, step.now < transfer.giveUpTime,

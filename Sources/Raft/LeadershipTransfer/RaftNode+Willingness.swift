@@ -20,24 +20,26 @@ extension RaftNode {
 
     /// Returns whether this peer is the leader or may soon become the leader.
     ///
-    /// That is true of a candidate, and of a willing follower that knows no leader and has not been
-    /// refused a pre-vote.
+    /// A candidate may soon lead. So may a follower without a leader, if it is willing to lead and
+    /// has not been refused a pre-vote.
     package func mayLeadSoon(at now: Instant) -> Bool {
         guard let follower = role.follower else { return true }
         let isRefused = follower.preVote?.refused.isEmpty == false
         return follower.leader == nil && !isRefused && isWillingToLead(at: now)
     }
 
-    /// Whether this drained peer may still run for election, because it was the leader of the
-    /// current term.
+    /// Whether this peer may run for election as a last resort, although it was told to avoid
+    /// leading (drained).
     ///
-    /// If the peer wins the very next term, no other peer can have led in between, so the drain has
-    /// not succeeded yet and the service may continue here. In any later term, the peer could not
-    /// be sure of that.
+    /// Only the leader of the current term may do so. If it wins the very next term, no other peer
+    /// can have led in between, so the drain has not succeeded yet and the service may continue
+    /// here. In any later term, the peer could not be sure of that.
     var isLastResort: Bool { reservedTerm.map { durable.term < $0 && isEligibleToLead } ?? false }
 
-    /// Whether this peer was drained while it was the leader, and has reserved the following term
-    /// in case no other peer takes over.
+    /// Whether this peer keeps the right to be re-elected in the next term, in case no other peer
+    /// takes over.
+    ///
+    /// A peer gets that right if it is told to avoid leading (drained) while it is the leader.
     package var hasReservedTerm: Bool { reservedTerm != nil }
 
     /// Sets whether this peer is drained, which means that it avoids leading.
@@ -50,8 +52,9 @@ extension RaftNode {
         if isDrained { abandonCampaign(&step) }
     }
 
-    /// Reserves the next term if this peer is a drained leader that may run the service, and clears
-    /// the reservation otherwise.
+    /// Lets a drained leader be re-elected in the next term, in case no other peer takes over.
+    ///
+    /// The leader must be able to run the service. In any other case, the reservation is cleared.
     mutating func reserveNextTerm() {
         let serves = isDrained && role.leader?.isCaretaker == false && durable.term < .last
         reservedTerm = serves ? durable.term.next : nil
@@ -88,8 +91,10 @@ extension RaftNode {
         return successor.map { Succession(successor: $0, reason: reason) }
     }
 
-    /// Whether this peer is the leader but should not be, because it is drained, is a witness, is
-    /// leaving the cluster, has lost its network, or can no longer receive messages.
+    /// Whether this peer is the leader but should hand over to another peer.
+    ///
+    /// That is the case if it is drained, is a witness, is leaving the cluster, has lost its
+    /// network, or can no longer receive messages.
     package var mustHandOver: Bool {
         guard let leader = role.leader else { return false }
         return leader.isDeaf || !wantsToLead
@@ -139,7 +144,8 @@ extension RaftNode {
         return follower.keepsUp(at: now, timing) && now >= since + Self.preemptionDelay
     }
 
-    /// Cancels this peer's pre-vote, election slot or election, whichever it has.
+    /// Cancels any pre-vote or election that this peer has started, and any early election that it
+    /// has scheduled.
     mutating func abandonCampaign(_ step: inout Step) {
         switch role {
         case .follower:

@@ -1,5 +1,7 @@
-/// How long clients or the leader's work may keep relying on a lease, even after the leader has
-/// handed over.
+/// The time until which this leader's lease may still be in use, even after the leader has handed
+/// over.
+///
+/// Both clients and the leader's work, such as the service, may rely on the lease.
 package enum LeaseUse: Hashable, Sendable {
     /// A client has been informed of the lease, and may rely on it until the given time.
     case until(Instant)
@@ -9,8 +11,9 @@ package enum LeaseUse: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// Returns the `TimeoutNow` request for a transfer, which says how long this leader's lease or
-    /// an earlier one may still be in use.
+    /// Returns the `TimeoutNow` request for a leadership transfer.
+    ///
+    /// The request says how long this leader's lease, or an earlier one, may still be in use.
     func timeoutNowRequest(for transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
         let lease: Duration? =
             switch leaseUse {
@@ -29,8 +32,8 @@ extension RaftNode {
         return max(.zero, lastAcknowledgementTime + timing.electionTimeout.lowerBound - now)
     }
 
-    /// Limits the lease that this peer reports in its votes to the remaining time that the leader
-    /// announced when it handed over.
+    /// Shortens the remaining lease time that this peer reports in its votes, because the leader
+    /// announced an earlier end when it handed over.
     ///
     /// This peer is only now entering the successor's term, so the announcement covers every leader
     /// that this peer has acknowledged. If `lease` is `nil`, nothing changes.
@@ -115,13 +118,13 @@ extension RaftNode {
         return min(lease, .milliseconds(300) + slowest)
     }
 
-    /// Returns whether the leader may now answer a read that arrived at `arrival` from its
-    /// committed entries (dissertation §6.4).
+    /// Returns whether the leader may now answer a read from its committed entries (dissertation
+    /// §6.4).
     ///
-    /// A leader that holds a lease may answer at once. Otherwise, it must wait until a majority has
-    /// acknowledged heartbeats that were sent after the read arrived. A new leader may not answer
-    /// while an earlier leader's lease may still last, or before an entry from its own term is
-    /// committed.
+    /// `arrival` is the time at which the read arrived. A leader that holds a lease may answer at
+    /// once. Otherwise, it must wait until a majority has acknowledged heartbeats that were sent
+    /// after the read arrived. A new leader may not answer while an earlier leader's lease may
+    /// still last, or before an entry from its own term is committed.
     public func mayRead(askedAt arrival: Instant, at now: Instant) -> Bool {
         // If the log is empty, nothing was ever committed.
         guard let leader = role.leader, now >= leader.leaseFreeFrom,

@@ -1,5 +1,4 @@
-/// The information that accompanies each message to identify the sender's disk and the membership
-/// record that the sender uses.
+/// A header that accompanies each message, and identifies the sender's disk and membership record.
 package struct MembershipHeader: Hashable, Sendable {
     /// The random id of the sender's data directory.
     package var disk: UInt64

@@ -45,11 +45,12 @@ extension MembershipRecord {
         if hasMembersInTransition { phase = .joint }
     }
 
-    /// Returns the record that completes a joint consensus or a recovery from a lost majority.
+    /// Returns the membership record that ends a joint consensus or a recovery from a lost
+    /// majority.
     ///
     /// If `keepingNew` is false, the change is abandoned and the old members remain. Either choice
-    /// is safe once the joint record is committed, because a majority of the old members and a
-    /// majority of the new members then both have every committed entry.
+    /// is safe once the joint record is committed. A majority of the old members and a majority of
+    /// the new members then both have every committed entry.
     package func settled(keepingNew: Bool) -> MembershipRecord {
         let dropped: Member.Status = keepingNew ? .leaving : .joining
         var next = self

@@ -23,7 +23,8 @@ package struct MembershipRecord: Hashable, Sendable {
     /// Orders the records of one cluster, first by term and then by number, in the same way that
     /// logs are compared (§5.4.1).
     package struct Version: Hashable, Comparable, Sendable {
-        /// The term of the leader that wrote the record, or that last wrote it again unchanged.
+        /// The term of the leader that last wrote the record, even if that leader changed nothing
+        /// in it.
         package var term: Term
 
         /// The position of this record in the cluster's sequence of records, starting at 1.
@@ -46,11 +47,14 @@ package struct MembershipRecord: Hashable, Sendable {
         /// The members are changing, and decisions need both a majority of the old members and a
         /// majority of the new members.
         case joint
-        /// The cluster is recovering from a lost majority without losing any committed entry, and
-        /// decisions need every member.
+        /// The cluster is recovering from a lost majority, and no committed entry was lost.
+        ///
+        /// Decisions need every member.
         case regrouping
-        /// The cluster is recovering from a lost majority and may have lost committed entries, and
-        /// decisions need every member.
+        /// The cluster is recovering from a lost majority, and committed entries may have been
+        /// lost.
+        ///
+        /// Decisions need every member.
         case recovering
     }
 
@@ -65,7 +69,9 @@ package struct MembershipRecord: Hashable, Sendable {
             case joining
             /// A peer that belongs only to the old members of a joint consensus.
             case leaving
-            /// A member whose vote a joint consensus is transferring to a new disk.
+            /// A member whose disk is being replaced.
+            ///
+            /// A joint consensus transfers its vote to the new disk.
             case replacing
             /// A former member that the most recent change removed.
             case removed
@@ -160,7 +166,7 @@ package struct MembershipRecord: Hashable, Sendable {
 
     /// Returns the voters and quorum sizes that this record defines.
     ///
-    /// `vacancies` are the members for which a disk other than the recorded one is replying. They
+    /// `vacancies` are the members that now reply from a different disk than the recorded one. They
     /// count as not responding. A member whose disk is being replaced also counts as not responding
     /// among the old members, and does not reduce their quorum.
     ///

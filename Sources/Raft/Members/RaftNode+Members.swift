@@ -1,10 +1,12 @@
-/// A request from the server to its node that concerns the cluster's members or this peer's ability
-/// to take part (§6).
+/// A request from the server that changes the cluster's members, or this peer's ability to vote and
+/// lead (§6).
 ///
 /// The server decides what is desirable, and the node decides what is safe. A request that would
 /// break a safety rule has no effect.
 package enum Reconfiguration: Hashable, Sendable {
-    /// Asks the leader to write this record, to which the node assigns the version.
+    /// Asks the leader to write this membership record.
+    ///
+    /// The node assigns the record's version.
     case write(MembershipRecord)
 
     /// Asks the node to adopt a record that came from another peer, or that starts a recovery from
@@ -14,7 +16,7 @@ package enum Reconfiguration: Hashable, Sendable {
     /// Reports that this record has been saved to disk.
     case saved(MembershipRecord)
 
-    /// Reports which disk is replying under a peer's id.
+    /// Reports the id of the disk that a peer is now using.
     ///
     /// The disk is `nil` if the peer runs an earlier release, which has no disk id.
     case diskObserved(NodeID, disk: UInt64?)
@@ -37,16 +39,19 @@ package enum Reconfiguration: Hashable, Sendable {
     /// Sets whether this peer may be the leader during a joint consensus that removes it.
     case leadsWhileLeaving(Bool)
 
-    /// Asks the first leader after a lost majority to commit its whole log, which is safe because
-    /// every remaining peer voted for it.
+    /// Asks the new leader to commit its whole log after a recovery from a lost majority.
+    ///
+    /// This is safe because every remaining peer voted for that leader.
     case commitWholeLog
 
-    /// Asks the first leader after a lost majority to replace its log with this snapshot, whose
-    /// index is far beyond the end of every peer's log.
+    /// Asks the new leader to replace its log with this snapshot after a recovery from a lost
+    /// majority.
+    ///
+    /// The snapshot's index is far beyond the end of every peer's log.
     case skipAhead(Snapshot)
 
-    /// Whether this request may make the node save a term or voting rights that its membership
-    /// record requires.
+    /// Whether handling this request may make the node save a new term or new voting rights, to
+    /// match its membership record.
     ///
     /// The other requests cause no writes before the first message arrives, so the server can make
     /// them immediately at startup.
@@ -154,7 +159,7 @@ extension RaftNode {
     }
 
     /// Recomputes the voters and the learners from the membership record, the cluster file and the
-    /// disks that are replying.
+    /// disk ids that the peers report.
     mutating func updateQuorums(_ step: inout Step) {
         guard let (next, learners) = roster?.votersAndLearners(for: id) else { return }
         if next != membership || learners != self.learners { setMembership(next, learners, &step) }

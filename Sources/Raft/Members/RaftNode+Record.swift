@@ -110,8 +110,8 @@ extension RaftNode {
     /// Whether this peer's log has entries, or may have had some before it was damaged.
     package var hasEntries: Bool { log.last != .zero || storage == .damaged }
 
-    /// Adopts a membership record that this peer did not write as the leader, if that record takes
-    /// precedence over its own.
+    /// Adopts a membership record from another peer or from a recovery, if it takes precedence over
+    /// this peer's own record.
     ///
     /// The new quorums apply without waiting for any write, so this works even while the disk is
     /// failing.
@@ -143,8 +143,9 @@ extension RaftNode {
         if mayHaveOutdatedMembers { grantRightsToOwnDisk() }
     }
 
-    /// Handles a record that changes this peer's cluster id, which happens with its first record
-    /// and after a recovery from a lost majority.
+    /// Switches this peer to a new cluster id.
+    ///
+    /// That happens with its first membership record, and after a recovery from a lost majority.
     private mutating func enterCluster(
         of next: MembershipRecord, after old: MembershipRecord?, _ step: inout Step
     ) {
@@ -191,10 +192,10 @@ extension RaftNode {
         durable.narrowVotingRights(to: rights)
     }
 
-    /// Grants full voting rights to a peer that has none, because the membership record identifies
-    /// voters by their disks.
+    /// Grants full voting rights to this peer if it has none.
     ///
-    /// An empty disk has a new id, so no earlier vote can be attributed to it.
+    /// This is safe because the membership record identifies voters by their disks. An empty disk
+    /// has a new id, so no earlier vote can be attributed to it.
     private mutating func grantRightsToOwnDisk() {
         recovery = nil
         isBootstrapping = false

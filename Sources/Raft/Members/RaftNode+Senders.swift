@@ -85,7 +85,7 @@ extension RaftNode {
         }
     }
 
-    /// Records which disk is replying under a peer's id.
+    /// Records the id of the disk that a peer is now using.
     ///
     /// A vote belongs to a disk (rule 5 in <doc:Safety>), and so does a match index. When the disk
     /// changes, everything that the previous disk reported stops counting.
@@ -105,8 +105,8 @@ extension RaftNode {
 
     /// Records on the leader which version of the membership record a peer has saved.
     ///
-    /// The report is ignored if the peer is already in a later term than the record, because the
-    /// peer may have voted in that term under the previous record before it saved this one.
+    /// The report is ignored if the peer is already in a later term than the record. The peer may
+    /// have voted in that term while it still used the previous record.
     private mutating func confirmSavedVersion(
         _ header: MembershipHeader, of peer: NodeID, in term: Term
     ) {

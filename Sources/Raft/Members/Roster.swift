@@ -42,19 +42,20 @@ struct Roster: Hashable, Sendable {
     struct Sender: Hashable {
         let id: NodeID
 
-        /// The id of the disk that most recently replied under this peer id.
+        /// The id of the disk that the peer was using when it last sent a message.
         ///
         /// The value is `nil` if the peer runs an earlier release, which has no disk id.
         let disk: UInt64?
 
-        /// The newest version of the membership record that this disk is known to have saved in
-        /// that version's own term or earlier.
+        /// The newest version of the membership record that the peer has confirmed saving, or `nil`
+        /// if there is none.
         ///
-        /// The value is `nil` if the disk has confirmed no version.
+        /// A confirmation counts only if the peer's term was no later than the version's term.
         var confirmedVersion: MembershipRecord.Version?
     }
 
-    /// The facts that a leader needs in order to tell when a record that it wrote is committed.
+    /// What a leader remembers about a membership record that it wrote, in order to tell when the
+    /// record is committed.
     struct WrittenRecord: Hashable {
         let version: MembershipRecord.Version
 
@@ -87,11 +88,10 @@ struct Roster: Hashable, Sendable {
         senders = senders.filter { record?[$0.id] != nil || file.contains($0.id) }
     }
 
-    /// Returns the voters whose replies count, and the learners, which receive the log but do not
-    /// vote.
+    /// Returns the voters, and the learners that receive the log but do not vote.
     ///
     /// The record lists a disk id for each member, and only replies from that disk count. A member
-    /// for which a different disk is replying is treated as a learner.
+    /// that replies from a different disk is treated as a learner.
     func votersAndLearners(for own: NodeID) -> (membership: Membership, learners: [NodeID]) {
         guard let record else { return (file, []) }
         var vacancies: [NodeID] = []

@@ -86,8 +86,8 @@ public struct AppendEntries: Hashable, Sendable {
         /// follower needs no snapshot.
         public let received: Int?
 
-        /// Whether the follower has entries, or once acknowledged some, although the leader's log
-        /// is empty.
+        /// Whether the leader's log is empty although the follower has entries, or has acknowledged
+        /// some in the past.
         public let isAhead: Bool
 
         /// How long the follower delayed this reply, for example while it waited for its disk.

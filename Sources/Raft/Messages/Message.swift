@@ -27,7 +27,8 @@ public enum Message: Hashable, Sendable {
 
     /// A classification of messages by the state that the sender must save before it may send them.
     package enum Kind: Hashable, Sendable {
-        /// A request that any peer may send, even before the state behind it has been saved.
+        /// A request that may be sent at once, even if the sender has not saved its latest state
+        /// yet.
         case request
         /// A request that only the leader of a term sends.
         ///

@@ -15,12 +15,12 @@ public struct Probe: Hashable, Sendable {
     /// ``Reply/hasWholeLog``.
     public var isLogDamaged = false
 
-    /// The latest term in which the receiver of this probe replied to the sender, or `nil` if the
-    /// sender does not report it.
+    /// The latest term in which the sender has received a reply from the probed peer, or `nil` if
+    /// the sender does not report it.
     ///
-    /// As with ``Reply/rememberedTerm``, the receiver uses it to detect that its disk was rolled
-    /// back. Learning the term from a later reply would be too late, because the receiver already
-    /// answers this probe in the new term.
+    /// As with ``Reply/rememberedTerm``, the probed peer uses it to detect that its disk was rolled
+    /// back. Learning the term from a later reply would be too late, because the probed peer
+    /// already answers this probe in the new term.
     package var rememberedTerm: Term?
 
     /// Whether the sender is configured to run a service when it is the leader.
@@ -57,12 +57,14 @@ public struct Probe: Hashable, Sendable {
         /// was rolled back.
         public var rememberedTerm: Term?
 
-        /// A lower bound on the time since the probing peer first replied in ``rememberedTerm``, by
-        /// the replying peer's clock.
+        /// The minimum time that has passed since the probing peer first replied in
+        /// ``rememberedTerm``.
+        ///
+        /// It is measured on the clock of the peer that sends this reply.
         public var rememberedSpan = Duration.zero
 
-        /// Whether the replying peer may vote, and has every entry on its disk that it may ever
-        /// have acknowledged.
+        /// Whether the replying peer has the right to vote, and has lost none of the entries that
+        /// it has acknowledged.
         ///
         /// It is `nil` unless the probing peer's log is damaged or a recovery may depend on the
         /// answer. Earlier releases always leave it `nil`.

@@ -9,8 +9,8 @@ public struct TimeoutNow: Hashable, Sendable {
     /// The leader that is handing over.
     public let leader: NodeID
 
-    /// How long a lease of this leader or an earlier one may still last after this request was
-    /// sent.
+    /// The maximum time left on this leader's lease or an earlier one, counted from when this
+    /// request was sent.
     ///
     /// It is `nil` if the leader does not report it.
     public let lease: Duration?

@@ -181,8 +181,9 @@ extension DurableChange {
         return self
     }
 
-    /// Returns a change without entries that only records the first log index that `changes`
-    /// rewrite.
+    /// Returns a small stand-in for several pending changes.
+    ///
+    /// The stand-in has no entries. It records only the first log index that `changes` rewrite.
     static func placeholder(for changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
         let start = changes.compactMap(\.firstRewrittenIndex).min()
         var outline = DurableChange(
@@ -193,7 +194,7 @@ extension DurableChange {
 }
 
 extension LogChange {
-    /// Returns the part of this change that is not covered by a snapshot that ends at `index`.
+    /// Returns this change without the entries up to `index`, which a snapshot has replaced.
     fileprivate func droppingEntries(through index: LogIndex) -> LogChange {
         guard start <= index else { return self }
         return LogChange(start: index.next, entries: Array(entries.drop { $0.index <= index }))

@@ -57,10 +57,10 @@ package struct NodeInspection: Hashable, Sendable {
     /// It is empty unless the peer is the leader.
     package private(set) var followers: [FollowerProgress] = []
 
-    /// The interval in which the leader can be sure that it is the only leader, unless a majority
-    /// extends the interval by replying again.
+    /// The period of the leader's lease, during which no other peer can lead, or `nil` if the peer
+    /// has no lease.
     ///
-    /// It is `nil` if the peer has no such lease.
+    /// Further replies from a majority extend the period.
     package private(set) var lease: Range<Instant>?
 
     /// Creates a summary of `node` at the time `now` on the node's own clock.

@@ -52,7 +52,7 @@ public struct RaftNode: Hashable, Sendable {
 
     /// The membership record, and the id of the disk that each member uses.
     ///
-    /// It is `nil` if the cluster has a fixed membership that consists only of peer ids.
+    /// It is `nil` if the members are fixed and are identified only by their peer ids.
     var roster: Roster?
 
     /// Whether this peer's disk is writable, unwritable or damaged.
@@ -66,8 +66,8 @@ public struct RaftNode: Hashable, Sendable {
     /// membership record.
     var isVoteRepeatable = true
 
-    /// The term in which this peer may be re-elected although it is drained, in case no other peer
-    /// takes over.
+    /// The term in which this peer may be re-elected as a last resort, although it was told to
+    /// avoid leading (drained).
     ///
     /// It is the term after the one that the peer led. It is `nil` unless the peer was drained
     /// while it was the leader.
@@ -108,10 +108,11 @@ public struct RaftNode: Hashable, Sendable {
     /// role.
     public internal(set) var role: Role
 
-    /// The state of the probes with which this peer finds out what it may vote for, for example
-    /// after its disk was wiped.
+    /// The progress of this peer in regaining its right to vote, for example after its disk was
+    /// wiped.
     ///
-    /// It is `nil` once the peer needs no more replies.
+    /// The peer probes the other peers to learn what it may vote for. The value is `nil` once it
+    /// needs no more replies.
     var recovery: VotingRightsRecovery?
 
     /// Whether this peer has learned that the cluster is new, and has not entered a term since.
@@ -132,12 +133,11 @@ public struct RaftNode: Hashable, Sendable {
     /// Whether this peer has been asked to avoid leading, by ``Event/willingness(_:)``.
     public internal(set) var isDrained = false
 
-    /// The last time at which this peer acknowledged a leader's message, on which that leader's
-    /// lease may rely.
+    /// The last time at which this peer acknowledged a message from a leader.
     ///
-    /// It starts out as the time of startup, because the previous process may have sent an
-    /// acknowledgement just before it stopped. It is `nil` if the cluster is new and the peer has
-    /// acknowledged nothing.
+    /// That leader's lease may rely on the acknowledgement. The value starts out as the time of
+    /// startup, because the previous process may have sent an acknowledgement just before it
+    /// stopped. It is `nil` if the cluster is new and the peer has acknowledged nothing.
     var lastAcknowledgementTime: Instant?
 
     /// A waiting period after a restart, during which this peer does not vote.
@@ -153,8 +153,8 @@ public struct RaftNode: Hashable, Sendable {
     /// A reply counts only if it answers a request from the same run.
     var incarnation: Incarnation
 
-    /// How long a client or a service may keep relying on this peer's lease, even if the peer hands
-    /// over.
+    /// The time until which a client or the service may rely on this peer's lease, even if the peer
+    /// hands over.
     ///
     /// The caller keeps this value up to date.
     package var leaseUse = LeaseUse.until(.zero)

@@ -4,8 +4,9 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
     case staleTerm(Term)
     /// The voter has already voted for the given candidate in this term (§5.2).
     case alreadyVoted(for: NodeID)
-    /// The candidate's log is less up to date than the given position, which the voter requires
-    /// (§5.4.1).
+    /// The candidate's log is not up to date enough (§5.4.1).
+    ///
+    /// The value is the oldest last entry that the voter would accept.
     case logBehind(LogPosition)
     /// The voter has heard from a leader recently (dissertation §4.2.3).
     ///
@@ -164,8 +165,9 @@ public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStrin
     /// The leader asked this peer to take over (dissertation §3.10).
     case leadershipTransfer = "handover"
 
-    /// Whether an election with this cause may have been triggered by a ``TimeoutNow`` request from
-    /// the leader or its guard process.
+    /// Whether an election with this cause may have been triggered by a ``TimeoutNow`` request.
+    ///
+    /// Such a request comes from the leader, or from the guard process that outlives a dead leader.
     package var mayFollowTimeoutNow: Bool { self == .refused || self == .leadershipTransfer }
 
     /// The cause as a phrase for a log message.

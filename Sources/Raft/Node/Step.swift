@@ -12,7 +12,7 @@ struct Step {
     /// Any reply that the step sends repeats this number.
     var sequence: UInt64 = 0
 
-    /// How long the request that this step answers has been waiting, for example for the disk.
+    /// How long the request being answered has waited, for example for the disk.
     ///
     /// It is zero if the request has just arrived.
     private(set) var holdTime = Duration.zero

@@ -4,8 +4,7 @@
 /// This is an extra defence against an operator's errors. None of Raft's guarantees depends on it.
 /// ``ClusterMemoryTracker`` keeps it up to date.
 package struct ClusterMemory: Hashable, Sendable {
-    /// The sorted ids of the members at the time when this peer last was the leader or followed
-    /// one.
+    /// The sorted ids of the members, as of the last time that this peer led or followed a leader.
     package private(set) var members: [NodeID]
 
     /// The latest term in which each of the other peers has replied to this peer.
@@ -56,16 +55,15 @@ extension ClusterMemory {
         return removed > members.count / 2 ? .resolvedByLeader : .resolvedByAllReplies
     }
 
-    /// Remembers the members among which this peer now leads or follows, and forgets the replies of
-    /// peers that have left.
+    /// Remembers the current members, and forgets the replies of peers that have left.
     package mutating func updateMembers(_ membership: Membership) {
         guard members != membership.members else { return }
         members = membership.members
         lastReplies.removeAll { !membership.contains($0.peer) }
     }
 
-    /// Records that a peer has replied in the given term, and returns whether that term is later
-    /// than any recorded for the peer before.
+    /// Records that a peer has replied in the given term, and returns whether that is a new highest
+    /// term for the peer.
     package mutating func recordReply(from peer: NodeID, in term: Term) -> Bool {
         guard let index = lastReplies.firstIndex(where: { $0.peer == peer }) else {
             lastReplies.append(LastReply(peer, in: term))
@@ -81,8 +79,9 @@ extension ClusterMemory {
         lastReplies.first { $0.peer == peer }?.term
     }
 
-    /// Records a leadership, and returns the previously recorded one if the two are different but
-    /// have the same term.
+    /// Records the leader of a term.
+    ///
+    /// If a different leader was already recorded for that term, returns the earlier record.
     ///
     /// Raft elects at most one leader in a term, so such a conflict proves that the disk of a voter
     /// was rolled back.
@@ -98,7 +97,7 @@ extension ClusterMemory {
 }
 
 extension ClusterMemory {
-    /// Identifies the leader of a term, down to the process that led it.
+    /// The leader of a term, identified by both its peer id and its process.
     ///
     /// Two values are distinct even if the same peer led the same term twice, which can happen
     /// after disks were rolled back.
@@ -118,11 +117,11 @@ extension ClusterMemory {
             self.sequence = sequence
         }
 
-        /// The largest difference between two sequence numbers that are attributed to the same
-        /// process, which is ten years in microseconds.
+        /// The largest difference between two sequence numbers that still count as coming from the
+        /// same process.
         ///
-        /// In about one case in 30, a different process chooses an offset within this range and
-        /// goes undetected.
+        /// The value is ten years in microseconds. In about one case in 30, a different process
+        /// chooses an offset within this range and goes undetected.
         private static let maximumDistance: UInt64 = 10 * 365 * 86_400 * 1_000_000
 
         /// How long a heartbeat may be delayed relative to later heartbeats, which is one hour in

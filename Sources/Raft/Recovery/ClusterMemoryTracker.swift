@@ -19,8 +19,9 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     package enum Rollback: Hashable, Sendable {
         /// This peer's own disk was rolled back.
         ///
-        /// The values are the term that was on disk at startup, the peer that noticed, and the
-        /// later term in which that peer remembers a reply from this peer.
+        /// The first value is the term that was on disk at startup. The second is the peer that
+        /// noticed the rollback. That peer has received a reply from this peer in the later term
+        /// `remembers`.
         case ownDisk(Term, NodeID, remembers: Term)
         /// Two different processes have led the same term.
         case termLedTwice(Term, by: NodeID, and: NodeID)
@@ -46,14 +47,16 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     /// When this process started.
     private let start: Instant
 
-    /// When each peer first replied in the latest term that is remembered for it.
+    /// When each peer sent its first reply in its latest known term.
     private var firstReplyTimes: [NodeID: Instant] = [:]
 
-    /// The peers that have not yet said what they remember about this peer, each with the time
-    /// until which to keep probing it.
+    /// The time until which to keep probing each peer for the last term in which it heard from this
+    /// peer.
+    ///
+    /// A peer is removed once it has answered.
     private var probeDeadlines: [NodeID: Instant] = [:]
 
-    /// The memory as it was last handed out for saving.
+    /// The memory as it was when the caller was last asked to save it.
     private var saved: ClusterMemory
 
     /// When the memory first differed from `saved`, or `nil` if there is nothing to save.
@@ -87,20 +90,21 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
         for peer in others { probeDeadlines[peer] = now }
     }
 
-    /// Returns the peers that were heard from recently, but have not yet said what they remember
-    /// about this peer.
+    /// Returns the peers to ask for the last term in which they heard from this peer.
     ///
-    /// The server has to probe them itself, because the node stops its own startup probes when it
-    /// hears from a leader.
+    /// These are the peers that were heard from recently but have not reported that term yet. The
+    /// server has to probe them itself, because the node stops its own startup probes when it hears
+    /// from a leader.
     package func peersToProbe(at now: Instant) -> [NodeID] {
         probeDeadlines.isEmpty ? [] : probeDeadlines.filter { now < $0.value }.keys.sorted()
     }
 
-    /// Adds to an outgoing probe or probe reply the latest term in which the receiver has replied
-    /// to this peer.
+    /// Adds the receiver's last known term to an outgoing probe or probe reply, so that the
+    /// receiver can detect a rollback of its disk.
     ///
-    /// Other messages are returned unchanged. The tracker also records the terms in which this
-    /// process replies, so every outgoing message must pass through this method.
+    /// That is the latest term in which the receiver has replied to this peer. Other messages are
+    /// returned unchanged. The tracker also records the terms in which this process replies, so
+    /// every outgoing message must pass through this method.
     package mutating func annotate(_ message: Message, to peer: NodeID, at now: Instant) -> Message
     {
         if message.hasSavedTerm, lastTermsSent[peer].map({ $0 < message.term }) ?? true {
@@ -150,7 +154,8 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
         }
     }
 
-    /// Checks whether another peer remembers a reply that this peer's disk has forgotten.
+    /// Checks whether this peer's disk was rolled back, given the last term in which `peer`
+    /// remembers a reply from it.
     ///
     /// The remembered term must be later than the term that was on disk at startup, and the reply
     /// must have come from an earlier process. That is certain if this process has sent no reply in

@@ -12,9 +12,10 @@ extension LogRepair {
         case changing = "an unfinished change of the members"
     }
 
-    /// Returns the peers that the damaged peer must still wait for, each with the reason.
+    /// Returns the peers that must still be heard from before the damaged log can be discarded,
+    /// each with the reason.
     ///
-    /// The result is empty when the damaged log can safely be discarded.
+    /// The result is empty when the log can safely be discarded.
     package func waitReasons(for node: RaftNode, _ memory: ClusterMemory) -> [NodeID: WaitReason] {
         // A peer that has never entered a term has no entries, so it has nothing to lose.
         guard !node.durable.isEmpty else { return [:] }

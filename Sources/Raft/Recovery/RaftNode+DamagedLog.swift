@@ -14,11 +14,10 @@ extension RaftNode {
         return lastSaved >= votingRights.log
     }
 
-    /// Stops bootstrapping a new cluster if the probe comes from a peer that has a damaged log and
-    /// has entered a term.
+    /// Stops bootstrapping a new cluster if a probe comes from an existing peer with a damaged log.
     ///
-    /// Such a peer proves that the cluster is not new. It does not reply to probes, so its own
-    /// probe is the only way to find out.
+    /// If that peer has entered a term, the cluster is not new. Such a peer does not reply to
+    /// probes, so its own probe is the only way to find out.
     mutating func stopBootstrapIfPeerIsDamaged(_ probe: Probe, _ step: inout Step) {
         guard probe.isLogDamaged, probe.term > .zero, isBootstrapping, recovery != nil else {
             return

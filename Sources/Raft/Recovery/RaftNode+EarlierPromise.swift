@@ -15,24 +15,24 @@ struct EarlierPromise: Hashable, Sendable {
     /// The time by which the promise has certainly expired.
     let end: Instant
 
-    /// Probes the other peers if no election timeout was saved, so that the longest possible one
-    /// had to be assumed.
+    /// The probes that ask the other peers to confirm that they use this peer's timing.
     ///
-    /// If they all reply with this peer's timing, the wait ends early. The value is `nil` if the
-    /// timeout was saved.
+    /// They are sent if no election timeout was saved, so that the longest possible one had to be
+    /// assumed. If all peers confirm, the wait ends early. The value is `nil` if the timeout was
+    /// saved.
     var query: RestartQuery?
 
     var deadline: Instant { end.orEarlier(query?.requests.nextSendTime) }
 }
 
 extension RaftNode {
-    /// Makes the node honour any promise that it made before its restart under a longer election
-    /// timeout.
+    /// Keeps the node from voting while a lease may rely on an acknowledgement from before its
+    /// restart.
     ///
-    /// `saved` is the minimum election timeout that was stored on disk. If it is `nil`, the node
-    /// assumes the longest timeout that can be configured. A peer without voting rights assumes
-    /// nothing, because it gains those rights only in a new cluster or after all other peers have
-    /// replied.
+    /// That is necessary if the election timeout used to be longer. `saved` is the minimum election
+    /// timeout that was stored on disk. If it is `nil`, the node assumes the longest timeout that
+    /// can be configured. A peer without voting rights assumes nothing, because it gains those
+    /// rights only in a new cluster or after all other peers have replied.
     ///
     /// Call this once at startup. Afterwards, never pass the node a message from a peer with a
     /// different timing.
@@ -57,15 +57,17 @@ extension RaftNode {
     /// election timeout before its restart.
     package var isBoundByEarlierPromise: Bool { abstains(because: .earlierPromise) }
 
-    /// Whether this peer knows from its disk that it had a longer election timeout, on which a
-    /// lease may still depend.
+    /// Whether this peer's disk shows that its election timeout was longer before the restart, so
+    /// that an old lease may still be valid.
     ///
     /// Such a peer does not reply to probes. A peer without a saved timeout would take the reply as
     /// a sign that no such lease remains.
     var knowsEarlierPromise: Bool { earlierPromise != nil && earlierPromise?.query == nil }
 
-    /// Lets this peer vote again if its promise from before the restart has expired, and otherwise
-    /// repeats any probes that are due.
+    /// Lets this peer vote again once no lease can rely on its acknowledgements from before the
+    /// restart.
+    ///
+    /// Until then, it repeats any probes that are due.
     mutating func checkEarlierPromise(_ step: inout Step) {
         guard let promise = earlierPromise else { return }
         guard step.now < promise.end else { return endEarlierPromise(&step) }
@@ -89,12 +91,11 @@ extension RaftNode {
         if query.missing == [peer] { endEarlierPromise(&step) }
     }
 
-    /// Stops waiting for a possible promise from before the restart, because this peer has heard
-    /// from a leader with the same timing.
+    /// Stops waiting for a lease from before the restart, if that lease was only assumed to exist.
     ///
-    /// A majority has elected that leader, and each of those voters waited for its own earlier
-    /// promises to expire. A peer whose disk shows that it really had a longer timeout keeps
-    /// waiting.
+    /// This peer has heard from a leader with the same timing. A majority has elected that leader,
+    /// and each of those voters waited for its own earlier promises to expire. A peer whose disk
+    /// shows that it really had a longer timeout keeps waiting.
     mutating func endAssumedPromise() { if !knowsEarlierPromise { earlierPromise = nil } }
 
     /// Lets this peer vote again, and schedules an election if there is no leader.

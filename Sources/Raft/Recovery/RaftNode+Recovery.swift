@@ -23,8 +23,7 @@ struct VotingRightsRecovery: Hashable, Sendable {
 
     var replies: [NodeID: Reply] = [:]
 
-    /// The peers that have probed this peer since its last round of probes, and were probed in
-    /// return.
+    /// The peers whose own probes this peer has already answered with a probe in the current round.
     private var probedInReturn: Set<NodeID> = []
 
     /// The peers whose machines have refused a probe, because no process was listening.
@@ -33,8 +32,8 @@ struct VotingRightsRecovery: Hashable, Sendable {
     /// The peers that were last reported in the log as not having replied.
     var reportedMissingPeers: [NodeID] = []
 
-    /// The difference between the configured and the remembered members that keeps this peer from
-    /// voting.
+    /// The mismatch between the configured and the remembered members, if that is why this peer
+    /// does not vote.
     ///
     /// The value is `nil` if the peer is instead probing because it may have forgotten its votes.
     let mismatch: MembershipMismatch?
@@ -148,8 +147,8 @@ extension RaftNode {
         step.observe(.votingRightsAwaited(awaited))
     }
 
-    /// Grants voting rights because the operator has vouched that this peer has forgotten no
-    /// promise.
+    /// Grants voting rights because the operator has guaranteed that this peer has forgotten no
+    /// vote or acknowledgement.
     ///
     /// As long as the peer's disk is empty, the peer keeps reporting that to the other peers, just
     /// as a bootstrapping peer does.
@@ -171,8 +170,9 @@ extension RaftNode {
         abandonCampaign(&step)
     }
 
-    /// Counts a probe reply towards this peer's voting rights, unless it answers a probe that was
-    /// sent before this peer began to recover them.
+    /// Counts a probe reply towards regaining this peer's voting rights.
+    ///
+    /// The reply is ignored if the probe was sent before the recovery of those rights began.
     mutating func handleRecoveryReply(_ reply: Probe.Reply, from peer: NodeID, _ step: inout Step) {
         guard let recovery, let sendTime = step.requestSendTime,
             sendTime >= recovery.requests.firstSendTime
@@ -245,8 +245,8 @@ extension RaftNode {
     }
 }
 
-/// Describes how a peer can resume voting when its configured members differ too much from the
-/// members that it remembers.
+/// A mismatch between a peer's configured members and the members that it remembers, classified by
+/// how the peer can resume voting.
 ///
 /// If the two sets differ by more than one peer, a majority of one set and a majority of the other
 /// may have no peer in common. The peer then stops voting, because its cluster file may be
@@ -270,19 +270,20 @@ extension RaftNode {
     /// outdated.
     package var mayHaveOutdatedMembers: Bool { abstains(because: .outdatedClusterFile) }
 
-    /// Stops voting until this peer hears from a leader of the configured members, or until the
-    /// operator vouches for the cluster file.
+    /// Stops voting because this peer's cluster file may be outdated.
     ///
-    /// For some kinds of ``MembershipMismatch``, it is also enough that all other peers reply.
+    /// Voting resumes when this peer hears from a leader of the configured members, or when the
+    /// operator vouches for the cluster file. For some kinds of ``MembershipMismatch``, it is also
+    /// enough that all other peers reply.
     package mutating func suspendVoting(for mismatch: MembershipMismatch, at now: Instant) {
         if recovery == nil { recovery = VotingRightsRecovery(at: now, mismatch) }
     }
 
-    /// Resumes voting after all other peers have replied, but only above the terms and logs that
-    /// they reported.
+    /// Resumes voting after all other peers have replied.
     ///
-    /// A majority of a different set of members may have elected a leader or committed entries
-    /// without this peer.
+    /// This peer then votes only in later terms than they reported, and only for logs that are at
+    /// least as up to date as theirs. A majority of a different set of members may have elected a
+    /// leader or committed entries without this peer.
     private mutating func resumeVoting(_ votingRights: VotingRights, _ step: inout Step) {
         recovery = nil
         let log = max(votingRights.log, durable.votingRights?.log ?? .zero)

@@ -1,9 +1,9 @@
-/// Decides when to save the minimum election timeout to disk, so that a peer can honour its
-/// promises after a restart.
+/// Decides when to save the minimum election timeout to disk, so that a peer still respects its
+/// leader's lease after a restart.
 ///
-/// Acknowledging a heartbeat binds a peer for its minimum election timeout, even if the peer
-/// restarts with a different timeout. The saved duration must therefore be at least as long as any
-/// promise that may still be in force (see `EarlierPromise`).
+/// Acknowledging a heartbeat is a promise that binds a peer for its minimum election timeout, even
+/// if the peer restarts with a different timeout. The saved duration must therefore be at least as
+/// long as any promise that may still be in force (see `EarlierLeasePromise`).
 package struct SavedPromiseDuration: Hashable, Sendable {
     /// The duration that is on disk or is being saved, or `nil` if none has been saved.
     private var duration: Duration?

@@ -47,9 +47,10 @@ extension FollowingState {
 extension RaftNode {
     /// The progress of this follower in catching up with the leader, for status reports.
     ///
-    /// The value is `nil` if this peer follows no leader, or lacks no more entries than a busy
-    /// cluster has in flight (512). On a slow network, even a few missing entries are reported if
-    /// they take longer to arrive than a leadership transfer may take.
+    /// The value is `nil` if this peer follows no leader. It is also `nil` if at most 512 entries
+    /// are missing, because a busy cluster has that many in flight. On a slow network, even a few
+    /// missing entries are reported if they take longer to arrive than a leadership transfer may
+    /// take.
     package var catchUp: CatchUpProgress? {
         guard let following = role.follower?.following else { return nil }
         if let incomingSnapshot {

@@ -31,8 +31,10 @@ package struct CongestionWindow: Hashable, Sendable {
     /// The amount by which the latest round trip exceeded `baseRoundTrip`, in microseconds.
     private var queueDelay: Int64 = 0
 
-    /// The latest consecutive round-trip times, in microseconds, that were measured while this
-    /// stream sent too little to cause a queue.
+    /// The latest consecutive round-trip times that were measured while this stream was nearly
+    /// idle, in microseconds.
+    ///
+    /// Such a stream sends too little to cause a queue.
     private var quietRoundTrips: [Int64] = []
 
     /// When the most recent datagram was sent.
@@ -94,7 +96,7 @@ package struct CongestionWindow: Hashable, Sendable {
     ///
     /// The base round trip has to increase when the route becomes longer, but not when the sender's
     /// own datagrams build up a queue. So the base increases only after three consecutive samples
-    /// that were taken while this stream was quiet. For such a sample, the caller passes the
+    /// that were taken while this stream was nearly idle. For such a sample, the caller passes the
     /// queueing delay that the other streams cause, in microseconds. Otherwise the caller passes
     /// `nil`.
     package mutating func recordRoundTrip(

@@ -15,8 +15,8 @@ struct HeartbeatSchedule: Hashable, Sendable {
     /// leader restarts or immediately wins another election.
     var next: [Instant]
 
-    /// The most by which the interval between two heartbeats is lengthened to move the rounds
-    /// apart.
+    /// The maximum extra delay per heartbeat while the leader staggers the heartbeats of its two
+    /// groups of followers.
     static let longestDrift = Duration.milliseconds(4)
 
     /// Creates a schedule whose rounds are all due at `instant`.
@@ -27,8 +27,10 @@ struct HeartbeatSchedule: Hashable, Sendable {
         next = Array(repeating: instant, count: timing.isProbing && followers > 1 ? 2 : 1)
     }
 
-    /// Adds or removes the second round to suit the followers and the timing, without moving any
-    /// heartbeat to an earlier time.
+    /// Switches between one and two staggered rounds of heartbeats, depending on the number of
+    /// followers and the timing.
+    ///
+    /// No heartbeat is moved to an earlier time.
     mutating func updateRoundCount(followers: Int, _ timing: Timing) {
         let wanted = HeartbeatSchedule(from: next.max() ?? .zero, followers: followers, timing)
         if wanted.next.count != next.count { self = wanted }
@@ -47,7 +49,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
 
     func isDue(_ round: Int, at now: Instant) -> Bool { now >= next[round] }
 
-    /// Returns the round that serves the follower at this index in the leader's list of followers.
+    /// Returns which round of heartbeats goes to the follower at `index` in the leader's list.
     func round(of index: Int) -> Int { index % next.count }
 
     /// Schedules the next heartbeats of a round that was sent just now.

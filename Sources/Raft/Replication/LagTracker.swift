@@ -21,8 +21,10 @@ struct LagTracker: Hashable, Sendable {
     /// When `match` last increased, or `nil` if it has not increased since tracking began.
     private(set) var lastGrowthTime: Instant?
 
-    /// Whether the lag is meaningful, because the follower has had the leader's whole log or has
-    /// reached a target.
+    /// Whether the lag has been measured yet.
+    ///
+    /// That is the case once the follower has had the leader's whole log, or has saved a `target`
+    /// entry.
     private(set) var isMeasured: Bool
 
     init(from match: LogIndex, to last: LogIndex, at now: Instant) {
@@ -32,8 +34,10 @@ struct LagTracker: Hashable, Sendable {
         isMeasured = match > .zero
     }
 
-    /// Records the follower's match index, and makes the leader's `last` entry the new target if
-    /// the follower has reached the current one.
+    /// Records the follower's match index.
+    ///
+    /// If the follower has saved the `target` entry, the leader's `last` entry becomes the next
+    /// target.
     mutating func update(match: LogIndex, leaderLast last: LogIndex, at now: Instant) {
         if match > self.match { lastGrowthTime = now }
         self.match = match

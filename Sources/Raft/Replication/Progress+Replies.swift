@@ -51,11 +51,10 @@ extension Progress {
         }
     }
 
-    /// Records that the follower is alive and whether it is willing to lead, unless a later request
-    /// has already been answered.
+    /// Records that the follower is alive, and whether it is willing to lead.
     ///
-    /// A silence of `gap` or longer interrupts the period of good health that `steadySince`
-    /// measures.
+    /// Nothing changes if the follower has already answered a later request. A silence of `gap` or
+    /// longer interrupts the period of good health that `steadySince` measures.
     private mutating func recordContact(_ sent: Instant, _ isWilling: Bool, within gap: Duration) {
         if let latest = lastAnsweredSendTime, sent < latest { return }
         let previousContact = lastAnsweredSendTime ?? .zero

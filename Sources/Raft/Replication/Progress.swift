@@ -243,8 +243,7 @@ extension Progress {
         return transfer.nextPieces(bytes: bytes, asHeartbeat: asHeartbeat, within: &window, at: now)
     }
 
-    /// The index of the last entry that the leader can probably discard without affecting this
-    /// follower.
+    /// The highest index that this follower probably no longer needs from the leader's log.
     var lastUnneededIndex: LogIndex {
         switch mode {
         case .probe: next.previous

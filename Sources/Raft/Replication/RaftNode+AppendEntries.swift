@@ -125,8 +125,9 @@ extension RaftNode {
         recordLeaderContact(&step)
     }
 
-    /// Stores a measured round-trip time in the follower's state, capped at the age beyond which
-    /// replies are ignored.
+    /// Stores a measured round-trip time in the follower's state.
+    ///
+    /// The time is capped at `Timing.maxRequestAge`, because slower replies are ignored anyway.
     mutating func updateFollowerRoundTrip(_ roundTrip: Duration?) {
         if let roundTrip { role.follower?.roundTrip = min(roundTrip, timing.maxRequestAge) }
     }

@@ -10,8 +10,8 @@ struct HeldRequest: Hashable, Sendable {
     }
 }
 
-/// A hole in the entries or snapshot pieces that a follower has received, revealed by the arrival
-/// of a later request.
+/// A gap in the entries or snapshot pieces that a follower has received, because a later request
+/// arrived first.
 ///
 /// UDP can reorder and duplicate datagrams, so the follower waits briefly for the missing request
 /// before it reports a loss.

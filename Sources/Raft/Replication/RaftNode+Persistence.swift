@@ -1,7 +1,9 @@
 /// A follower's reply to AppendEntries that is deferred until the new entries are on the follower's
 /// disk.
 struct DeferredReply: Hashable, Sendable {
-    /// The most recent of the requests that the reply will answer.
+    /// The latest request that is waiting for this reply.
+    ///
+    /// One reply answers all of the waiting requests.
     let request: HeldRequest
 
     /// The index of the last entry that the reply will acknowledge.

@@ -19,7 +19,7 @@ struct Campaign: Hashable, Sendable {
     /// The longest time that any voter has taken to reply so far.
     var slowestReply = Duration.zero
 
-    /// The number of consecutive campaigns immediately before this one that received no reply.
+    /// The number of campaigns in a row, just before this one, that no peer answered.
     var unansweredCampaigns = 0
 
     /// The number of campaigns without any reply after which the peer assumes that it is cut off,
@@ -34,8 +34,8 @@ struct Campaign: Hashable, Sendable {
         granted = [candidate]
     }
 
-    /// Counts the previous campaign if it received no reply, and slows the requests down after
-    /// several such campaigns.
+    /// Counts consecutive campaigns that no peer answered, and sends requests less often after
+    /// several of them.
     ///
     /// One request per election timeout is then enough. A peer that becomes reachable again either
     /// answers that request or starts an election itself.
@@ -45,9 +45,9 @@ struct Campaign: Hashable, Sendable {
         if unansweredCampaigns >= Campaign.maxUnansweredCampaigns { requests.backoff = timeout }
     }
 
-    /// The suspected leader, as long as it has not replied.
+    /// The leader that is suspected to have failed, or `nil` once it has replied in this campaign.
     ///
-    /// It is `nil` after any reply, because a peer that grants or refuses a vote is not dead.
+    /// A peer that grants or refuses a vote is not dead.
     var silentSuspectedLeader: NodeID? {
         guard let suspectedLeader, !granted.contains(suspectedLeader),
             !refused.contains(suspectedLeader)

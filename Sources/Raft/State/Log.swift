@@ -79,8 +79,8 @@ public struct Log: Hashable, Sendable {
     /// The approximate size of all entries in bytes.
     package private(set) var bytes = 0
 
-    /// The log size in bytes up to which a leader keeps entries for slow followers, even though a
-    /// snapshot already covers those entries.
+    /// The maximum log size in bytes at which a leader still keeps entries for slow followers after
+    /// taking a snapshot.
     static let maxRetainedBytes = 1 << 24
 
     /// Creates a log whose entries follow the position `base`.

@@ -12,7 +12,7 @@ public struct Membership: Hashable, Sendable {
     /// There are two sets during a membership change, and one otherwise.
     private let voterSets: [VoterSet]
 
-    /// The members whose id is currently used by a different disk than the recorded one.
+    /// The members that now reply from a different disk than the one in the membership record.
     ///
     /// They count as not replying.
     package let vacancies: [NodeID]
@@ -146,7 +146,8 @@ public struct Membership: Hashable, Sendable {
         return (end - start - 1 + members.count) % members.count
     }
 
-    /// A warning that an even number of peers tolerates no more failures than one peer fewer would.
+    /// A warning that an even number of peers adds no fault tolerance over the next smaller odd
+    /// number.
     ///
     /// It is `nil` if the number of peers is odd.
     public var evenNumberAdvice: String? {

@@ -85,9 +85,9 @@ public struct Follower: Hashable, Sendable {
     /// The reason why the current leader was elected, or `nil` if the leader has not reported one.
     public var cause: ElectionCause? { following?.cause }
 
-    /// The state that belongs to the current leader, which can be modified in place.
+    /// What this follower tracks about its current leader, or `nil` if no leader is known.
     ///
-    /// It is `nil` if no leader is known.
+    /// The value can be modified in place.
     var following: FollowingState? {
         get { if case .following(let following) = leaderStatus { following } else { nil } }
         set { if let newValue { leaderStatus = .following(newValue) } }
@@ -173,17 +173,21 @@ struct ElectionTimer: Hashable, Sendable {
     /// current leader or granting vote to candidate" (Figure 2, Followers).
     var deadline: Instant
 
-    /// This peer's election slot, which is an earlier time to start when the leader is known to be
-    /// gone or the cluster is new.
+    /// An earlier time at which to start an election, used when the leader is known to be gone or
+    /// the cluster is new.
     ///
-    /// It is `nil` if the peer waits for the full timeout.
+    /// Each peer gets a different time, called its election slot. It is `nil` if the peer waits for
+    /// the full timeout.
     var slot: Instant?
 
     /// The time until which this peer lets another candidate go first, or `nil` if it has not
     /// yielded to one.
     var yieldedUntil: Instant?
 
-    /// The time at which the timer expires, taking the election slot and any yielding into account.
+    /// The time at which the timer expires.
+    ///
+    /// An election slot can make it earlier than `deadline`, and letting another candidate go first
+    /// can make it later.
     var expiry: Instant { max(deadline.orEarlier(slot), yieldedUntil ?? .zero) }
 }
 
@@ -203,8 +207,8 @@ public struct Candidate: Hashable, Sendable {
     /// election is not part of a leadership transfer.
     var transfer: TimeoutNow?
 
-    /// The time by which every lease that this candidate or one of its voters has supported will
-    /// have expired.
+    /// The time by which all earlier leases will have expired, as far as this candidate and its
+    /// voters know.
     var leaseFreeFrom: Instant
 
     /// The slowest round-trip time that was known before this election, either to the former leader

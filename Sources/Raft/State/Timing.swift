@@ -92,11 +92,11 @@ extension Timing {
         return .milliseconds(max(0, outage.milliseconds) / 100 * 100)
     }
 
-    /// Returns the smallest minimum election timeout that improves ``survivableOutage`` and covers
+    /// Returns a longer election timeout with which the service would survive a stall of length
     /// `outage`.
     ///
-    /// The timeout is a multiple of 100 ms. The result is `nil` if no allowed timeout is long
-    /// enough.
+    /// The result is the smallest such minimum election timeout that is a multiple of 100 ms and
+    /// increases ``survivableOutage``. It is `nil` if no allowed timeout is long enough.
     package func longerTimeout(surviving outage: Duration) -> Duration? {
         (1...Self.longestMinimumTimeout.milliseconds / 100).map { Duration.milliseconds($0 * 100) }
             .first {
@@ -109,7 +109,8 @@ extension Timing {
     /// How long a leader must be silent before a follower suspects that it has failed.
     var toleratedSilence: Duration { electionTimeout.lowerBound - Self.electionHeadStart }
 
-    /// How long before a silent leader's lease expires its followers may start an election.
+    /// How much earlier than the expiry of a silent leader's lease the followers may start an
+    /// election.
     ///
     /// Starting earlier would gain nothing. The new leader has to wait for the old lease to expire
     /// anyway, and this is enough time for an election.
@@ -123,15 +124,16 @@ extension Timing {
 }
 
 extension Timing {
-    /// The time between the election slots of two followers, which keeps them from starting
-    /// elections at the same moment.
+    /// The interval at which the followers take turns to start an election, so that they do not
+    /// split the vote.
     ///
     /// The interval covers a few round trips on a local network, so the first follower has won
     /// before the second one starts. If the peers are farther apart, the second follower yields
     /// when it receives the first one's request.
     static let electionSlotInterval = Duration.milliseconds(10)
 
-    /// The random delay that is added to an election slot.
+    /// The random delay that is added to a follower's scheduled time for starting an election (its
+    /// election slot).
     ///
     /// Even the first slot is delayed a little, because the leader may still reply.
     package static let electionSlotJitter = electionSlotInterval / 8...electionSlotInterval / 4
@@ -145,8 +147,8 @@ extension Timing {
     /// An election timeout has certainly elapsed by then.
     var maxRequestAge: Duration { electionTimeout.upperBound }
 
-    /// Returns how long to wait for an earlier lease whose remaining time a leader or a voter has
-    /// reported.
+    /// Returns how long to wait for an earlier lease to expire, given the remaining time that a
+    /// leader or a voter reported.
     ///
     /// The wait is 2 % longer than reported, because the two peers' clocks may run at different
     /// rates. If `lease` is `nil`, the result is the full `leaseWait`, which is also the upper

@@ -29,12 +29,14 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
     /// right to vote").
     case forgottenPromises
 
-    /// The peer's cluster file differs too much from the fixed membership that the peer remembers
-    /// (see "An old file").
+    /// The peer's cluster file may be outdated, because it lists very different members from those
+    /// that the peer remembers (see "An old file").
     case outdatedClusterFile
 
-    /// A lease may still rely on an acknowledgement that the peer sent before it restarted with a
-    /// shorter election timeout (see "A change of the timing").
+    /// The peer has restarted with a shorter election timeout.
+    ///
+    /// A leader's lease may still rely on an acknowledgement from before the restart (see "A change
+    /// of the timing").
     case earlierPromise
 
     /// The reason as a phrase for a log message.
@@ -79,11 +81,12 @@ extension RaftNode {
         }
     }
 
-    /// Whether an operator can count on this peer's vote in every majority.
+    /// Whether this peer can be relied on to vote in the next election.
     ///
-    /// The wait for an earlier promise is disregarded, because it ends by itself within seconds. A
-    /// follower that has lost its log does not count until it has caught up. Until then, it votes
-    /// only for candidates with entries that perhaps only its leader has.
+    /// The wait for an earlier lease after a restart is disregarded, because it ends by itself
+    /// within seconds. A follower that has lost its log does not count until it has caught up.
+    /// Until then, it refuses candidates that lack certain entries, and its leader may be the only
+    /// peer that has them.
     package var hasFullVote: Bool {
         let canVoteSoon = abstention == nil || abstention == .earlierPromise
         let isRestoringLog = leader != nil && !hasWholeLog

@@ -73,8 +73,8 @@ extension RaftNode {
         role.follower?.timer.slot = min(follower.timer.slot ?? slot, slot)
     }
 
-    /// Returns the leader that has lost its leadership without a known successor, as shown by a
-    /// message with a higher term.
+    /// Returns the id of the leader if a message with a higher term shows that it was deposed and
+    /// names no successor.
     ///
     /// The result is this peer if it was a healthy leader until now, or the sender if this peer was
     /// following the sender. It is `nil` in all other cases, and whenever the message comes from a
@@ -106,12 +106,11 @@ extension RaftNode {
         role.follower?.timer.slot = slot
     }
 
-    /// Whether a follower whose election timer has expired should wait for its disk instead of
-    /// starting an election.
+    /// Whether a follower should postpone its election until its disk has finished a write.
     ///
     /// If the peer is still saving a vote, the candidate that gets the vote may yet win. If a slow
-    /// flush is still saving a term, the peer would save its own vote so long after its voters that
-    /// they would elect another candidate in the meantime.
+    /// flush is still saving a term, the peer's vote for itself would be saved late too. Its voters
+    /// would elect another candidate in the meantime.
     var shouldPostponeElectionForDisk: Bool {
         let isSavingTermSlowly = isFlushSlow && isSavingState
         return isSavingVote || isSavingTermSlowly
@@ -125,8 +124,7 @@ extension RaftNode {
         checkElectionResult(&step)
     }
 
-    /// Returns the range from which a candidate that has just lost draws the delay before its next
-    /// attempt.
+    /// Returns the range for the random delay between a lost election and the next attempt.
     ///
     /// The upper bound doubles with each election that this peer has lost in a row.
     func electionBackoff(for candidate: Candidate, at now: Instant) -> ClosedRange<Duration> {

@@ -1,6 +1,7 @@
 // In the paper, every server may vote and lead. Here a peer may lack the right or the ability.
 extension RaftNode {
-    /// Whether this peer is able to run the service and has not been drained.
+    /// Whether this peer is able to run the service, and has not been told to avoid leading
+    /// (drained).
     var wantsToLead: Bool { !isDrained && isEligibleToLead }
 
     /// Whether this peer could run the service as the leader.
@@ -32,12 +33,12 @@ extension RaftNode {
     /// The term in which this peer's membership record was written, or zero if the membership is
     /// fixed.
     ///
-    /// The peer grants no vote in this term or an earlier one, because the disk that it has
-    /// replaced may already have voted there (rule 6 in <doc:Safety>).
+    /// The peer grants no vote in this term or an earlier one. It may have replaced a disk that
+    /// already voted in those terms (rule 6 in <doc:Safety>).
     var membershipRecordTerm: Term { roster?.record?.version.term ?? .zero }
 
-    /// Returns whether `request` asks for the vote that this peer has already granted to the same
-    /// candidate, and may therefore grant again.
+    /// Returns whether `request` repeats a vote request that this peer has already granted and may
+    /// grant again.
     func hasAlreadyGranted(_ request: RequestVote) -> Bool {
         request.term == durable.term && durable.vote == request.candidate && isVoteRepeatable
     }

@@ -35,11 +35,11 @@ extension RaftNode {
         }
     }
 
-    /// Returns a refusal if granting the vote would disrupt a live leader, or endanger a lease that
-    /// this peer supported before it restarted.
+    /// Returns a refusal if granting the vote would disrupt a live leader.
     ///
-    /// The result is `nil` if the paper's rules should decide. A live leader is no reason to refuse
-    /// a vote that this peer has already granted.
+    /// A peer that has just restarted refuses too, because a lease may still rely on an
+    /// acknowledgement from before the restart. The result is `nil` if the paper's rules should
+    /// decide. A live leader is no reason to refuse a vote that this peer has already granted.
     func refusalToProtectLeader(from request: RequestVote, at now: Instant) -> VoteRefusal? {
         if isBoundByEarlierPromise { return .leaderIsAlive(nil) }
         guard !hasAlreadyGranted(request), protectsLeader(from: request, at: now) else {

@@ -25,12 +25,13 @@ extension RaftNode {
         sendPreVoteRequests(&step)
     }
 
-    /// Sends a pre-vote request to every peer that has not granted one yet, including those that
-    /// refused, because a refusal may soon change.
+    /// Sends a pre-vote request to every peer that has not granted one yet.
     ///
-    /// During the grace period after a refused connection to the leader, the request goes to all
-    /// peers. A grant may then change too, because a voter that is closer to the leader learns
-    /// sooner that the leader is alive.
+    /// Peers that have refused are asked again, because they may soon change their answer.
+    ///
+    /// After a refused connection, the leader has a grace period in which to prove that it is
+    /// alive. During that period, the request goes to all peers. A peer may then withdraw its
+    /// grant, because a voter that is closer to the leader learns sooner that the leader is alive.
     mutating func sendPreVoteRequests(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote else { return }
         let mayGrantsChange = follower.failureDetector.isInGracePeriod(at: step.now)
@@ -95,8 +96,10 @@ extension RaftNode {
         startElectionIfPreVoteWon(&step)
     }
 
-    /// Starts the real election if a majority has granted its pre-vote and the leader's grace
-    /// period, if any, has ended.
+    /// Starts the real election if a majority has granted the pre-vote.
+    ///
+    /// If a suspected leader still has time to prove that it is alive, the election waits until
+    /// that time is up.
     mutating func startElectionIfPreVoteWon(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote,
             campaign.result(in: membership) == .won,

@@ -39,8 +39,8 @@ extension RaftNode {
 }
 
 extension Candidate {
-    /// Reads from a granted vote how long an earlier leader's lease may still last, and postpones
-    /// this candidate's own lease until then.
+    /// Postpones the start of this candidate's lease until a former leader's lease has expired, as
+    /// reported in a granted vote.
     ///
     /// A duplicate of the vote is ignored.
     mutating func recordEarlierLease(
