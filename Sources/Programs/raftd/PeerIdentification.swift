@@ -31,8 +31,8 @@ struct LocalPeer {
     let id: NodeID
     let host: String
 
-    /// Whether the match depends on a host name, for which a name server may still return an
-    /// outdated address.
+    /// Whether the peer was matched through a host name, so that the match may rest on an outdated
+    /// DNS record.
     let mayBeOutdated: Bool
 
     fileprivate init?(_ peer: ClusterConfiguration.Peer, on machine: [SocketAddress]) {
@@ -49,9 +49,10 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
     /// The path of the cluster file.
     let path: String
 
-    /// The peer that owns the data directory, although its address does not belong to this machine.
+    /// The peer that the data directory belongs to.
     ///
-    /// The value is `nil` if the directory belongs to no peer in the cluster file.
+    /// The cluster file gives that peer an address that this machine does not have. The value is
+    /// `nil` if the directory belongs to no peer in the cluster file.
     let owner: ClusterConfiguration.Peer?
 
     let localPeers: [LocalPeer]
@@ -59,8 +60,8 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
     /// Problems with the addresses in the cluster file, with one sentence per problem.
     let problems: [String]
 
-    /// Whether a later attempt may succeed with the same cluster file, once the machine has its
-    /// address and DNS is up to date.
+    /// Whether the problem may go away by itself, once the machine has its address and DNS is up to
+    /// date.
     private var mayBeTransient: Bool {
         if owner != nil { return localPeers.allSatisfy(\.mayBeOutdated) }
         return localPeers.count { !$0.mayBeOutdated } <= 1

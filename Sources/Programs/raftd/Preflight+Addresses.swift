@@ -52,8 +52,10 @@ extension Preflight {
         }
     }
 
-    /// Returns a note for the report if the peer has to listen on an additional address, because
-    /// this machine resolves its own name to one that the other peers cannot reach.
+    /// Returns a note for the report if the peer has to listen on an additional address.
+    ///
+    /// This happens if the machine resolves its own name to an address that the other peers cannot
+    /// reach.
     private func extraAddressNote(for listenAddresses: ListenAddresses) -> String? {
         guard runOptions.daemonOptions.listenAddress == nil,
             let own = runOptions.configuration.peer(runOptions.id)?.address,

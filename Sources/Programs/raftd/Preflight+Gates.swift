@@ -3,8 +3,9 @@ import RaftConfiguration
 import RaftResources
 
 extension Preflight {
-    /// Checks the gate of each systemd unit, which is the drop-in that keeps the unit from starting
-    /// without the leader's lease.
+    /// Checks the gate of each systemd unit.
+    ///
+    /// The gate is a drop-in that keeps the unit from starting without the leader's lease.
     ///
     /// Each gate must be effective and up to date, and must not give the service's account a way to
     /// gain root privileges.

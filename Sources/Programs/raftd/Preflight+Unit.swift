@@ -3,8 +3,9 @@ import RaftPOSIX
 import RaftDaemon
 import RaftStorage
 
-/// Checks for problems that would not affect root but would affect `raftd@.service`, which runs as
-/// the user `raft`.
+/// Checks whether the peer could also start under `raftd@.service`.
+///
+/// That unit runs as the user `raft`, so it can hit problems that a check as root would miss.
 extension Preflight {
     mutating func checkDaemonUnit() {
         if !runOptions.isBeforeSetup {

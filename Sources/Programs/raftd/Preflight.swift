@@ -152,8 +152,8 @@ struct Preflight {
                 + "store needs up to \(Self.mebibytesNeeded) MiB; free some, or use a larger disk")
     }
 
-    /// Warns if the cluster file may be outdated, because it lists other members than the peer last
-    /// knew.
+    /// Warns if the cluster file may be outdated, because its members differ from those that the
+    /// peer last saved.
     private mutating func checkMembers(_ memory: ClusterMemory) {
         let membership = runOptions.configuration.membership
         guard memory.mismatch(with: membership) != nil,

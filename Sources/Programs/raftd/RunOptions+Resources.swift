@@ -28,10 +28,10 @@ extension RunOptions {
         )
     }
 
-    /// The error to report if a floating IP address is also the address of a peer, which would lose
-    /// it to the leader.
+    /// An error if a floating IP address is also the address of a peer.
     ///
-    /// The value is `nil` if there is no such conflict.
+    /// That peer would lose its address to the leader. The value is `nil` if there is no such
+    /// conflict.
     var floatingAddressConflict: ResourceError? {
         guard !service.addresses.isEmpty else { return nil }
         let peers = configuration.peers.flatMap { peer in
@@ -53,8 +53,9 @@ extension RunOptions {
     }
 }
 
-/// The error that some systemd units lack a gate, the drop-in that keeps a unit from starting
-/// without the leader's lease.
+/// An error that reports systemd units without a gate.
+///
+/// The gate is the drop-in that keeps a unit from starting without the leader's lease.
 struct MissingGatesError: Error, CustomStringConvertible {
     let units: [GatedUnit]
 

@@ -15,8 +15,9 @@ struct RunOptions {
     let configuration: ClusterConfiguration
     let id: NodeID
 
-    /// Whether `raftctl` is checking draft files for a `raftd@NAME` unit whose systemd drop-ins
-    /// have not been written yet.
+    /// Whether `raftctl` is checking draft files before it sets up the `raftd@NAME` unit.
+    ///
+    /// The systemd drop-ins have not been written yet at that point.
     let isBeforeSetup: Bool
 
     let service: ServiceOptions
@@ -110,8 +111,9 @@ struct RunOptions {
         self.daemonOptions = options
     }
 
-    /// Returns the data directory of the `raftd@` systemd unit that uses the given cluster file, or
-    /// `nil` if no such unit has run.
+    /// Returns the data directory of the `raftd@` systemd unit for the given cluster file.
+    ///
+    /// The result is `nil` if no such unit has run.
     ///
     /// When an operator types `raftd --check` in a shell, the check should be about that unit's
     /// peer. Otherwise, the address of the running peer would be reported as taken.

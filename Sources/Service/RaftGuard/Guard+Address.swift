@@ -6,8 +6,9 @@ internal import Raft
 /// beyond the end of the lease. A leader that learns that it has been replaced orders their removal
 /// earlier.
 extension Guard {
-    /// The renewal and announcement schedule of the floating addresses that this machine holds or
-    /// is adding.
+    /// When to renew and announce the floating IP addresses.
+    ///
+    /// The schedule exists while this machine holds the addresses or is adding them.
     struct HeldAddress: Hashable {
         var lastRenewal: Instant
         var nextRenewal: Instant
@@ -74,7 +75,8 @@ extension Guard {
         }
     }
 
-    /// Brings the next renewal forward, because an address was removed or its network has changed.
+    /// Renews the floating addresses sooner than planned, because one of them was removed or its
+    /// network has changed.
     mutating func scheduleEarlyRenewal() {
         if let held = heldAddress {
             heldAddress?.nextRenewal = held.lastRenewal + GuardPlan.renewalRetryInterval

@@ -3,9 +3,9 @@ internal import Raft
 /// The part of the guard that starts the service under a lease, and ends the service before the
 /// lease expires.
 extension Guard {
-    /// When the current phase of the service next needs the guard to act.
+    /// The time at which the guard must next act on the service, for example to stop or kill it.
     ///
-    /// The value is `nil` if the phase has no time limit.
+    /// The value is `nil` if the current phase has no time limit.
     var phaseDeadline: Instant? {
         switch phase {
         case .idle, .starting: nil
@@ -38,14 +38,16 @@ extension Guard {
     /// This time applies even if the service was granted longer to stop.
     private func latestKillTime(of run: Run) -> Instant { run.leaseUntil - plan.killBeforeEnd }
 
-    /// Returns when the cleanup must have finished, which is shortly before the lease expires or,
-    /// if `raftd` is gone, before the guard exits.
+    /// Returns the time by which the cleanup command must have finished.
+    ///
+    /// That is shortly before the lease expires. If `raftd` is gone and the guard exits sooner, it
+    /// is shortly before that exit.
     private func cleanupDeadline(of run: Run) -> Instant {
         min(run.leaseUntil, exitDeadline ?? .distantFuture) - GuardPlan.killMargin
     }
 
-    /// Runs the cleanup that a previous guard process did not finish, or retries a cleanup that has
-    /// failed.
+    /// Starts a cleanup that has to be repeated, because it failed or a previous guard process did
+    /// not finish it.
     ///
     /// No lease limits this cleanup, because the peer may no longer be the leader.
     mutating func startCleanupWithoutLease(
@@ -93,8 +95,8 @@ extension Guard {
 
     /// Extends the lease of the current run, but never shortens it.
     ///
-    /// If the service is already stopping because its lease was running out, the extension is
-    /// ignored, because the service may be halfway through its shutdown.
+    /// The extension is ignored if the expiring lease has already triggered a stop, because the
+    /// service may be halfway through its shutdown.
     mutating func extendLease(_ until: Instant) {
         if case .terminating(_, because: .lease, _) = phase { return }
         updateRun { $0.leaseUntil = max($0.leaseUntil, until) }
@@ -155,8 +157,9 @@ extension Guard {
         if checks?.isRunning == true { actions.append(.kill(.check)) }
     }
 
-    /// Kills all processes of the service, and enters the phase that repeats the kill until none is
-    /// left.
+    /// Kills all processes of the service.
+    ///
+    /// The guard then repeats the kill until no process is left.
     mutating func beginKilling(
         _ run: Run, because reason: CommandEnd.Reason, at now: Instant,
         _ actions: inout [GuardAction]

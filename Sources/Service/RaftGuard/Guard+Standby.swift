@@ -1,7 +1,9 @@
 internal import Raft
 
-/// The part of the guard that runs a standby, which is a command that starts without a lease and
-/// waits until its peer leads.
+/// The part of the guard that manages a standby.
+///
+/// A standby is the service's command, started in advance without a lease. It waits until this peer
+/// becomes the leader.
 extension Guard {
     /// A retry of a failed cleanup, which runs while the command is on standby.
     struct CleanupRetry: Hashable {
@@ -37,8 +39,9 @@ extension Guard {
         actions.append(.spawnStandby(run: number))
     }
 
-    /// Puts the standby command under a lease, and confirms this to `raftd` unless the lease is
-    /// about to expire.
+    /// Gives the leader's lease to the command that has been waiting on standby.
+    ///
+    /// The guard confirms the start to `raftd`, unless the lease is about to expire.
     mutating func promoteStandby(
         _ term: Term, _ leaseUntil: Instant, at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -64,7 +67,7 @@ extension Guard {
         actions.append(.spawn(.cleanup, term))
     }
 
-    /// Kills the cleanup that is being retried during a standby, if it has run out of time.
+    /// Kills a retried cleanup that has run out of time while the command is on standby.
     mutating func killOverdueCleanupRetry(at now: Instant, _ actions: inout [GuardAction]) {
         guard let killAt = cleanupDuringStandby?.killAt, now >= killAt else { return }
         cleanupDuringStandby?.killAt = nil

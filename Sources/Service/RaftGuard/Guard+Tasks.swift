@@ -64,12 +64,12 @@ extension Guard {
         }
     }
 
-    /// Handles the exit of the command's main process, after which all of its other processes have
-    /// to end too.
+    /// Handles the exit of the command's main process, and makes sure that its other processes end
+    /// too.
     ///
-    /// If the command was asked to stop, the other processes may use the rest of the time to stop,
-    /// because the main process may be only a shell that started the service. Otherwise they are
-    /// killed immediately.
+    /// If the command was asked to stop, they may keep running until the stop times out, because
+    /// the main process may be only a shell that started the service. Otherwise they are killed
+    /// immediately.
     private mutating func handleCommandExit(
         _ end: ProcessEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {

@@ -3,8 +3,9 @@ internal import Raft
 /// The part of the guard that manages a service which consists of systemd units instead of a
 /// command.
 extension Guard {
-    /// Performs the actions that are due for the systemd units, and gives up on a start that
-    /// systemd has not accepted in time.
+    /// Performs the actions that are due for the systemd units.
+    ///
+    /// If systemd has not accepted their start in time, the start counts as failed.
     mutating func advanceUnits(at now: Instant, _ actions: inout [GuardAction]) {
         if units.isStartOverdue(at: now) {
             handleUnitEvent(.refused("systemd does not answer"), at: now, &actions)
@@ -12,13 +13,14 @@ extension Guard {
         actions += units.advance(at: now).map(GuardAction.unit)
     }
 
-    /// Until when the guard holds back the last will for a unit that is allowed to finish its
+    /// The time until which the guard delays its last will because a unit is still running its
     /// `ExecStop=`.
     ///
-    /// The value is `nil` if there is no such unit.
+    /// The value is `nil` if no unit has been spared from the kill for that purpose.
     ///
-    /// The unit is still doing its work during that time, so nothing may prompt the next leader to
-    /// start early. Once the lease has expired, the other peers no longer need the last will.
+    /// The last will tells the other peers that `raftd` has died. The unit is still doing its work,
+    /// so nothing may prompt the next leader to start early. Once the lease has expired, the other
+    /// peers no longer need the last will.
     var sparedUnitDeadline: Instant? {
         guard units.hasSparedUnit, let run else { return nil }
         return run.leaseUntil.orEarlier(exitDeadline)

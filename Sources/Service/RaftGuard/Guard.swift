@@ -16,14 +16,14 @@ package import Raft
 ///
 /// A failing health check takes the following path:
 ///
-/// 1. `advanceRunningService` starts a check whenever the `HealthCheckSchedule` says that one is
+/// 1. `superviseRunningService` starts a check whenever the `HealthCheckSchedule` says that one is
 ///    due, and kills a check that times out.
 /// 2. The check's exit arrives in `handleTaskEnd`, which has the schedule count the failure.
 /// 3. `applyCheckResult` reports each counted failure to `raftd`. When the limit is reached (by
 ///    default, 3 in a row), it calls `beginGracefulStop`, which asks the service to stop.
-/// 4. If the service is still running after ``GuardPlan/grace``, `advancePhase` kills it.
-/// 5. When no process is left, `handleDescendantsGone` removes the floating addresses and starts
-///    the cleanup, if there is one.
+/// 4. If the service is still running after ``GuardPlan/grace``, `enforcePhaseDeadlines` kills it.
+/// 5. When no process is left, `handleAllDescendantsExited` removes the floating addresses and
+///    starts the cleanup, if there is one.
 /// 6. `finishRun` reports the end with the reason `check`. `raftd` then applies its ``ExitPolicy``,
 ///    for example by handing the leadership over.
 package struct Guard: Hashable, Sendable {
@@ -37,7 +37,7 @@ package struct Guard: Hashable, Sendable {
     var failedCleanupTerm: Term?
     /// The cleanup that is being retried while the command is on standby, if any.
     var cleanupDuringStandby: CleanupRetry?
-    /// The state of the floating addresses.
+    /// When to renew and announce the floating addresses.
     ///
     /// The value is `nil` unless this machine holds them or is adding them.
     var heldAddress: HeldAddress?
@@ -46,17 +46,22 @@ package struct Guard: Hashable, Sendable {
     ///
     /// While it is set, a run of the service has no checks of its own.
     var machineChecks: HealthCheckSchedule?
-    /// Whether the health check's grace period lasts its full length even after a pass, as set by
-    /// ``GuardOrder/keepGrace(_:)``.
+    /// Whether failed health checks are ignored for the whole grace period, even after a check has
+    /// passed.
+    ///
+    /// `raftd` sets this with ``GuardOrder/keepFullGracePeriod(_:)``.
     var keepsGrace = false
     var units = UnitController()
-    /// The deadline for sending the last will a second time, which the guard does if the service
-    /// ends only after the first sending has begun.
+    /// The deadline for sending the last will a second time.
+    ///
+    /// If the service was still running when the guard began to send, the guard sends again once
+    /// the service has ended.
     ///
     /// At this deadline, the service's lease expires or the guard exits. The value is `nil` if no
     /// second sending is pending.
     private var resendWillUntil: Instant?
-    /// Whether the guard has already retried a failed cleanup on its own, after `raftd` was gone.
+    /// Whether the guard has already made its one attempt to retry a failed cleanup after `raftd`
+    /// died or quit.
     private var hasMadeFinalCleanupAttempt = false
 
     /// The stage that the service has reached between its start and the end of its cleanup.
@@ -91,14 +96,15 @@ package struct Guard: Hashable, Sendable {
         var process: UInt32 = 0
         /// Whether the command was started as a standby and has not been given a lease yet.
         var isStandby = false
-        /// The earliest kill time that `raftd` has ordered.
+        /// The time at which to kill the service if it has not obeyed a stop order from `raftd`.
         ///
-        /// The value is `nil` if `raftd` has not ordered a stop.
+        /// After several such orders, the earliest time applies. The value is `nil` if `raftd` has
+        /// not ordered a stop.
         var stopBy: Instant?
         var exit: ProcessEnd?
-        /// A description of the problem with a unit or a floating address that ended the run.
+        /// Why the run ended, if the cause was a problem with a systemd unit or a floating address.
         ///
-        /// It is empty if there was no such problem.
+        /// Otherwise the text is empty.
         var endCause = ""
         /// Whether the main process exited successfully but left other processes running.
         var hasLeftProcessesRunning = false
@@ -107,23 +113,27 @@ package struct Guard: Hashable, Sendable {
         var nextSuspensionCheck = Instant.zero
         /// The id of the process that was last found suspended, or `nil` if none was.
         var suspendedProcess: UInt32?
-        /// Whether no cleanup follows this run, because it is a standby or because its cleanup has
-        /// already timed out.
+        /// Whether to skip the cleanup when this run ends.
+        ///
+        /// This is true for a standby, and after the run's cleanup has timed out.
         var skipsCleanup = false
         /// Whether this run consists only of the retry of a failed cleanup.
         var isCleanupRetry = false
     }
 
-    /// Whether `raftd` is alive and, if it is gone, how far the guard has got with sending its last
-    /// will.
+    /// Whether `raftd` is still alive, as seen by the guard.
+    ///
+    /// Once `raftd` is gone, this also tracks the sending of the last will, the datagrams that tell
+    /// the other peers.
     enum DaemonState: Hashable {
         /// `raftd` is running, and the guard obeys its orders.
         case alive
         /// `raftd` has died or is quitting, and the guard is waiting for the service to end before
         /// it sends the last will.
         case gone(since: Instant)
-        /// The guard began to send the last will at `startedAt`, and has sent the messages whose
-        /// delay is at most `sentUpTo`.
+        /// The guard is sending the last will to the other peers.
+        ///
+        /// It began at `startedAt`, and has sent all messages whose delay is at most `sentUpTo`.
         case sendingLastWill(
             goneSince: Instant, startedAt: Instant, sentUpTo: Duration, isDone: Bool)
     }
@@ -219,8 +229,10 @@ package struct Guard: Hashable, Sendable {
         startCleanupWithoutLease(after: term, isRetry: true, at: now, &actions)
     }
 
-    /// Tells `raftd` that the guard can start the service, as soon as any cleanup after the
-    /// previous guard has finished.
+    /// Tells `raftd` that the guard is ready to start the service.
+    ///
+    /// If the guard is still cleaning up after its predecessor, the report waits until that has
+    /// finished.
     private mutating func reportReadiness(_ actions: inout [GuardAction]) {
         guard !isReady, !isBusy else { return }
         isReady = true
@@ -275,7 +287,7 @@ package struct Guard: Hashable, Sendable {
         }
     }
 
-    /// When the guard next has to send a part of the last will or to exit.
+    /// When the guard must next send a message of the last will, or else exit.
     ///
     /// The value is `nil` while `raftd` is alive.
     private var lastWillDeadline: Instant? {
@@ -349,14 +361,15 @@ package struct Guard: Hashable, Sendable {
 }
 
 extension LastWill {
-    /// Returns the messages that have a delay longer than `sentUpTo` and at most `elapsed`, in
-    /// their original order.
+    /// Returns the messages that have become due since the last sending, in their original order.
+    ///
+    /// Their delay is longer than `sentUpTo`, and at most `elapsed`.
     fileprivate func dueMessages(after sentUpTo: Duration, upTo elapsed: Duration) -> [Message] {
         messages.filter { $0.delays.contains { $0 > sentUpTo && $0 <= elapsed } }
     }
 
-    /// Returns the shortest delay of any message that is longer than `elapsed`, or `nil` if no
-    /// message is left to send.
+    /// Returns the delay at which the next message is due after `elapsed`, or `nil` if no message
+    /// is left to send.
     fileprivate func nextDelay(after elapsed: Duration) -> Duration? {
         messages.flatMap(\.delays).filter { $0 > elapsed }.min()
     }

@@ -40,16 +40,16 @@ package enum GuardInput: Hashable, Sendable {
     /// The kernel did not allow the guard to kill a process.
     case killRefused(process: UInt32, errno: UInt32)
 
-    /// The result of ``GuardAction/findSuspendedProcess``, with the id of a process of the command
-    /// that a signal such as SIGSTOP has suspended.
+    /// The search for a suspended process (``GuardAction/findSuspendedProcess``) has finished.
     ///
-    /// The id is `nil` if no process is suspended.
+    /// The value is the id of a process that a signal such as SIGSTOP has suspended, or `nil` if
+    /// the command has none.
     case suspensionChecked(suspendedProcess: UInt32?)
 
-    /// ``GuardAction/holdAddress`` has succeeded, so this machine holds the floating addresses.
+    /// The floating addresses were added or renewed, as ``GuardAction/holdAddress`` requested.
     ///
-    /// `isNew` is true if an address was missing before or its interface has changed, so that it
-    /// has to be announced.
+    /// `isNew` is true if they have to be announced, because an address was missing before or its
+    /// interface has changed.
     case addressHeld(isNew: Bool)
 
     /// ``GuardAction/holdAddress`` could not add a floating address, for the given reason.
@@ -81,7 +81,9 @@ package enum GuardAction: Hashable, Sendable {
     /// ``GuardInput/spawnFailed(_:errno:)``) to the guard before any other input.
     case spawn(GuardTask, Term)
 
-    /// Start the command as a standby, without a lease, and pass the outcome to the guard as for
+    /// Start the command as a standby, which has no lease yet.
+    ///
+    /// The caller must pass the outcome to the guard before any other input, as for
     /// ``spawn(_:_:)``.
     case spawnStandby(run: UInt64)
 
@@ -97,15 +99,17 @@ package enum GuardAction: Hashable, Sendable {
     /// the command's process group.
     case killAll
 
-    /// Search for a process of the command that a signal such as SIGSTOP has suspended, and reply
-    /// with ``GuardInput/suspensionChecked(suspendedProcess:)``.
+    /// Check whether a signal such as SIGSTOP has suspended any process of the command.
+    ///
+    /// The caller replies with ``GuardInput/suspensionChecked(suspendedProcess:)``.
     case findSuspendedProcess
 
     /// Kill the process of one task, together with the processes that it has started.
     case kill(GuardTask)
 
-    /// Add or renew the floating addresses, and pass the outcome to the guard before any other
-    /// input.
+    /// Add or renew the floating addresses.
+    ///
+    /// The caller must pass the outcome to the guard before any other input.
     case holdAddress
 
     /// Announce to the local network, by ARP or neighbour advertisement, that this machine holds

@@ -45,14 +45,16 @@ package enum GuardOrder: Hashable, Sendable {
     /// them.
     case announceAddress
 
-    /// Retry the cleanup for the service of the given term, which is zero if the service has not
-    /// run yet.
+    /// Retry the cleanup that followed the service's run in the given term.
+    ///
+    /// The term is zero if the service has not run yet.
     ///
     /// The guard ignores this order unless it is idle or runs only a standby. It replies with
     /// ``GuardReport/cleanupRetryEnded(hasSucceeded:)``.
     case cleanUp(after: Term)
 
-    /// Turn on or off the health checks that run on leaders and followers alike (`--check-on all`).
+    /// Enable or disable the health checks that run on leaders and followers alike (`--check-on
+    /// all`).
     ///
     /// The guard only reports the failures of such checks, and does not stop the service.
     case checkMachine(Bool)

@@ -36,8 +36,10 @@ package struct GuardPlan: Hashable, Sendable {
     /// killed.
     package let grace: Duration
 
-    /// How long the service may take to stop for a reason other than a failed health check,
-    /// provided that its lease keeps being extended.
+    /// How long the service may take to stop when the stop is planned, as in a hand-over.
+    ///
+    /// This limit applies to any stop that no failed health check has caused. An expiring lease
+    /// cuts it short.
     package let plannedGrace: Duration
 
     /// The signal that asks the command to stop.
@@ -48,9 +50,10 @@ package struct GuardPlan: Hashable, Sendable {
     /// The other processes of the command get the signal when the main process has exited.
     package let stopsMainFirst: Bool
 
-    /// The cluster's shortest election timeout.
+    /// The cluster's shortest election timeout, from which several of the guard's time limits are
+    /// derived.
     ///
-    /// The longer it is, the longer the guard can afford to wait.
+    /// With a longer election timeout, the guard can afford to wait longer.
     let electionTimeout: Duration
 
     /// The time between the stop signal and the kill when the lease runs out.
@@ -77,8 +80,9 @@ package struct GuardPlan: Hashable, Sendable {
 }
 
 extension GuardPlan {
-    /// How long before the lease expires the last kill is sent, because a kill takes time to have
-    /// an effect.
+    /// The margin between the last kill and the end of the lease.
+    ///
+    /// A kill needs this time to take effect.
     static let killMargin = Duration.milliseconds(10)
 
     /// The time that is reserved for the cleanup at the end of an expiring lease.
@@ -87,28 +91,31 @@ extension GuardPlan {
     /// How long a cleanup may run before it is killed, unless the lease runs out first.
     package static let cleanupTimeout = Duration.seconds(10)
 
-    /// The longest time from killing the service until it has ended and its cleanup has finished.
+    /// The longest time that a killed service needs to exit and to be cleaned up after.
     ///
     /// Only a process that the kernel is unable to end takes longer.
     package var longestTimeAfterKill: Duration {
         .seconds(1) + (hasCleanup ? Self.cleanupTimeout : .zero)
     }
 
-    /// How long the guard waits for a killed service to exit before it sends the last will.
+    /// How long the guard delays its last will so that the killed service can exit first.
     ///
-    /// The wait is worthwhile because the last will can tell the next leader more once the service
-    /// has ended.
+    /// The last will tells the other peers that `raftd` has died. The wait is worthwhile because
+    /// the last will can then also say that the service has ended.
     static let willDelayWithoutCleanup = Duration.milliseconds(40)
 
-    /// How long the guard waits for a killed service to exit and for its cleanup to finish before
-    /// it sends the last will.
+    /// How long the guard delays its last will so that the killed service can exit and its cleanup
+    /// can finish.
+    ///
+    /// The last will tells the other peers that `raftd` has died.
     static let willDelayWithCleanup = Duration.milliseconds(100)
 
     /// The longest time for which the guard process keeps running after `raftd` has died or quit.
     package static let longestLifeAfterDaemon = Duration.milliseconds(900)
 
-    /// How long the service may take to stop when `raftd` quits, which is short enough for the
-    /// service to end before the guard exits.
+    /// How long the service may take to stop when `raftd` quits.
+    ///
+    /// The limit is short enough for the service to end before the guard exits.
     static let stopTimeoutAtQuit = Duration.milliseconds(600)
 
     /// How often the guard checks whether a signal such as SIGSTOP has suspended the command.
@@ -163,19 +170,19 @@ extension GuardPlan {
     /// router may trust a stale cache entry for hours.
     static let announcementInterval = Duration.seconds(10)
 
-    /// How long before its lease expires the service is killed.
+    /// The time from the kill of the service to the end of its lease.
     var killBeforeEnd: Duration {
         Self.killMargin + (hasCleanup ? Self.reservedCleanupTime : .zero)
     }
 
-    /// How long before its lease expires the service is asked to stop.
+    /// The time from the stop signal to the end of the service's lease.
     ///
-    /// An extension of the lease that arrives after that point has no effect, so `raftd` must not
+    /// An extension of the lease has no effect once that signal has been sent, so `raftd` must not
     /// rely on it.
     package var noticeBeforeEnd: Duration { killBeforeEnd + stopTimeAtLeaseEnd }
 
-    /// The longest time for which the guard holds back the last will while it waits for the service
-    /// to end.
+    /// The longest time that the guard waits for the service to end before it tells the other peers
+    /// that `raftd` is gone.
     var longestWillDelay: Duration {
         hasCleanup ? Self.willDelayWithCleanup : Self.willDelayWithoutCleanup
     }

@@ -47,13 +47,14 @@ package enum GuardReport: Hashable, Sendable {
     /// once.
     case cannotEnd(process: UInt32, errno: UInt32)
 
-    /// The service was killed a second ago, but a part of it has still not exited, for the given
-    /// reason.
+    /// The service has still not ended a second after it was killed.
+    ///
+    /// `because` describes what is holding it up.
     case lingers(Term, because: String = "")
 
-    /// A signal such as SIGSTOP has suspended this process of the command.
+    /// The command's process with this id was suspended by a signal such as SIGSTOP.
     ///
-    /// The process is `nil` if no process is suspended any longer.
+    /// The id is `nil` if no process is suspended any longer.
     case suspended(process: UInt32?)
 
     /// The health check has failed, or has begun to pass.

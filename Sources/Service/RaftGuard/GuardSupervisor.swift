@@ -36,10 +36,11 @@ package struct GuardSupervisor: Hashable, Sendable {
 
     private let plan: GuardPlan
     private var phase: Phase
-    /// The term of the last run of the service, if its cleanup has yet to run.
+    /// The term in which the service last ran, if the cleanup after that run is still outstanding.
     private var pendingCleanupTerm: Term?
-    /// The earliest time at which another guard may start, so that a guard that keeps dying
-    /// immediately is not restarted in a tight loop.
+    /// The earliest time at which another guard may start.
+    ///
+    /// This prevents a tight restart loop if every guard dies immediately.
     private var earliestRestartTime = Instant.zero
     /// The current last will, which is kept so that it can be given to a replacement guard.
     private var lastWill = LastWill()
@@ -52,7 +53,7 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// It is kept so that the same reason is reported only once. The value is `nil` if no attempt
     /// has failed since a guard was last ready.
     private var lastStartError: String?
-    /// Kills the systemd units that a failed guard has left running.
+    /// The controller that kills any systemd units that a failed guard has left running.
     private var units = UnitController()
 
     /// An event that `raftd` passes to ``GuardSupervisor/handle(_:at:)``.
@@ -68,29 +69,32 @@ package struct GuardSupervisor: Hashable, Sendable {
         case order(GuardOrder)
         /// The guard sent a report.
         case report(GuardReport)
-        /// The guard has exited, or reads its orders so slowly that the channel is full.
+        /// The guard has exited, or has stopped reading its orders so that the channel to it is
+        /// full.
         case guardLost
         /// A guard process could not be started, for the given reason.
         case cannotStart(String)
-        /// All processes that the failed guard started have exited, except for those that `raftd`
-        /// is not allowed to kill.
+        /// All processes of the failed guard have exited.
+        ///
+        /// Processes that `raftd` has no permission to kill do not count.
         case leftoversGone
         /// Something has happened to the systemd units that a failed guard has left running.
         case unit(UnitEvent)
-        /// `raftd` is shutting down, so the service, whose lease expires at `leaseUntil`, has to
-        /// end too.
+        /// `raftd` is shutting down, so the service has to end too.
+        ///
+        /// The service's lease expires at `leaseUntil`.
         case shutDown(leaseUntil: Instant)
     }
 
     /// An action that the supervisor asks `raftd` to perform.
     package enum Action: Hashable, Sendable {
-        /// Start a new guard process, which first runs the cleanup for the given term unless the
-        /// term is `nil`.
+        /// Start a new guard process.
+        ///
+        /// If a term is given, the new guard first runs the outstanding cleanup for that term.
         case start(cleaningUpAfter: Term?)
         /// Send an order to the guard.
         case sendOrder(GuardOrder)
-        /// Kill all processes that the guard has started and that can be found, but not the guard
-        /// itself.
+        /// Kill all descendants of the guard that can be found, but not the guard itself.
         case killCommand
         /// Kill the guard and the processes that it has started, and close the channel to it.
         ///
@@ -103,7 +107,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         case releaseAddress
         /// Perform an action on the systemd units in the guard's place.
         case unit(UnitAction)
-        /// Tell the server that a unit of the failed guard is still finishing its `ExecStop=`.
+        /// Tell the server that the guard has failed but one of its systemd units is still running
+        /// `ExecStop=`.
         case reportDeactivating
         /// Tell the server that the guard and the service are both gone.
         case reportGone
@@ -267,9 +272,10 @@ package struct GuardSupervisor: Hashable, Sendable {
             + (lastWill.messages.isEmpty ? [] : [.sendOrder(.lastWill(lastWill))])
     }
 
-    /// Completes the shutdown of `raftd`, unless the cleanup after the service has yet to run.
+    /// Completes the shutdown of `raftd`.
     ///
-    /// In that case, one more guard is started to make a single attempt at the cleanup.
+    /// If the service's cleanup is still outstanding, one more guard is started first, to make a
+    /// single attempt at it.
     private mutating func finishShutdown(at now: Instant) -> [Action] {
         guard pendingCleanupTerm != nil else {
             phase = .finished

@@ -16,7 +16,7 @@ internal import Raft
 ///   finish loading anywhere.
 /// - The check at 5 s passes, which ends the grace period.
 /// - If the server then breaks, the checks at 6, 7 and 8 s count, and the guard stops the server at
-///   8 s. If `keepGrace()` had been called, only the failures from 10 s on would count.
+///   8 s. If `keepFullGracePeriod()` had been called, only the failures from 10 s on would count.
 struct HealthCheckSchedule: Hashable, Sendable {
     private enum Phase: Hashable {
         /// No check is running, and the next one starts at `until`.
@@ -54,7 +54,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// Whether the grace period lasts its full length, even if a check passes.
     private var keepsGrace = false
 
-    /// Whether the current check began before the grace period did.
+    /// Whether the running check was started before the current grace period began.
     ///
     /// Such a check may have tested the previous process of a restarted unit, so its pass is
     /// ignored.
@@ -64,11 +64,13 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// machine is frozen.
     private var wasMachineSuspended = false
 
-    /// How many failures have been ignored since the last pass because the machine was suspended
-    /// during the check.
+    /// How many failed checks have been excused since the last pass.
+    ///
+    /// A failure is excused if the machine was suspended during the check.
     private var excusedFailures = 0
 
-    /// The most failures that are ignored between two passes because the machine was suspended.
+    /// The limit on how many failed checks a suspension of the machine may excuse between two
+    /// passes.
     ///
     /// Without a limit, a machine that stalls all the time would keep running a broken service.
     private static let maxExcusedFailures = 5
@@ -168,7 +170,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
         }
     }
 
-    /// Records that the machine was suspended if the guard has woken up much later than planned.
+    /// Detects a suspension of the machine, which shows as a wake-up that is much later than
+    /// planned.
     private mutating func detectMachineSuspension(at now: Instant) {
         guard case .running(let limit, let nextWakeUp) = phase else { return }
         if now > nextWakeUp + wakeUpInterval { wasMachineSuspended = true }
@@ -192,8 +195,10 @@ struct HealthCheckSchedule: Hashable, Sendable {
         return recordFailure(failure, at: now)
     }
 
-    /// Counts a failure unless the grace period or a suspension of the machine excuses it, and
-    /// returns the result to report, if any.
+    /// Counts a failed check, and returns the result to report to `raftd`, if any.
+    ///
+    /// A failure does not count during the grace period, or if a suspension of the machine excuses
+    /// it.
     private mutating func recordFailure(_ failure: TaskFailure, at now: Instant)
         -> HealthCheckResult?
     {
@@ -211,8 +216,10 @@ struct HealthCheckSchedule: Hashable, Sendable {
         return .failing(inARow: isInGrace ? 0 : consecutiveFailures, failure)
     }
 
-    /// Resets the failure count, and returns a result to report unless `raftd` already knows that
-    /// the check passes.
+    /// Records a passed check, which resets the failure count.
+    ///
+    /// The result is the report for `raftd`, or `nil` if `raftd` already knows that the check
+    /// passes.
     private mutating func recordPass() -> HealthCheckResult? {
         let wasPassing = isPassing
         isPassing = true

@@ -8,7 +8,7 @@ package import Raft
 ///
 /// What may safely be said depends on the situation at the time of sending. For example, a datagram
 /// may say that the lease is free only if the service has ended. So each message has several
-/// versions with conditions, and the guard sends the first version whose conditions hold.
+/// alternative datagrams, and the guard sends the first one whose conditions hold.
 package struct LastWill: Hashable, Sendable {
     /// The messages to send.
     ///
@@ -22,13 +22,14 @@ package struct LastWill: Hashable, Sendable {
 
     /// The part of the last will that is addressed to one peer.
     package struct Message: Hashable, Sendable {
-        /// The recipient's socket address, in the encoding of the process that owns the socket.
+        /// The recipient's socket address as opaque bytes, which only the code that sends the
+        /// datagram decodes.
         package let address: [UInt8]
 
-        /// When to send the message, as ascending delays from the moment at which the guard begins
-        /// to send the last will.
+        /// The delays after which the message is sent, in ascending order.
         ///
-        /// The message is sent several times because datagrams can get lost.
+        /// They count from the moment at which the guard begins to send the last will. The message
+        /// is sent several times because datagrams can get lost.
         package let delays: [Duration]
 
         /// The alternative datagrams for this message, in order of preference.
@@ -44,8 +45,9 @@ package struct LastWill: Hashable, Sendable {
     /// One alternative datagram for a message of the last will, with the conditions under which it
     /// may be sent.
     package struct Version: Hashable, Sendable {
-        /// The earliest time at which the datagram may be sent, because a client may rely on the
-        /// lease until then.
+        /// The earliest time at which the datagram may be sent.
+        ///
+        /// Until then, a client may still rely on the dead peer's lease.
         package let validFrom: Instant
 
         /// Whether the datagram may be sent only after the service and all of its processes have
@@ -63,9 +65,8 @@ package struct LastWill: Hashable, Sendable {
 }
 
 extension LastWill.Message {
-    /// Returns the first version of the message that may be sent now, or `nil` if there is none.
-    ///
-    /// `hasEnded` says whether the service has ended.
+    /// Returns the first of the message's alternative datagrams that may be sent now, or `nil` if
+    /// there is none.
     func datagram(at now: Instant, hasEnded: Bool) -> [UInt8]? {
         let version = versions.first { version in
             let isEndConditionMet = hasEnded || !version.requiresServiceEnd

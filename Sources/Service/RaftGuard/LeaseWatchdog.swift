@@ -18,9 +18,10 @@ struct LeaseWatchdog: Hashable, Sendable {
         case starting(readyBy: Instant)
         /// The service has not been started, or its last run has ended.
         case idle
-        /// `raftd` has ordered a standby, which has no lease.
+        /// `raftd` has ordered the command to run as a standby, without a lease.
         ///
-        /// The deadlines have the same meaning as in `active`.
+        /// The guard must confirm the start by `startBy`. `stopBy` is `nil` unless a stop has been
+        /// ordered.
         case standingBy(stopBy: Instant?, startBy: Instant?)
         /// `raftd` has ordered the service to run under a lease.
         ///
@@ -29,14 +30,16 @@ struct LeaseWatchdog: Hashable, Sendable {
         case active(leaseUntil: Instant, stopBy: Instant?, startBy: Instant?)
         /// The service has ended, and its cleanup must finish by `limit`.
         case cleaning(leaseUntil: Instant, limit: Instant)
-        /// The service or its cleanup should have ended at `since`, and `raftd` last killed it at
-        /// `lastKill`.
+        /// The guard has missed its deadline for ending the service or its cleanup.
+        ///
+        /// `since` is when `raftd` noticed this, and `lastKill` is when `raftd` last killed the
+        /// processes itself.
         case overdue(since: Instant, leaseUntil: Instant, lastKill: Instant)
     }
 
     private var phase: Phase
 
-    /// When the guard must next have renewed the floating addresses.
+    /// The deadline for the guard's next renewal of the floating addresses.
     ///
     /// The value is `nil` if the guard does not hold them.
     private var renewalDeadline: Instant?
@@ -51,23 +54,22 @@ struct LeaseWatchdog: Hashable, Sendable {
         case replaceGuard
     }
 
-    /// How long before the lease expires `raftd` stops relying on the guard, and kills the service
-    /// itself.
+    /// The margin before the end of the lease at which `raftd` kills the service itself, if the
+    /// guard has not done so.
     static let margin = Duration.milliseconds(5)
 
-    /// How long `raftd` keeps relying on the guard after the time limit for a stop or a cleanup has
-    /// passed.
+    /// How long the guard may overrun the deadline of a stop or a cleanup before `raftd` steps in.
     static let deadlineTolerance = Duration.milliseconds(100)
 
-    /// How long the guard may take to become ready, not counting a cleanup, or to start the
-    /// service.
+    /// How long the guard may take to become ready or to start the service.
+    ///
+    /// A cleanup before it becomes ready gets extra time.
     ///
     /// A guard that takes longer is replaced. Otherwise a leader would keep extending the lease of
     /// a service that is not running.
     static let startTimeout = Duration.seconds(5)
 
-    /// How long `raftd` waits for the guard to report that an overdue service has ended, before it
-    /// replaces the guard.
+    /// How long the guard may stay silent after a missed deadline before `raftd` replaces it.
     static let silenceTimeout = Duration.milliseconds(500)
 
     /// How often `raftd` repeats the kill of the guard's processes once the lease has run out.

@@ -1,13 +1,13 @@
 internal import Raft
 
-/// Detects that systemd will never finish a stop that it has accepted, and decides how to get the
-/// stop going again.
+/// Detects that systemd is stuck in stopping a unit, and decides how to get the stop going again.
 ///
-/// A stop that another job has cancelled is requested again. A stop that is deadlocked (see
-/// `SystemdJobQueue`) is requested without regard to systemd's ordering.
+/// If another job has cancelled the stop, it is requested again. If the stop is deadlocked (see
+/// `SystemdJobQueue`), it is requested without regard to systemd's ordering.
 struct StalledStopDetector: Hashable, Sendable {
-    /// Whether another job has cancelled the stop, as happens with any start that pulls in the
-    /// unit.
+    /// Whether another systemd job has cancelled the stop.
+    ///
+    /// This happens whenever something starts another unit that pulls in the stopping one.
     private var isCancelled = false
     private var earliestRetryTime = Instant.zero
     private var deadlockedSince: Instant?
@@ -35,10 +35,10 @@ struct StalledStopDetector: Hashable, Sendable {
         return first.isEmpty ? names : first.map(\.name)
     }
 
-    /// Returns whether to request a cancelled stop again now and, if so, postpones the next retry.
+    /// Returns whether it is time to request a cancelled stop again.
     ///
-    /// The retries are spaced out because each request makes systemd send D-Bus signals, and each
-    /// signal would trigger another request.
+    /// If so, the next retry is postponed. The retries are spaced out because each request makes
+    /// systemd send D-Bus signals, and each signal would trigger another request.
     mutating func beginRetryIfDue(at now: Instant) -> Bool {
         guard isCancelled, now >= earliestRetryTime else { return false }
         earliestRetryTime = now + UnitController.pollInterval

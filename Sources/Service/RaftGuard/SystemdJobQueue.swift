@@ -31,8 +31,9 @@ package struct SystemdJobQueue: Hashable, Sendable {
         self.ownUnit = ownUnit
     }
 
-    /// Returns whether the unit's stop job is waiting although the only units that are stopping are
-    /// `raftd` units.
+    /// Returns whether the unit's stop job is stuck waiting for `raftd` to exit.
+    ///
+    /// That is assumed if the job is waiting, and all running stop jobs belong to `raftd` units.
     ///
     /// A stop job waits only for other stop jobs. If any other unit is stopping, it may depend on
     /// this unit and have to end first, so there is no deadlock yet. The `raftd` units of other

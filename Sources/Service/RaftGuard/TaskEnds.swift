@@ -91,8 +91,9 @@ package enum HealthCheckResult: Hashable, Sendable {
     /// The last check passed.
     case passing
 
-    /// The check has failed `inARow` consecutive times, most recently with the given failure and
-    /// output.
+    /// The check has failed `inARow` times in a row.
+    ///
+    /// The other values describe the most recent failure.
     ///
     /// Failures during the grace period are not counted. If such a failure follows a pass, it is
     /// reported with a count of 0.

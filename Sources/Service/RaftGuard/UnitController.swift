@@ -33,17 +33,19 @@ package struct UnitController: Hashable, Sendable {
         case killing(next: Instant, areInactive: Bool)
     }
 
-    /// A change in the state of the units to which the controller's caller has to react.
+    /// A change in the state of the units that the caller has to react to.
     package enum StateChange: Hashable, Sendable {
-        /// All units are active, and the first unit has this main process.
+        /// All units are active.
+        ///
+        /// `process` is the id of the first unit's main process.
         case active(process: UInt32)
         /// The units were all active, but at least one of them no longer is, for example because
         /// systemd is restarting it.
         case activating
         /// A unit has ended by itself, or cannot be started.
         case ended(CommandEnd)
-        /// All processes of the units have exited, and the units cannot start again because their
-        /// gates are shut.
+        /// All processes of the units have exited, and systemd cannot start the units again because
+        /// their gate files have been removed.
         case gone
     }
 
@@ -62,11 +64,13 @@ package struct UnitController: Hashable, Sendable {
     private var reconnectTime: Instant?
     private var restartTrackers: [UnitRestartTracker] = []
     private var daemonMonitors: [UnitDaemonMonitor] = []
-    /// Whether the service also has a health check, which changes how a unit's dead daemon is
-    /// detected.
+    /// Whether the service has a health check.
+    ///
+    /// If it has, `DeadDaemonDetector` is more reluctant to declare a unit's daemon dead.
     var hasHealthCheck = false
-    /// The crashes that systemd handles by restarting the unit, which are collected here until
-    /// `takeCrashes()` is called.
+    /// The crashes that `takeCrashes()` has not returned yet.
+    ///
+    /// They did not end the service, because systemd restarts the unit.
     private var crashes: [CommandEnd] = []
     /// When to read the units' control groups next.
     ///
@@ -78,21 +82,23 @@ package struct UnitController: Hashable, Sendable {
     /// This becomes false when a unit ends by itself, so that the operator can still see a failure
     /// that the controller did not cause.
     private var resetsFailedState = true
-    /// Whether the units are gone, so that the next `advance(at:)` resets the controller.
+    /// Whether the units have ended completely, in which case the next `advance(at:)` resets the
+    /// controller.
     private var isFinishing = false
     private var stalledStopDetector = StalledStopDetector()
     /// The id of the first unit's main process.
     ///
     /// The value is `nil` unless all units are active.
     private var mainProcess: UInt32?
-    /// Whether all units that have yet to stop are exempt from the kill, so that they can finish
-    /// their `ExecStop=`.
+    /// Whether every unit that is still running has been spared from the kill so that it can finish
+    /// its `ExecStop=`.
     private(set) var areOnlySparedUnitsLeft = false
-    /// Whether any unit that has yet to stop is exempt from the kill, so that it can finish its
+    /// Whether some unit is still running because it was spared from the kill to finish its
     /// `ExecStop=`.
     private(set) var hasSparedUnit = false
-    /// Whether the operator has paused the peer, in which case the controller starts no unit and
-    /// does not treat a unit's end as a failure.
+    /// Whether the operator has paused the peer.
+    ///
+    /// During a pause, the controller starts no unit, and does not treat a unit's end as a failure.
     private(set) var isPaused = false
 
     /// How long systemd may take to accept a start.
@@ -140,8 +146,9 @@ package struct UnitController: Hashable, Sendable {
         return [.openGate(term)]
     }
 
-    /// Returns and forgets the crashes since the previous call, except for a crash that has ended
-    /// the service.
+    /// Returns the unit crashes since the previous call, and clears the list.
+    ///
+    /// A crash that has ended the service is not included.
     mutating func takeCrashes() -> [CommandEnd] {
         defer { crashes = [] }
         return crashes
@@ -219,8 +226,9 @@ package struct UnitController: Hashable, Sendable {
         return actions
     }
 
-    /// Queues a request for the units' status, or for the retry of a cancelled stop, unless another
-    /// request is already queued.
+    /// Queues a query of the units' status, unless another request is already queued.
+    ///
+    /// If another job has cancelled the units' stop, the stop is requested again instead.
     private mutating func queueStatusRequest(at now: Instant) {
         nextPollTime = nil
         switch phase {
@@ -334,7 +342,9 @@ extension UnitController {
         return mainProcess.map { .active(process: $0) } ?? .activating
     }
 
-    /// Records a unit's new crashes, and returns how the service ended if this unit has ended it.
+    /// Checks whether this unit has ended the whole service, and if so returns how.
+    ///
+    /// Crashes that systemd handles with a restart are recorded for `takeCrashes()`.
     private mutating func checkForServiceEnd(_ unit: UnitStatus, number index: Int, at now: Instant)
         -> CommandEnd?
     {
@@ -370,9 +380,10 @@ extension UnitController {
 }
 
 extension UnitStatus {
-    /// Returns a `CommandEnd` that names this unit and the event as its cause.
+    /// Returns a `CommandEnd` whose cause describes what happened to this unit.
     ///
-    /// `isAlone` is true if the service has no other units.
+    /// `event` is a phrase such as `has stopped`. `isAlone` is true if the service has no other
+    /// units.
     fileprivate func makeCommandEnd(_ event: String, hasFailed: Bool, isAlone: Bool) -> CommandEnd {
         // A unit can fail although its main process has not, for example in `ExecStartPre=`.
         let hasFailedElsewhere = hasFailed && exit == .status(0)

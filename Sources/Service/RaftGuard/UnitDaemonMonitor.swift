@@ -24,11 +24,11 @@ struct UnitDaemonMonitor: Hashable, Sendable {
     /// restart` may begin between the two.
     static let confirmationTime = Duration.milliseconds(200)
 
-    /// How long a process that an init script leaves behind must run to count as the service, if it
-    /// has not detached itself.
+    /// How long a process that an init script leaves behind must run before it counts as the
+    /// service.
     ///
-    /// Such a process may be the service, as in `nohup server &`, or a short-lived helper, as in
-    /// `arping -c 3 ... &`.
+    /// This applies only to a process that has not detached itself as a daemon. It may be the
+    /// service, as in `nohup server &`, or a short-lived helper, as in `arping -c 3 ... &`.
     private static let minimumLifetimeAfterFork = Duration.seconds(4)
 
     /// Whether the daemon appears to be dead, but another status from systemd has yet to confirm
@@ -43,7 +43,7 @@ struct UnitDaemonMonitor: Hashable, Sendable {
         hasEverStartedDaemon = startedDaemon
     }
 
-    /// Updates `isDead` from the latest status of the unit.
+    /// Updates `isDaemonDead` from the latest status of the unit.
     ///
     /// Under an init script, a daemon that dies immediately looks like a helper that has finished
     /// its job. Without a health check, it is safer to assume that the process was a daemon. A
@@ -78,7 +78,10 @@ struct UnitDaemonMonitor: Hashable, Sendable {
         isDead = now >= since + Self.confirmationTime
     }
 
-    /// Returns how long a process that has not detached itself must run to count as the service.
+    /// Returns how long a process must run before it counts as the service rather than a
+    /// short-lived helper.
+    ///
+    /// This applies only to a process that has not detached itself as a daemon.
     private func minimumLifetime(for status: UnitStatus) -> Duration {
         // A main process that succeeds is probably a setup script under `Type=simple`.
         if hadMainProcess, !status.isForking, status.exit == .status(0) { return .seconds(60) }

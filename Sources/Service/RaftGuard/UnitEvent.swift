@@ -12,15 +12,18 @@ package enum UnitAction: Hashable, Sendable {
     /// A start that has already passed the gate continues.
     case shutGate
 
-    /// Prevent further starts of the units, kill their processes, and reply with
-    /// ``UnitEvent/killed(isEmpty:)``.
+    /// Kill the units' processes, and prevent further starts.
+    ///
+    /// The caller replies with ``UnitEvent/killed(isEmpty:)``.
     ///
     /// A unit that was active without a process, or ran only the Docker client, is spared so that
     /// it can finish its `ExecStop=`.
     case kill
 
-    /// Read the units' control groups, and reply with ``UnitEvent/changed`` if their contents have
-    /// changed since systemd's last reply.
+    /// Check whether the processes in the units' control groups have changed since systemd's last
+    /// reply.
+    ///
+    /// If so, the caller replies with ``UnitEvent/changed``.
     case inspectControlGroups
 
     /// Send a request to systemd, without waiting for the reply.
@@ -67,8 +70,9 @@ package enum UnitEvent: Hashable, Sendable {
     /// The state of a unit may have changed, so its status should be queried again.
     case changed
 
-    /// The result of ``UnitAction/kill``, in which `isEmpty` is true if the units can no longer
-    /// start and none of their processes is left.
+    /// ``UnitAction/kill`` has been carried out.
+    ///
+    /// `isEmpty` is true if the units can no longer start and none of their processes is left.
     case killed(isEmpty: Bool)
 }
 

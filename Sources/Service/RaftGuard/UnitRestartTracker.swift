@@ -17,21 +17,22 @@ struct UnitRestartTracker: Hashable, Sendable {
     private var wasAwaitingRestart = false
     private var hasLongDelay = false
 
-    /// The number of consecutive crashes, or of restarts within `window`, at which the unit counts
-    /// as ended.
+    /// How many crashes in a row, or restarts within `window`, make the guard give up on the unit.
     static let limit = 3
     static let window = Duration.seconds(60)
 
-    /// How long the unit must stay active for its series of crashes to be forgotten.
+    /// How long the unit must stay active before its count of consecutive crashes is reset.
     ///
-    /// The same duration applies to a command.
+    /// A service that is a plain command has the same limit.
     static let stableRunDuration = Duration.seconds(60)
 
-    /// If a unit's `RestartSec=` is at least this long, the guard gives up on the unit after its
-    /// second consecutive crash instead of waiting for another restart.
+    /// The `RestartSec=` from which a restart counts as slow.
+    ///
+    /// With such a delay, the guard gives up on the unit after its second consecutive crash instead
+    /// of waiting for another restart.
     static let longDelay = Duration.seconds(5)
 
-    /// The number of crashes or restarts, if there have been too many to keep the unit.
+    /// The number of crashes or restarts, once it is high enough to give up on the unit.
     ///
     /// The value is `nil` while systemd may keep restarting the unit.
     var countIfLimitReached: Int? {

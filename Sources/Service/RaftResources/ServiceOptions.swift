@@ -53,15 +53,16 @@ package struct ServiceOptions: Hashable, Sendable {
     /// The flags that may be given several times, with each occurrence adding a value.
     package static let repeatableFlags: [Flag] = [.unit, .floatingAddress]
 
-    /// Returns the path of the file with which `raftctl` tells a running `raftd` that its service
-    /// options have changed, so that it needs a restart.
+    /// Returns the path of the marker file that tells a running `raftd` that it needs a restart.
     ///
-    /// `invocation` is systemd's `INVOCATION_ID` for that run of `raftd`.
+    /// `raftctl` creates the file when it changes the service options. `invocation` is systemd's
+    /// `INVOCATION_ID` for that run of `raftd`.
     package static func restartMarkerPath(of invocation: String) -> String {
         "/run/raft/.\(invocation).restart"
     }
 
-    /// The key that `raftd` reports after a reload if its service options have changed.
+    /// The name under which a reload reports that changed service options need a restart of
+    /// `raftd`.
     ///
     /// It is listed together with the keys of the cluster file whose changes need a restart.
     package static let restartKey = "service"
@@ -100,8 +101,7 @@ package struct ServiceOptions: Hashable, Sendable {
         if let conflict = firstConflict(in: arguments) { throw arguments.usageError(conflict) }
     }
 
-    /// Returns an error message for the first flags that do not fit together, or `nil` if all of
-    /// them do.
+    /// Returns an error message for the first conflict between flags, or `nil` if there is none.
     private func firstConflict(in arguments: ParsedArguments) -> String? {
         if !units.isEmpty {
             guard command.isEmpty else { return "--unit excludes a command: give one of the two" }

@@ -2,8 +2,9 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
 
-/// The orphaned processes that `raftd` has adopted, which were left behind by a dead guard process
-/// or by the `--on-change` hook.
+/// The orphaned processes that `raftd` has adopted.
+///
+/// A dead guard process or the `--on-change` hook has left them behind.
 struct AdoptedOrphans {
     private let spared: [ProcessID]
 

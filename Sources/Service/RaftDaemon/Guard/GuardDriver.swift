@@ -212,8 +212,9 @@ struct GuardDriver: ~Copyable {
         channel = nil
     }
 
-    /// Returns the orphans that `raftd` has adopted, which are all its descendants except the
-    /// guard, the spared child, and their descendants.
+    /// Returns the orphaned processes that `raftd` has adopted.
+    ///
+    /// These are all of its descendants outside the process trees of the guard and of `spared`.
     private func orphans(sparing spared: ProcessID?) -> AdoptedOrphans {
         AdoptedOrphans(sparing: [guardProcess, spared].compactMap { $0 })
     }

@@ -52,18 +52,20 @@ package struct GuardOptions: Hashable, Sendable {
     /// The shortest election timeout of the cluster.
     package var electionTimeout = Timing().electionTimeout.lowerBound
 
-    /// The term in which a previous guard was running the service when that guard was lost.
+    /// The term whose cleanup is still outstanding, because the previous guard failed while it ran
+    /// the service.
     ///
-    /// The new guard runs the cleanup for that term before anything else. The value is `nil` if no
-    /// cleanup is outstanding.
+    /// The new guard runs that cleanup before anything else. The value is `nil` if no cleanup is
+    /// outstanding.
     var pendingCleanupTerm: Term?
 
     /// The options for a peer without a service, whose guard only tells the other peers when
     /// `raftd` dies.
     package static let defaults = GuardOptions()
 
-    /// The subset of these options that the guard's decision logic needs, which leaves out the text
-    /// of the commands.
+    /// The part of these options that the guard's decision logic needs.
+    ///
+    /// The command lines are left out.
     package var plan: GuardPlan {
         GuardPlan(
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
@@ -82,8 +84,10 @@ package struct GuardOptions: Hashable, Sendable {
     /// address.
     package var hasService: Bool { !command.isEmpty || !units.isEmpty || !addresses.isEmpty }
 
-    /// Returns a copy of the launch that drops the network capabilities, which `raftd` has only to
-    /// manage floating addresses.
+    /// Returns a copy of the launch configuration that drops the network capabilities.
+    ///
+    /// `raftd` has those capabilities only to manage floating addresses, so the configuration drops
+    /// them only if there are such addresses.
     func droppingNetworkRights(_ launch: LaunchConfiguration) -> LaunchConfiguration {
         var launch = launch
         launch.dropsNetworkRights = !addresses.isEmpty
@@ -115,8 +119,9 @@ extension GuardOptions {
         var problem: String? { if case .failed(let problem) = self { problem } else { nil } }
     }
 
-    /// The time limit for the cleanup that `raftd` runs when it starts, during which the peer
-    /// cannot join the cluster.
+    /// The time limit for the `--cleanup` command at the start of `raftd`.
+    ///
+    /// The peer cannot join the cluster while that command runs.
     private static let startupCleanupTimeout = Duration.seconds(10)
 
     /// Runs the `--cleanup` command, if there is one, because an earlier run of `raftd` may have

@@ -47,8 +47,9 @@ package final class GuardProcess {
     /// The process name that `ps` shows for the guard.
     package static let name = "raftd-guard"
 
-    /// Runs this process as a guard, if the arguments ask for that, until `raftd` is gone and the
-    /// service has ended.
+    /// Runs this process as a guard if the arguments ask for that.
+    ///
+    /// The guard runs until `raftd` is gone and the service has ended.
     ///
     /// - Returns: The guard's exit status, or `nil` if the arguments are not a guard's command
     ///   line.

@@ -3,12 +3,14 @@ internal import Raft
 internal import RaftGuard
 internal import RaftResources
 
-/// Starts, signals and reaps the child processes of the guard, which are the service's command, the
-/// health check and the cleanup.
+/// Starts, signals and reaps the guard's child processes: the service's command, the health check
+/// and the cleanup.
 struct GuardTasks {
     private let options: GuardOptions
     private var running: [(task: GuardTask, process: ProcessID)] = []
-    /// The processes that the guard has no permission to kill, so that each is reported only once.
+    /// The processes that the guard has no permission to kill.
+    ///
+    /// They are remembered so that each is reported only once.
     private var unkillableProcesses: Set<ProcessID> = []
 
     /// The child process whose exit was reported most recently.
@@ -24,17 +26,18 @@ struct GuardTasks {
     /// Whether `killAll()` has been called since the service's command was last started.
     private var hasKilled = false
 
-    /// The run number of the most recent standby, which is a command that starts without the lease
-    /// in order to warm up.
+    /// The run number of the most recent standby.
     ///
-    /// The value is `nil` if no standby has been started.
+    /// A standby is a command that starts without the lease in order to warm up. The value is `nil`
+    /// if no standby has been started.
     private var standbyRun: UInt64?
 
     /// The output of the most recent health check, or `nil` if no check has run yet.
     private(set) var checkOutput: ProgramOutput?
 
-    /// Creates an empty set of tasks, and makes the guard adopt orphans, so that a process cannot
-    /// escape by starting its own session.
+    /// Creates an empty set of tasks, and makes the guard a subreaper.
+    ///
+    /// The guard then adopts all orphans, so a process cannot escape by starting its own session.
     init(_ options: GuardOptions) throws(SystemError) {
         self.options = options
         try ThisProcess.adoptOrphans()
@@ -171,13 +174,14 @@ extension GuardTasks {
         try? process.send(.resume)
     }
 
-    /// Kills every descendant of the guard that can be found, and returns an input for each one
-    /// that is newly found to be unkillable.
+    /// Kills every descendant of the guard that can be found.
+    ///
+    /// The result has an input for each process that turns out to be unkillable for the first time.
     ///
     /// The tasks' process groups and the processes that got the stop signal are killed right away,
     /// because they need no search. If the kernel does not list a process's children, the search is
-    /// slow, and is put off until the second call. That way, the guard notices the exit of a
-    /// command that stayed in its process group without delay.
+    /// slow, and is put off until the second call. That way, the guard promptly notices the exit of
+    /// a command that stayed in its process group.
     mutating func killAll() -> [GuardInput] {
         for task in running { task.process.sendToGroup(.kill) }
         let shouldSearch = ProcessID.areChildrenListed || hasKilled
@@ -206,7 +210,7 @@ extension GuardTasks {
 
 // Details about the processes that the guard's decision logic cannot find out by itself.
 extension GuardTasks {
-    /// The id of a process of the service's command that a signal such as SIGSTOP has suspended.
+    /// The id of a suspended process of the service's command, for example after SIGSTOP.
     ///
     /// The value is `nil` if none is found.
     var suspendedProcess: UInt32? {
@@ -233,8 +237,8 @@ extension GuardTasks {
         }
     }
 
-    /// Describes, for the log, a process of the service that has survived being killed, and why it
-    /// has survived.
+    /// Returns a log message that names a process that has survived the kill, and says why it
+    /// survived.
     private func describeSurvivor(units: UnitDriver?) -> String {
         let survivors = (ProcessID.current.descendants() + (units?.processes ?? [])).filter {
             $0.state != .ended

@@ -34,8 +34,10 @@ package struct HeldResources {
         units = options.units.isEmpty ? nil : UnitDriver(options.units, cluster: cluster, id: id)
     }
 
-    /// Removes any floating addresses and stops any systemd units that are active on this machine
-    /// when `raftd` starts, since it has no lease yet.
+    /// Removes any leftover floating addresses and stops any running units of the service when
+    /// `raftd` starts.
+    ///
+    /// The peer has no lease yet, so it must not keep them.
     ///
     /// Units that an earlier run of `raftd` abandoned are killed at once. Other units get the grace
     /// period, because they may be servers with unsaved data. If the peer is asked to stop during

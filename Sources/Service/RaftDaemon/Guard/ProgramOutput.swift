@@ -10,8 +10,9 @@ final class ProgramOutput {
     /// The maximum number of bytes to keep, which is small enough to fit in a log line.
     private static let maximumTailBytes = 400
 
-    /// The capacity of a pipe, so that a single read gets everything that a program printed before
-    /// it exited.
+    /// The capacity of a pipe, in bytes.
+    ///
+    /// A single read of this size gets everything that a program printed before it exited.
     private static let pipeBytes = 65_536
 
     private init(_ reader: consuming FileDescriptor) { self.reader = reader }

@@ -3,8 +3,7 @@ internal import Raft
 internal import RaftResources
 internal import RaftService
 
-/// Watches this machine's network interfaces on behalf of the floating IP addresses, which move
-/// with the leader.
+/// Watches this machine's network interfaces for changes that affect the floating IP addresses.
 ///
 /// The watch reports whether the machine could serve on those addresses, and whether it currently
 /// has any of them.

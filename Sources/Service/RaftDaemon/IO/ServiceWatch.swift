@@ -32,8 +32,8 @@ struct ServiceWatch {
         inspector = ServiceInspector(program: program, units: units, cluster: cluster)
     }
 
-    /// Starts an inspection of the service if one is due, and returns the result of a finished
-    /// inspection if it has changed.
+    /// Periodically checks in the background whether the service could start, and returns the
+    /// result when it changes.
     ///
     /// The watch needs no deadline, because heartbeats and clients wake the event loop often
     /// enough.
@@ -74,7 +74,9 @@ private struct ServiceInspector: Sendable {
 
     private(set) var result: ServiceInspection?
 
-    /// The directories whose modification invalidates the cached replies from systemd.
+    /// The systemd directories that are watched for changes to unit files.
+    ///
+    /// A change invalidates the cached replies from systemd.
     ///
     /// Every `systemctl daemon-reload` modifies `/run/systemd`. The other directories are needed
     /// because systemd rereads the files of a stopped unit even without a reload.

@@ -23,9 +23,10 @@ struct SettingsReader {
 
     private static let pollInterval = Duration.milliseconds(500)
 
-    /// Creates a reader that polls for changes from the given contents.
+    /// Creates a reader that polls the files, using `contents` as the baseline for detecting
+    /// changes.
     ///
-    /// If the contents are `nil`, the files are read only on request.
+    /// If `contents` is `nil`, the files are read only on request.
     init(watching contents: SettingsFiles.Contents? = nil) { lastContents = contents }
 
     var descriptor: CInt? { jobs.descriptor }
@@ -56,8 +57,9 @@ struct SettingsReader {
         return jobs.start(files).map { finishRead($0, at: now) }
     }
 
-    /// Records the end of a read, and returns the files that have changed, or all files if the read
-    /// was requested.
+    /// Records the end of a read, and returns the contents of the files that have changed.
+    ///
+    /// After SIGHUP, unchanged files are included too.
     private mutating func finishRead(_ read: SettingsFiles.Contents, at now: Instant)
         -> SettingsFiles.Contents
     {

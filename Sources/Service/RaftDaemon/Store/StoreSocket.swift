@@ -24,7 +24,9 @@ final class StoreSocket {
     /// The maximum number of rejected clients whose connections stay open.
     private static let maximumRejectedClients = 16
 
-    /// How long a rejected client stays connected, which is as long as any client may take to send its request.
+    /// How long a rejected client stays connected.
+    ///
+    /// This equals the time that any client has to send its request.
     private static let rejectedClientTimeout = Limits().requestTimeout
 
     /// The connection of a client that is not allowed to use the store, with the time at which to
@@ -117,8 +119,9 @@ final class StoreSocket {
 
     // MARK: Sending
 
-    /// Sends responses to the clients whose requests have finished, and returns any requests to
-    /// list keys that are still needed.
+    /// Sends responses to the clients whose requests have finished.
+    ///
+    /// If a response needs a listing of keys first, the result contains a request for that listing.
     func respond(
         with answers: [ClientResponse], listings: [FinishedListing] = [], from store: Store,
         lead: LeadResponse = .notYet, at now: Instant
@@ -132,8 +135,9 @@ final class StoreSocket {
         return inputs
     }
 
-    /// Ends all pending requests because this peer no longer leads, and sends as much of the
-    /// responses as is possible without blocking.
+    /// Fails all pending requests, because this peer no longer leads.
+    ///
+    /// The responses are sent as far as that is possible without blocking.
     func endAllRequests(at now: Instant) {
         service.failAllRequests(at: now)
         for number in service.server.connectionNumbers { try? send(to: [number], at: now) }

@@ -53,8 +53,7 @@ struct StoreSocketDriver {
 
     private var socket: StoreSocket?
 
-    /// The term or standby run that currently needs a socket, and when to check next that the
-    /// socket's file still exists.
+    /// The socket that should exist now, and when to check next that its file is still there.
     ///
     /// The value is `nil` if no socket is needed.
     private var requiredSocket: (scope: Scope, nextCheck: Instant)?
@@ -124,8 +123,9 @@ struct StoreSocketDriver {
     /// sends anything.
     var deadline: Instant? { socket?.deadline }
 
-    /// Opens a socket if one of the orders is about to start the service, and recreates the current
-    /// socket if its file was deleted.
+    /// Opens the store's socket if one of the guard orders will start the service.
+    ///
+    /// The current socket is also recreated if its file was deleted.
     ///
     /// - Returns: An input for the server if the socket was restored, or if creating it has begun
     ///   to fail.
@@ -203,8 +203,7 @@ struct StoreSocketDriver {
 }
 
 extension GuardOrder {
-    /// The term or standby run whose store socket must exist before the guard carries out this
-    /// order.
+    /// Identifies the store socket that must be opened before the guard carries out this order.
     ///
     /// The value is `nil` if the order needs no new socket.
     fileprivate var socketScope: StoreSocketDriver.Scope? {

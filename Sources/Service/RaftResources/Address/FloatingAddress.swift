@@ -91,8 +91,10 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         localAddresses.contains { $0.address == address && !$0.isPermanent }
     }
 
-    /// Returns whether this machine has the address and has no other address from which it could
-    /// reach the given peers.
+    /// Returns whether this machine depends on the address to reach the given peers.
+    ///
+    /// That is the case if the address is assigned here, and the machine has no other address to
+    /// reach them from.
     package func isNeeded(toReach peers: [SocketAddress]) -> Bool {
         let localAddresses = localAddresses.filter { !$0.address.isLoopback }
         guard let own = localAddresses.first(where: { $0.address == address }),

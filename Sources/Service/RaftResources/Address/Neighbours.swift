@@ -9,8 +9,9 @@ struct NeighbourFrames {
     private let address: [UInt8]
     private let ownHardwareAddress: [UInt8]
 
-    /// Creates a builder for frames about an IP address, which will be sent from the interface with
-    /// the Ethernet address `ownHardwareAddress`.
+    /// Creates a builder for frames about the given IP address.
+    ///
+    /// `ownHardwareAddress` is the Ethernet address of the interface that will send them.
     init(about address: SocketAddress, from ownHardwareAddress: [UInt8]) {
         self.address = address.hostBytes
         self.ownHardwareAddress = ownHardwareAddress

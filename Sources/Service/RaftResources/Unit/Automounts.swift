@@ -1,7 +1,6 @@
 internal import RaftPOSIX
 
-/// The automount points of a machine, at which a file system is mounted as soon as a process
-/// accesses them.
+/// The machine's automount points, which are directories where any access triggers a mount.
 ///
 /// A follower must not look for the service's files in these directories, because it would mount
 /// the leader's disk.

@@ -43,8 +43,9 @@ struct ControlGroup {
         processes.contains { Self.dockerClients.contains($0.name ?? "") }
     }
 
-    /// Returns whether the Docker client is all that runs in this control group, in which case a
-    /// kill would miss the container.
+    /// Returns whether only the Docker client runs in this control group.
+    ///
+    /// In that case, killing the group would miss the container.
     ///
     /// `control` is the control process that systemd runs alongside the client, if any, such as an
     /// `ExecStartPost=` that waits for the container. That process and its descendants are ignored.

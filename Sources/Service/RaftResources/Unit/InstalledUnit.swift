@@ -15,8 +15,9 @@ package struct InstalledUnit: Hashable, Sendable {
     /// They are empty if another process looked up the unit, as `raftd` does for its guard.
     package private(set) var settings: UnitSettings
 
-    /// Creates a unit without settings from the name and the control group that another process has
-    /// looked up.
+    /// Creates a unit from a known name and control group, without querying systemd.
+    ///
+    /// Its settings stay empty.
     package init(_ name: UnitName, controlGroup: String) {
         self.name = name
         self.controlGroup = controlGroup

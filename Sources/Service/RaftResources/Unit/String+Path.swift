@@ -12,8 +12,9 @@ extension String {
         split(separator: "/").starts(with: directory.split(separator: "/"))
     }
 
-    /// This absolute path preceded by its parent directories, such as `/a` and `/a/b` for the path
-    /// `/a/b`.
+    /// All parent directories of this absolute path, followed by the path itself.
+    ///
+    /// For `/a/b`, these are `/a` and `/a/b`.
     var pathAndParents: [String] {
         let names = split(separator: "/")
         return names.indices.map { "/" + names[...$0].joined(separator: "/") }

@@ -63,8 +63,9 @@ package final class UnitDriver {
     /// Whether an earlier `raftd` started the units and exited before they had ended.
     package var wereAbandoned: Bool { gates.contains { FileUtilities.exists($0.environmentPath) } }
 
-    /// Marks the container units that are already running when `raftd` starts as exempt from being
-    /// killed, so that they can finish their `ExecStop=`.
+    /// Spares from the kill any units that already run a Docker container when `raftd` starts.
+    ///
+    /// This lets their `ExecStop=` stop the container.
     ///
     /// The marker files of the earlier `raftd` are lost, because systemd has emptied the runtime
     /// directory.
@@ -232,8 +233,8 @@ extension UnitDriver {
         }
     }
 
-    /// Converts the complete set of replies to the pending request into events with the status of
-    /// each unit.
+    /// Converts systemd's replies into events with the status of each unit, once all replies to the
+    /// pending request have arrived.
     private func processReplies() -> [UnitEvent] {
         let exchanges = Array(zip(calls, replies))
         calls = []

@@ -1,8 +1,8 @@
 internal import RaftGuard
 internal import RaftPOSIX
 
-/// The part of a unit's last reported state that is needed to interpret the processes in its
-/// control group.
+/// What systemd last reported about a unit, as far as it is needed to interpret the unit's control
+/// group.
 struct UnitObservation {
     /// A summary of the processes in a unit's control group, which can change without a signal from
     /// systemd.
@@ -76,13 +76,14 @@ struct UnitObservation {
         return contents.isContainer || isActiveWithoutProcess
     }
 
-    /// Returns whether the unit must be exempt from a kill at the moment its gate is shut, when
-    /// this observation may be out of date.
+    /// Returns whether to spare the unit from the kill, decided at the moment at which its stop
+    /// begins.
     ///
-    /// The result is `nil` if the earlier decision still applies.
+    /// By then, this observation may be out of date. The result is `nil` if the earlier decision
+    /// still applies.
     ///
-    /// This differs from `mustSpare(_:)` for a unit that had no process. If such a unit now has a
-    /// process, that process is most likely its `ExecStop=`, so the earlier decision is kept.
+    /// This differs from `mustSpareFromKill(_:)` for a unit that had no process. If such a unit now
+    /// has a process, that process is most likely its `ExecStop=`, so the earlier decision is kept.
     func mustSpareAtStop(_ contents: Contents) -> Bool? {
         guard phase.isExited else { return mustSpare(contents) }
         return contents.processes == .empty ? true : nil

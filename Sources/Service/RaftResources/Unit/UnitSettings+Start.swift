@@ -32,8 +32,9 @@ extension UnitSettings {
         }
     }
 
-    /// Returns whether the unit's private mounts may show it a different file at this path than the
-    /// rest of the machine sees.
+    /// Returns whether one of the unit's private mounts may cover this path.
+    ///
+    /// If so, the unit may see a different file there than the rest of the machine does.
     func mountsOwnFiles(at path: String) -> Bool {
         let roots = ["RootDirectory", "RootImage"].map { self[$0].text }
         let images = ["MountImages", "ExtensionImages", "ExtensionDirectories"].map {

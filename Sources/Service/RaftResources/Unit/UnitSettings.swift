@@ -1,12 +1,11 @@
 internal import RaftCommandLine
 
-/// The systemd properties of a unit, and the checks of whether `raftd` can confine such a unit to
-/// the leader.
+/// A unit's systemd properties, with checks of whether `raftd` can restrict the unit to the leader.
 ///
 /// The properties are a snapshot that was read over D-Bus, and the subscript looks them up by
-/// systemd's names. `reasonToRefuse(among:)` rejects units that cannot work as a service at all,
-/// such as timer jobs. The extensions analyze the unit's sandbox, environment and dependencies for
-/// ``GatedUnit`` and ``UnitWarnings``.
+/// systemd's names. `reasonToRejectUnit(serviceUnits:)` rejects units that cannot work as a service
+/// at all, such as timer jobs. The extensions analyze the unit's sandbox, environment and
+/// dependencies for ``GatedUnit`` and ``UnitWarnings``.
 package struct UnitSettings: Hashable, Sendable {
     let name: UnitName
     private let properties: BusValue
@@ -34,10 +33,10 @@ package struct UnitSettings: Hashable, Sendable {
     private var isOneshot: Bool { self["Type"].text == "oneshot" }
     var remainsAfterExit: Bool { self["RemainAfterExit"].number != 0 }
 
-    /// The longest time that systemd allows the unit for stopping, counting at most a day for each
-    /// step.
+    /// The longest time that systemd lets the unit take to stop.
     ///
-    /// `TimeoutStopSec=` applies to each stop command, and once more after the stop signal.
+    /// `TimeoutStopSec=` applies to each stop command, and once more after the stop signal. Each of
+    /// these steps counts as at most a day.
     package var longestStop: Duration {
         let timeout = min(Duration.microseconds(self["TimeoutStopUSec"].number), .seconds(86_400))
         return timeout * (self["ExecStop"].list.count + 1 + self["ExecStopPost"].list.count)
@@ -64,13 +63,15 @@ package struct UnitSettings: Hashable, Sendable {
             .allSatisfy(\.doesNothing)
     }
 
-    /// Returns whether systemd has loaded a drop-in with this gate, no matter which release wrote
-    /// it.
+    /// Returns whether the unit has the gate's drop-in, which keeps it from starting without the
+    /// lease.
+    ///
+    /// A drop-in that another release wrote counts too.
     package func hasGate(_ gate: UnitGate) -> Bool {
         commands("ExecCondition").contains { $0.dropFirst() == ["-e", gate.path] }
     }
 
-    /// Returns whether the gate, when shut, actually prevents the unit from starting.
+    /// Returns whether removing the gate file really keeps the unit from starting.
     ///
     /// A gate can be ineffective because `SuccessExitStatus=` also applies to its `ExecCondition=`
     /// commands.
@@ -81,10 +82,10 @@ package struct UnitSettings: Hashable, Sendable {
         return isBlockedByTest || isBlockedByScript
     }
 
-    /// Returns the units that do the actual work if this unit only pulls them in, as `postgresql`
-    /// does with `postgresql@15-main`.
+    /// Returns the units that do the real work behind an umbrella unit.
     ///
-    /// Units in `held`, which are already part of the service, are left out.
+    /// For example, `postgresql` only pulls in `postgresql@15-main`. Units in `held`, which are
+    /// already part of the service, are left out.
     ///
     /// systemd starts such units before it checks this unit's gate, so they could run on any
     /// machine. A unit that does work of its own, such as `nfs-server`, has helpers but no workers.
@@ -99,8 +100,9 @@ package struct UnitSettings: Hashable, Sendable {
         return workers.filter { !held.map(\.description).contains($0) }
     }
 
-    /// Returns why this unit cannot be part of a service that consists of the units in `held`, or
-    /// `nil` if it can.
+    /// Returns why `raftd` cannot run this unit as part of the service, or `nil` if it can.
+    ///
+    /// `held` lists all units of the service.
     package func reasonToRefuse(among held: [UnitName]) -> String? {
         if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
         if case let workers = workerUnits(besides: held), !workers.isEmpty {

@@ -44,7 +44,7 @@ extension GatedUnit {
             .filter { !$0.contains(where: "*?[".contains) }
     }
 
-    /// The program of the unit's first command, as a list of at most one path.
+    /// The path of the first program that the unit runs, as a list of at most one element.
     ///
     /// The list is empty if the unit might start even though the program is missing here.
     ///

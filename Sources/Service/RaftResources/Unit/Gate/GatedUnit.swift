@@ -20,8 +20,9 @@ package struct GatedUnit: Hashable, Sendable {
     /// as root.
     var runsConditionsAsRoot = false
 
-    /// Whether the `RuntimeDirectoryMode=` of `raftd@NAME` keeps other users out of the directory
-    /// that contains the gate file.
+    /// Whether only the owner's user and group may enter the directory of the gate file.
+    ///
+    /// This depends on the `RuntimeDirectoryMode=` of `raftd@NAME`.
     var isGateDirectoryPrivate = false
 
     /// A service that this unit requires but that is masked or not installed, if there is one.
@@ -42,17 +43,20 @@ package struct GatedUnit: Hashable, Sendable {
     /// The text of the systemd drop-in that installs the gate for this unit.
     package var dropIn: String { gate.dropIn(asRoot: reasonForRoot != nil) }
 
-    /// Whether the gate that systemd has loaded should be replaced with ``dropIn``.
+    /// Whether the unit's installed gate should be replaced with ``dropIn``, because it runs with
+    /// the wrong privileges.
     ///
-    /// This is the case if the loaded gate runs as root unnecessarily, as the gates of earlier
-    /// releases do, or if it needs root to open but does not run as root.
+    /// Either the gate runs as root unnecessarily, as the gates of earlier releases do, or it needs
+    /// root but does not run as root.
     package var hasOutdatedGate: Bool {
         guard settings.hasGate(gate) else { return false }
         let needsRootPrefix = reasonForRoot != nil
         return loadedGateHasRootPrefix != needsRootPrefix
     }
 
-    /// A path that a non-root user can change to make the gate's commands run that user's code as
+    /// A path through which a non-root user could gain root privileges.
+    ///
+    /// By changing it, the user could make the gate's `ExecCondition=` commands load any code as
     /// root.
     ///
     /// The value is `nil` if there is no such path, if the gate does not run as root, or if the
@@ -73,8 +77,8 @@ package struct GatedUnit: Hashable, Sendable {
             + "path and its directories, or remove \(reason)"
     }
 
-    /// A sandbox setting that is certain to make the loaded gate block every start of the unit,
-    /// even on the leader.
+    /// A sandbox setting that makes the gate's `ExecCondition=` always fail, so that the unit
+    /// cannot start even on the leader.
     ///
     /// The value is `nil` if no setting is certain to do so.
     ///

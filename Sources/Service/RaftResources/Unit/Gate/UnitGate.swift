@@ -52,8 +52,9 @@ package struct UnitGate: Hashable, Sendable {
     /// The path of the gate file, which exists only while the unit is allowed to start.
     var path: String { "\(directory)/\(unit.description.escapedForPath).gate" }
 
-    /// The path of the file with the unit's `RAFT_` environment variables, which exists from the
-    /// opening of the gate until the unit has ended.
+    /// The path of the file with the unit's `RAFT_` environment variables.
+    ///
+    /// The file is written just before the unit starts, and removed when the unit has ended.
     var environmentPath: String { "\(directory)/\(unit.description.escapedForPath).env" }
 
     /// The path of the marker file that exempts the unit from being killed.
@@ -79,8 +80,9 @@ package struct UnitGate: Hashable, Sendable {
     /// The value is `nil` if the cluster's name does not fit into a valid unit name.
     var peerUnit: UnitName? { UnitName("raftd@\(cluster)") }
 
-    /// Returns the text of the drop-in, whose commands run as root if ``GatedUnit`` has decided
-    /// that they must.
+    /// Returns the text of the systemd drop-in that makes the unit's start depend on the gate file.
+    ///
+    /// ``GatedUnit`` decides whether its commands have to run as root.
     ///
     /// `ConditionPathExists=` keeps a follower from running the unit's `ExecStopPost=`. It is not
     /// enough on its own, because systemd skips it at a restart. Earlier releases recognize the
@@ -103,16 +105,17 @@ package struct UnitGate: Hashable, Sendable {
         arguments.dropFirst() == ["-e", path] || arguments.last == conditionScript
     }
 
-    /// The `[Service]` settings for `raftd@NAME` that allow `raftd` to kill units, and make systemd
-    /// kill `raftd` if it freezes.
+    /// The `[Service]` settings that `raftd@NAME` needs in order to manage units.
+    ///
+    /// They let `raftd` kill the units, and make systemd kill `raftd` if it freezes.
     package static let peerUnitSettings = [
         "User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL",
     ]
 
-    /// The `ExecStopPost=` line for `raftd@NAME` that ends the unit if `raftd` and its guard have
-    /// exited without doing so.
+    /// An `ExecStopPost=` line for `raftd@NAME` that stops the gated unit as a last resort.
     ///
-    /// The command runs as root, whichever user `raftd` runs as.
+    /// It takes effect if `raftd` and its guard have exited without stopping that unit. The command
+    /// runs as root, whichever user `raftd` runs as.
     package var fallbackStopLine: String {
         let name = unit.description.split(separator: "\\", omittingEmptySubsequences: false)
             .joined(separator: "\\\\")

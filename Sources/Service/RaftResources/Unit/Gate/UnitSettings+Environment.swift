@@ -2,10 +2,11 @@ internal import RaftPOSIX
 
 // Determines whether a non-root user can make the unit's commands load code of that user's choice.
 extension UnitSettings {
-    /// Returns a path that influences the dynamic loader of the unit's commands and that a non-root
-    /// user can change, or `nil` if there is none.
+    /// Returns a path through which a non-root user could inject code into the unit's commands, or
+    /// `nil` if there is none.
     ///
-    /// Such a path is either an environment file or a path in a variable such as `LD_PRELOAD`.
+    /// It is an environment file, or a path in a variable such as `LD_PRELOAD`, that such a user
+    /// can change.
     func loaderInputWritableByNonRoot(ignoring ownFile: String) -> String? {
         let patterns = self["EnvironmentFiles"].list.map { $0[0].text }.filter { $0 != ownFile }
         let files = patterns.flatMap(FileUtilities.paths(matching:))
@@ -19,8 +20,9 @@ extension UnitSettings {
             .first(where: Self.isWritableByNonRoot)
     }
 
-    /// Returns the paths from which an assignment such as `LD_LIBRARY_PATH=/a:/b` makes programs
-    /// load code.
+    /// Returns the library paths in an environment assignment such as `LD_LIBRARY_PATH=/a:/b`.
+    ///
+    /// The list is empty if the variable does not affect the dynamic loader.
     private func loaderPaths(in assignment: String) -> [String] {
         let parts = assignment.split(separator: "=", maxSplits: 1)
         guard parts.count == 2 else { return [] }

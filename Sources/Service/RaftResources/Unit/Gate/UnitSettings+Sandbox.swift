@@ -6,8 +6,11 @@ internal import RaftPOSIX
 // Only the settings that the prefix `+` lifts matter here. `RootDirectory=`, `BindPaths=` and
 // `TemporaryFileSystem=` apply even to a command with that prefix.
 extension UnitSettings {
-    /// The system calls that the gate's commands need (for the dynamic loader, `test` and the
-    /// shell) and that `SystemCallFilter=` can forbid.
+    /// The system calls that `SystemCallFilter=` must allow for the gate's `ExecCondition=`
+    /// commands to work.
+    ///
+    /// The dynamic loader, `test` and the shell need them. Calls that the filter cannot forbid are
+    /// left out.
     static let systemCallsOfGate: Set<String> = {
         let always: Set = [
             "access", "arch_prctl", "brk", "close", "faccessat", "fcntl", "fstat", "getcwd",
@@ -25,8 +28,10 @@ extension UnitSettings {
         ["", "root", "0"].contains(self["User"].text) && self["DynamicUser"].number == 0
     }
 
-    /// Returns a sandbox setting that might make the gate's commands fail unless they run as root
-    /// (prefix `+`), or `nil` if there is none.
+    /// Returns a sandbox setting that might make the gate's `ExecCondition=` commands fail, or
+    /// `nil` if there is none.
+    ///
+    /// Running the commands as root (prefix `+`) avoids the failure.
     ///
     /// Uncertain cases return the setting, because a gate that never opens would be noticed only
     /// during a failover.
@@ -42,8 +47,10 @@ extension UnitSettings {
         return settingThatHidesFiles(of: gate) ?? settingThatNeedsRoot
     }
 
-    /// Returns a sandbox setting that is certain to make the gate's commands fail unless they run
-    /// as root (prefix `+`), or `nil` if there is none.
+    /// Returns a sandbox setting that denies the gate's `ExecCondition=` commands a file they need,
+    /// or `nil` if there is none.
+    ///
+    /// With such a setting, the commands are certain to fail unless they run as root (prefix `+`).
     func settingThatHidesFiles(of gate: UnitGate) -> String? {
         if !paths(of: "NoExecPaths").isEmpty, !Self.executablesOfGate.allSatisfy(mayExecute) {
             return "NoExecPaths="
@@ -80,10 +87,11 @@ extension UnitSettings {
         return forbidden == 0 || longestMatch(in: "ExecPaths") > forbidden
     }
 
-    /// A sandbox setting that could make the gate's commands fail because the unit relies on a
-    /// privileged start command.
+    /// A sandbox setting that may work only after one of the unit's privileged start commands has
+    /// run.
     ///
-    /// The value is `nil` if there is no such setting.
+    /// The gate's commands run earlier, so they could fail unless they run as root. The value is
+    /// `nil` if there is no such setting.
     ///
     /// For example, `ExecStartPre=+chown app /srv/app` lets the user enter `WorkingDirectory=`, but
     /// it runs after the gate's commands. Such a command already exposes root to the unit's

@@ -18,7 +18,7 @@ final class SystemdConnection {
     /// How long to wait for a reply from systemd, which can be slow during a reload.
     static let timeout = Duration.seconds(25)
 
-    /// The file descriptor to wait on before calling ``exchange()``.
+    /// The file descriptor to wait on before calling ``sendAndReceive()``.
     var descriptor: CInt { socket.rawValue }
 
     /// Connects to systemd's private socket, and begins to authenticate as root.
@@ -28,7 +28,7 @@ final class SystemdConnection {
         _ = try socket.write(Array("\0AUTH EXTERNAL 30\r\nBEGIN\r\n".utf8)[...])
     }
 
-    /// Queues method calls for ``exchange()`` to send.
+    /// Queues method calls for ``sendAndReceive()`` to send.
     func queue(_ calls: [BusCall]) {
         for call in calls {
             serial = serial % .max + 1
@@ -105,8 +105,9 @@ extension BusCall {
     /// The call that reads the name of the unit in which this process runs.
     static var ownUnitName: BusCall { unitProperty("Id", at: "self".unitObjectPath) }
 
-    /// Returns the call that lists the units which start after the given unit, and therefore stop
-    /// before it.
+    /// Returns a D-Bus call that lists the units ordered after the given unit.
+    ///
+    /// systemd stops those units first.
     static func laterUnits(than unit: UnitName) -> BusCall {
         unitProperty("Before", at: unit.objectPath)
     }

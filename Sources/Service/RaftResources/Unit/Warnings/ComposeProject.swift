@@ -34,8 +34,9 @@ struct ComposeProject {
         return policies.isEmpty || policies.contains(.unknown) ? .unknown : .absent
     }
 
-    /// Returns the Compose files that are used by default, or an empty array if there are none or
-    /// `.env` selects other files.
+    /// Returns the Compose files that are used when none is named.
+    ///
+    /// The array is empty if no default file exists, or if `.env` selects other files.
     private func defaultFiles(readFile: (String) -> String?) -> [String] {
         func firstFile(endingIn suffix: String) -> String? {
             ["compose", "docker-compose"]

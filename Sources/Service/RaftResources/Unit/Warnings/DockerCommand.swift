@@ -7,7 +7,8 @@ struct DockerCommand {
     /// The Compose project that the command acts on, or `nil` if it is not a Compose command.
     let project: ComposeProject?
 
-    /// Whether a shell or another program waits for the Docker client.
+    /// Whether the Docker client runs under a wrapper, such as a shell or `sudo`, that waits for it
+    /// to exit.
     let isWrapped: Bool
 
     private let arguments: DockerArguments

@@ -8,8 +8,8 @@ struct SimpleCommand: Hashable {
     /// The environment variables that the unit and the script have set.
     let variables: [String: String]
 
-    /// Whether a shell or a program such as `sudo` stays in the control group and waits for this
-    /// command.
+    /// Whether this command runs under a wrapper, such as a shell or `sudo`, that stays alive until
+    /// the command exits.
     let isWrapped: Bool
 
     /// The program's name without its directory.
@@ -38,7 +38,8 @@ struct ShellCommandParser {
     /// A script that cannot be read is treated as a single program.
     var readFile: (String) -> String? = { _ in nil }
 
-    /// Whether a shell or another program waits for the commands that are currently being parsed.
+    /// Whether the commands being parsed run under a wrapper, such as a shell or `sudo`, that waits
+    /// for them to exit.
     var isWrapped = false
 
     private static let shells = ["sh", "bash", "dash", "ash"]
@@ -46,12 +47,14 @@ struct ShellCommandParser {
         "exec", "export", "if", "then", "elif", "else", "while", "until", "do", "!", "{",
     ]
 
-    /// The programs that run another program, whose name follows their own options.
+    /// Wrapper programs such as `env` and `nice`, which run another program that is named in their
+    /// arguments.
     private static let wrappers = ["env", "nice", "ionice", "nohup", "setsid"] + waitingWrappers
     private static let waitingWrappers = ["sudo", "runuser", "flock", "timeout"]
 
-    /// Returns the commands that a command line runs, in order, including those in `sh -c` or in a
-    /// shell script that it calls.
+    /// Returns the individual commands in a command line, in order.
+    ///
+    /// This includes those inside `sh -c`, and those in a shell script that the line calls.
     mutating func commands(in line: [String]) -> [SimpleCommand] {
         var words = line.flatMap { expanded($0) }.drop { Self.keywords.contains($0) }
         while let word = words.first, recordAssignment(word) { words.removeFirst() }

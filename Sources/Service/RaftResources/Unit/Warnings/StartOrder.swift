@@ -25,8 +25,10 @@ struct StartOrder {
         return connected.count == units.count
     }
 
-    /// Returns the unit together with all units that can be reached from it by following `setting`,
-    /// which is `After` or `Before`.
+    /// Returns all units that are transitively ordered before or after the given unit, including
+    /// that unit.
+    ///
+    /// `setting` selects the direction, and is `After` or `Before`.
     private func reachable(from unit: String, by setting: String) -> Set<String> {
         var found: Set = [unit]
         var pending = [unit]

@@ -1,6 +1,9 @@
 internal import RaftCommandLine
 
-/// The Docker containers that a unit starts, which run outside the unit's control group.
+/// Finds the Docker containers that a systemd unit starts, and warns if they could outlive the
+/// lease.
+///
+/// Containers run outside the unit's control group, so killing the unit does not end them.
 struct UnitContainers {
     private let unit: UnitSettings
     private let readFile: (String) -> String?
@@ -69,8 +72,8 @@ struct UnitContainers {
         return nil
     }
 
-    /// A warning that the container would keep running if the Docker client were killed after a
-    /// crash of `raftd`.
+    /// A warning that the unit's container could survive a crash of `raftd`, because only the
+    /// Docker client would be killed.
     ///
     /// The value is `nil` if there is no such risk.
     ///

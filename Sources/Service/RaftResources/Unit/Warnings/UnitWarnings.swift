@@ -2,12 +2,14 @@ internal import Raft
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// Finds settings of the service's systemd units that could let work outlive the lease or hide a
-/// failure.
+/// Finds risky settings in the service's systemd units.
+///
+/// With such a setting, the service could keep working after the lease has ended, or a failure
+/// could go unnoticed.
 ///
 /// `raftd --check` prints these warnings, and `raftctl init`, `join` and `update` repeat them. They
-/// cover work that `raftd` cannot kill, such as containers and mounts, units that belong together
-/// but do not start together or in order, and failures that nothing would detect.
+/// cover work that `raftd` cannot kill, such as containers and mounts. They also cover related
+/// units that do not start together or in order, and failures that nothing would detect.
 package struct UnitWarnings {
     let units: [UnitSettings]
     let options: ServiceOptions
@@ -65,11 +67,10 @@ package struct UnitWarnings {
         return "\(subject) outlives a lease until ExecStop= has ended it, so keep the stop short"
     }
 
-    /// Returns a warning about the services that a unit pulls in, if any of them is a helper that
-    /// also stops with the unit.
+    /// Returns a warning if the unit pulls in helper services that could run without the lease.
     ///
-    /// An ordinary dependency, such as `docker.service`, is meant to run on every machine and
-    /// causes no warning.
+    /// A helper is a dependency that also stops with the unit. An ordinary dependency, such as
+    /// `docker.service`, is meant to run on every machine and causes no warning.
     private func helperWarning(about unit: UnitSettings) -> String? {
         let pulledIn = unit.dependencies().filter { !isInService($0) }
         guard pulledIn.contains(where: unit.dependents.contains) else { return nil }
@@ -94,10 +95,10 @@ package struct UnitWarnings {
 
     // MARK: Units that belong together
 
-    /// A warning about services that stop together with a unit but that nothing starts on the next
-    /// leader.
+    /// A warning that some dependent services would stop on the old leader but not start on the new
+    /// one.
     ///
-    /// The value is `nil` if there are none.
+    /// The value is `nil` if there are no such services.
     private var companionWarning: String? {
         let pulledIn = units.flatMap { $0.dependencies() }
         let companions = Set(units.flatMap(\.dependents)).sorted()
@@ -125,10 +126,10 @@ package struct UnitWarnings {
         units.contains { $0.name.description == unit }
     }
 
-    /// Returns whether `--unit` would accept this service, and the service would then stay active.
+    /// Returns whether this unit could safely be added to the service with `--unit`.
     ///
-    /// A unit whose condition fails would end the whole service, as `rpc-svcgssd` does without
-    /// Kerberos.
+    /// It must be accepted by that flag, and must then stay active. A unit whose condition fails
+    /// would end the whole service, as `rpc-svcgssd` does without Kerberos.
     private func canBeAdded(_ unit: String) -> Bool {
         guard let name = UnitName(unit) else { return false }
         let settings = UnitSettings(name, properties(unit))
