@@ -5,10 +5,10 @@ internal import RaftConfiguration
 /// Detects when a running peer has to listen on different addresses.
 ///
 /// That happens if the machine's own address changes, or if a new peer can be reached only through
-/// another interface. The watch starts an `AddressSearch` as soon as the set of peers changes.
+/// another interface. The watch starts a `ListenAddressSearch` as soon as the set of peers changes.
 /// Otherwise, it searches only while nothing is being received from any other peer.
 package struct AddressWatch {
-    /// A result of an address search that the peer has to act on or log.
+    /// A change or a problem that a search for listen addresses has found.
     enum Finding: Equatable {
         /// No other peer is responding, and the peer has to move to these addresses.
         case moved(ListenAddresses)
@@ -27,7 +27,7 @@ package struct AddressWatch {
 
     let id: NodeID
 
-    /// The most recent cluster file that still lists this peer at the address it started with.
+    /// The most recent cluster file in which this peer's own address is unchanged.
     var configuration: ClusterConfiguration
     let listenAddress: PeerAddress?
 
@@ -40,10 +40,10 @@ package struct AddressWatch {
     /// include peers that the cluster file omits.
     var recordedPeers: [PeerAddress] = []
 
-    /// The addresses of the other peers in the most recent cluster file, if that file omits this
-    /// peer or gives it a new address.
+    /// The other peers' addresses from a cluster file that is newer than `configuration`.
     ///
-    /// Otherwise, the array is empty.
+    /// Such a file omits this peer or gives it a new address. The array is empty if there is no
+    /// such file.
     var peersInNewerFile: [PeerAddress] = []
 
     /// The configuration problems that have already been logged, which a reload does not log again.
@@ -83,8 +83,8 @@ package struct AddressWatch {
         recordedPeers = members
     }
 
-    /// Starts or continues an address search if one is due, and returns the findings once the
-    /// search has finished.
+    /// Starts or continues an address search if one is due, and returns the resulting events once
+    /// it has finished.
     mutating func poll(lastHeard: Instant, at now: Instant) -> [Finding] {
         var isIsolated: Bool {
             now >= max(lastHeard, lastSearchTime) + Self.searchInterval && !otherPeers.isEmpty
@@ -121,7 +121,7 @@ package struct AddressWatch {
         return all.filter { !loggedProblems.contains($0) }.map(Finding.misconfigured)
     }
 
-    /// Compares newly found listen addresses with the current ones, and returns a finding if the
+    /// Compares newly found listen addresses with the current ones, and returns an event if the
     /// peer has to move or has lost its address.
     ///
     /// A result that merely lacks some of the current addresses does not cause a move, because a

@@ -7,8 +7,8 @@ internal import RaftWire
 
 // Combines the cluster file with what a peer's data directory says, at start-up and on a reload.
 extension ClusterConfiguration {
-    /// Returns this configuration with the owner of a data directory added, if the cluster file no
-    /// longer lists that peer.
+    /// Returns this configuration plus the peer that owns the data directory, if the cluster file
+    /// no longer lists that peer.
     ///
     /// A peer that is being removed gets the new cluster file too, and must still be able to start.
     /// Its address then comes from the membership record in its data directory. The result is `nil`
@@ -60,8 +60,7 @@ extension ClusterConfiguration {
         Storage.readMembershipRecord(directory, in: LocalFileSystem()) != nil
     }
 
-    /// Compares the configuration that a peer started with to a reloaded one, and returns the
-    /// change to pass to the server.
+    /// Returns what has changed between the peer's startup configuration and a reloaded one.
     package func change(to other: ClusterConfiguration, for id: NodeID) -> ConfigurationChange {
         ConfigurationChange(
             restartKeys: keysRequiringRestart(of: id, for: other),

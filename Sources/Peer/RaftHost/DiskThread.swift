@@ -130,10 +130,10 @@ struct DiskThread {
 private final class DiskJobRunner: @unchecked Sendable {
     private var storage: Storage
 
-    /// The change that could not be saved because the disk is unwritable, and that each inspection
-    /// retries.
+    /// The change that could not be saved because the disk is unwritable.
     ///
-    /// The server regards this write as still in progress.
+    /// Each inspection of the data directory retries it. The server regards this write as still in
+    /// progress.
     private var blockedChange: DurableChange?
 
     /// The reason why the disk is unwritable, as last reported to the server.

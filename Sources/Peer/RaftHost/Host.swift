@@ -1,8 +1,7 @@
 public import Raft
 public import RaftServer
 
-/// The environment in which a server's event loop runs, which provides the clock, the network, the
-/// disk and the log.
+/// The environment of a server's event loop: the clock, the network, the disk and the log.
 ///
 /// A server only makes decisions, and `EventLoop` puts their effects in order. A host makes the
 /// system calls. `raftd` and the RaftPeer library each have a host, and both use ``PeerIO`` for the

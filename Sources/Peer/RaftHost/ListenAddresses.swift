@@ -78,8 +78,10 @@ package struct ListenAddresses: Hashable, Sendable {
         return reachesBothFamilies ? .ipv6 : .ipv4
     }
 
-    /// Returns one sentence for each reason why some peers could not reach each other if the given
-    /// peer listened on these addresses.
+    /// Returns the connectivity problems that would arise if the given peer listened on these
+    /// addresses.
+    ///
+    /// Each problem is one sentence that explains why some peers could not reach each other.
     package func problems(
         of id: NodeID, in configuration: ClusterConfiguration,
         lookUp: (PeerAddress) -> [SocketAddress]
@@ -136,7 +138,7 @@ struct ListenAddressSelector {
         return here + [listening]
     }
 
-    /// Returns the addresses by which the other peers may know this peer, the most likely one
+    /// Returns the addresses that the other peers may use to reach this peer, the most likely one
     /// first.
     private func candidateAddresses(isAlone: Bool) -> [SocketAddress] {
         guard let first = own.first else { return [] }

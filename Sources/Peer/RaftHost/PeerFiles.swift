@@ -173,8 +173,8 @@ package struct BoundSockets: ~Copyable {
     }
 }
 
-/// Repeats a call until it succeeds or the timeout expires, as long as it fails only because
-/// another process holds a lock or an address.
+/// Retries a call while another process holds the lock or the address that it needs, until the
+/// timeout expires.
 private func retrying<Success: ~Copyable, Failure: Error>(
     for timeout: Duration, while isHeld: (Failure) -> Bool,
     _ body: () throws(Failure) -> Success

@@ -23,8 +23,9 @@ package struct PeerIO: ~Copyable {
     ///
     /// Otherwise, the value is `nil`.
     private var fileWithoutCurrentAddress: ClusterConfiguration?
-    /// An abstract socket name that tells clients on this machine where the peer listens, while the
-    /// cluster file does not.
+    /// An abstract Unix socket name that tells local clients where this peer really listens.
+    ///
+    /// It exists only while the cluster file omits this peer or lists a different address.
     private var redirect: AbstractSocketName?
     private var snapshots = BackgroundJobs<SnapshotJob, ServerInput> { $0.run() }
     private var didMemorySaveFail = false
@@ -94,8 +95,9 @@ package struct PeerIO: ~Copyable {
         return inputs
     }
 
-    /// Updates the peer's addressing after a reload of the cluster file, whose new peers may reach
-    /// this machine at a different address.
+    /// Rechecks the listen addresses after a reload of the cluster file.
+    ///
+    /// New peers may reach this machine at a different address.
     package mutating func updatePeers(from file: ClusterConfiguration) {
         addressWatch?.updatePeers(from: file)
         updateRedirect(for: file)
@@ -211,8 +213,7 @@ package struct PeerIO: ~Copyable {
     /// Waits for all queued writes to finish, and unlocks the data directory.
     package borrowing func closeDisk() { disk.close() }
 
-    /// Logs a failure to save what this peer remembers about the other peers, unless the previous
-    /// attempt also failed.
+    /// Logs a failure to save the `ClusterMemory`, unless the previous attempt also failed.
     private mutating func logMemorySaveFailure(_ failure: SystemError?) {
         if let failure, !didMemorySaveFail {
             pendingLogLines.append(.clusterMemorySaveFailed("\(failure)"))

@@ -1,12 +1,12 @@
 internal import Raft
 internal import RaftPOSIX
 
-/// The state of one call of `Peer.lead`, with a watchdog that cancels the caller's work before the
-/// leader's lease can end.
+/// One call of `Peer.lead`, which asks to run work while this peer leads.
 ///
-/// The peer's thread postpones the cancellation each time the lease is renewed. The watchdog has
-/// its own thread, because the peer's thread may be stuck in a slow `log` closure, and the work may
-/// occupy every thread of the cooperative pool.
+/// A watchdog cancels the work before the leader's lease can end. The peer's thread postpones the
+/// cancellation each time the lease is renewed. The watchdog has its own thread, because the peer's
+/// thread may be stuck in a slow `log` closure, and the work may occupy every thread of the
+/// cooperative pool.
 ///
 /// Suppose that peer 1 leads, and its `log` closure blocks for a minute. Peer 1 sends no
 /// heartbeats, so peers 2 and 3 elect peer 2, which starts its own work. If the peer's thread were
@@ -23,8 +23,9 @@ final class LeadCall: Sendable {
         var hasFired = false
     }
 
-    /// The term in which the work may run, which is resolved as soon as the peer holds the leader's
-    /// lease.
+    /// A promise of the term in which the work may run.
+    ///
+    /// It is resolved as soon as the peer holds the leader's lease.
     let term = Promise<Term>()
 
     private let state = Locked(State())

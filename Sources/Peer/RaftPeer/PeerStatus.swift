@@ -67,8 +67,8 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    /// Runs a closure, and converts any error from an internal module, whose type is not public,
-    /// into ``failed(_:)``.
+    /// Runs a closure, and converts the errors of internal modules into ``failed(_:)``, because
+    /// their types are not public.
     static func wrappingErrors<Value>(_ body: () throws -> Value) throws -> Value {
         do { return try body() } catch {
             throw error as? PeerError ?? .failed("\(error)".rewordedForLibrary)
@@ -77,7 +77,7 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
 }
 
 extension String {
-    /// This message, which was written for operators of `raftd`, reworded for users of the library.
+    /// This message reworded for users of the library instead of operators of `raftd`.
     ///
     /// For example, the `--listen` flag becomes the `listen:` argument.
     var rewordedForLibrary: String {

@@ -122,11 +122,10 @@ struct PeerThread: Host, ~Copyable {
         return inputs
     }
 
-    /// Applies reloaded settings to the I/O layer and the log, and returns them with any change of
-    /// the log level filled in.
+    /// Applies reloaded settings to the I/O layer and the log.
     ///
-    /// A less verbose level takes effect only when the server asks for it, so that the change
-    /// itself is still logged.
+    /// The result is `files` with any change of the log level filled in. A less verbose level takes
+    /// effect only when the server asks for it, so that the change itself is still logged.
     private mutating func applyReload(_ files: consuming ReloadedFiles) -> ReloadedFiles {
         peerIO.updatePeers(from: files.configuration)
         let level = files.configuration.logLevel ?? .info

@@ -26,7 +26,7 @@ struct PendingCalls {
     /// yet.
     private var proposedBytes = 0
 
-    /// The length of the backlog above which cancelled proposals are next removed from it.
+    /// The backlog length that triggers the next removal of cancelled proposals.
     private var sweepThreshold = 0
 
     /// The jobs collected in this iteration of the event loop, which go to the state machine's
@@ -82,8 +82,9 @@ struct PendingCalls {
         }
     }
 
-    /// Passes the server's actions on to the waiting calls and the state machine, and returns the
-    /// proposals from the backlog that now fit.
+    /// Passes the server's actions on to the waiting calls and the state machine.
+    ///
+    /// Returns the proposals from the backlog for which the server now has room.
     mutating func dispatch(_ actions: LibraryServer.Actions) -> [Input] {
         for order in actions.orders {
             switch order {
@@ -99,10 +100,11 @@ struct PendingCalls {
         return admitProposals()
     }
 
-    /// Fails the call that an answer belongs to, or queues the call for the state machine's thread
-    /// if it succeeded.
+    /// Completes the `propose` or `read` call that the server has answered.
     ///
-    /// Jobs that must run before the call completes are moved from `unqueued` to the queue first.
+    /// A failure goes straight to the caller, and a success becomes a job for the state machine's
+    /// thread. Jobs that must run before the call completes are moved from `unqueued` to the queue
+    /// first.
     private mutating func completeCall(
         with answer: ClientResponse, after unqueued: inout ArraySlice<StateMachineJob>
     ) {

@@ -19,8 +19,10 @@ final class StateMachineThread: Sendable {
     typealias Reader = @Sendable (Result<any StateMachine, PeerError>) -> Void
 
     enum Job: Sendable {
-        /// A job that the server has requested, with the promise of the `propose` call that waits
-        /// for its response, if there is one.
+        /// A job that the server has requested.
+        ///
+        /// If a `propose` call is waiting for the job's response, the job carries that call's
+        /// promise.
         case server(StateMachineJob, Promise<[UInt8]>? = nil)
         case read(Reader)
         case call(@Sendable () -> Void)
@@ -38,10 +40,9 @@ final class StateMachineThread: Sendable {
     }
 
     private struct State {
-        /// The worker with the initial state machine, until the thread takes it over.
+        /// The worker and its initial state machine, held here until the thread starts.
         ///
-        /// It is passed this way because a closure that captured the state machine would keep a
-        /// copy alive.
+        /// If the thread's closure captured the state machine instead, it would keep a copy alive.
         var worker: Worker?
         var jobs: ArraySlice<Job> = []
 
@@ -115,8 +116,7 @@ final class StateMachineThread: Sendable {
         var hasRejectedSnapshot = false
         var activity = StateMachineActivity()
 
-        /// How much more of the thread's time local reads have used than jobs, since jobs began to
-        /// wait.
+        /// The time spent on local reads minus the time spent on jobs, since jobs began to wait.
         var excessReadTime = Duration.zero
 
         /// Runs the next job or local read, or waits until one arrives.

@@ -145,8 +145,8 @@ struct Connections {
         }
     }
 
-    /// Learns which local address a peer knows this machine by, from a datagram that the peer sent
-    /// to a listener socket.
+    /// Learns which local address another peer uses for this machine, from the destination of a
+    /// datagram that it sent.
     ///
     /// If the connection to that peer was trying a different source address, it is closed, so that
     /// the next connection uses the right one.

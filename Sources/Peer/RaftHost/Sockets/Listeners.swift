@@ -25,15 +25,14 @@ struct Listeners {
     /// The listener sockets, with the most likely address first and any wildcard address last.
     private(set) var all: [Listener]
 
-    /// The listener for the first address that the peer started with.
+    /// The listener on the peer's first address at startup.
     ///
     /// It is never closed, because the guard process shares its socket.
     private let original: Listener
 
     /// The routes of the most recently received datagrams, newest last.
     private var replyRoutes: [ReplyRoute] = []
-    /// The number of reply routes to keep, which is as many datagrams as may be waiting for a
-    /// reply.
+    /// The number of reply routes to keep, one for each datagram that may be waiting for a reply.
     private static let maximumReplyRoutes = 256
 
     init(_ first: consuming UDPSocket, and others: [SocketAddress]) {

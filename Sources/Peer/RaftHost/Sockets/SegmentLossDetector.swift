@@ -42,8 +42,9 @@ struct SegmentLossDetector {
     /// On a link with 10% random loss, five packets in a row are lost only once in 100,000 times.
     static let lossThreshold = 5
 
-    /// The size up to which a segmented packet gets through wherever a single datagram does, which
-    /// is the Ethernet MTU.
+    /// The Ethernet MTU.
+    ///
+    /// A segmented packet up to this size gets through wherever a single datagram does.
     private static let ethernetMTU = 1_500
 
     private var lastSentPosition: Position?

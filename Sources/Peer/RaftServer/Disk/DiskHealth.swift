@@ -18,9 +18,10 @@ package enum DiskEvent: Hashable, Sendable {
     /// The data directory can be written again.
     case writable
 
-    /// With `isLate`, a check of the data files is taking so long that the disk counts as hung.
+    /// Reports whether the periodic check of the data files is hanging.
     ///
-    /// Without it, that check has finally ended.
+    /// `isLate` is true when the check has taken so long that the disk counts as hung, and false
+    /// when that check has finally ended.
     case inspection(isLate: Bool)
 
     /// These data files had disappeared, and the host has written them again.
@@ -40,8 +41,8 @@ struct DiskHealth: Hashable, Sendable {
     /// Whether the disk has no space left for the Raft log.
     private(set) var isFull = false
 
-    /// Whether a write, or a check of the data files, has taken longer than any candidate waits for
-    /// a vote.
+    /// Whether a write, or a check of the data files, has been running for longer than the longest
+    /// possible election timeout.
     private(set) var isHung = false
     private var isInspectionLate = false
 
@@ -50,7 +51,7 @@ struct DiskHealth: Hashable, Sendable {
     /// The value is `nil` if the data directory is writable.
     private var writeFault: DiskFault?
 
-    /// Until when the peer reports that it had to rewrite lost data files.
+    /// When the peer stops reporting that it had to rewrite lost data files.
     ///
     /// The value is `nil` if there is no such report.
     private var rewriteReportEnd: Instant?
@@ -118,7 +119,8 @@ extension RaftServer {
 
     /// Tells the Raft node whether its storage is writable, unwritable or damaged.
     ///
-    /// The node needs to know this to save what its membership record requires.
+    /// The node votes, and saves what its membership record requires, only while the storage is
+    /// writable.
     mutating func updateStorageState(_ step: inout ServerStep) {
         if repair != nil {
             stepNode(.storage(.damaged), &step)

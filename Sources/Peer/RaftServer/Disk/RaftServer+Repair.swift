@@ -23,8 +23,9 @@ extension RaftServer {
         step.log(.logReplaced(newest))
     }
 
-    /// Asks the other peers how far their logs go, and logs which peers the repair of the damaged
-    /// log is still waiting for.
+    /// Asks the other peers how far their logs go, in order to repair this peer's damaged log.
+    ///
+    /// This method also logs which peers the repair is still waiting for.
     mutating func queryPeerLogs(_ step: inout ServerStep) {
         for query in repair?.beginRound(of: node, at: step.now) ?? [] { send(query, &step) }
         guard let waits = repair?.waitReasonsToReport(of: node, memoryKeeper.memory, at: step.now)

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftWire
 
-/// The space on a disk that is nearly full.
+/// The free space and the size of the log file on a nearly full disk.
 @usableFromInline
 package struct LowDiskSpace: Hashable, Sendable {
     /// The free space, in bytes.
@@ -48,8 +48,8 @@ struct SnapshotSchedule: Hashable, Sendable {
     private struct DiscardedTrial: Hashable {
         let size: Int
 
-        /// How many bytes of entries had been applied since the last saved snapshot when the trial
-        /// was discarded.
+        /// The bytes applied since the last saved snapshot, measured when this trial snapshot was
+        /// discarded.
         let appliedBytes: Int
 
         let nextTrial: Instant
@@ -59,8 +59,9 @@ struct SnapshotSchedule: Hashable, Sendable {
     /// rounding up to whole blocks.
     private static let margin = 16 << 10
 
-    /// The log size in bytes above which the memory that the log uses matters more than the cost of
-    /// taking a snapshot.
+    /// The size in bytes at which a log counts as long.
+    ///
+    /// Beyond this size, saving memory matters more than the cost of taking a snapshot.
     private static let longLogBytes = 48 << 20
 
     /// The delay after a trial snapshot that did not fit on the disk.
@@ -152,9 +153,9 @@ extension RaftServer {
 
     /// Compacts the log with a snapshot that the state machine has finished taking.
     ///
-    /// The log is kept if the snapshot was a trial that failed, or if another peer could never use
-    /// it: because it is too large to send, or because the state machine cannot restore it
-    /// (`isLastSnapshotUnrestorable`).
+    /// The log is not compacted if the snapshot is too large to send, or if the state machine
+    /// cannot restore it (`isLastSnapshotUnrestorable`). No other peer could use such a snapshot.
+    /// The log is also kept if the snapshot was a trial that failed.
     mutating func handleTakenSnapshot(
         _ snapshot: Snapshot, isRefused isLastSnapshotUnrestorable: Bool = false,
         _ step: inout ServerStep

@@ -8,8 +8,7 @@ struct MembershipRecordExchange: Hashable, Sendable {
     ///
     /// It starts over whenever that peer's disk changes.
     struct PeerTransfer: Hashable {
-        /// The earliest time to send this peer's membership record to the other peer again, or to
-        /// ask for the other peer's record.
+        /// The earliest time for the next offer or request of a membership record to that peer.
         var nextOffer = Instant.zero
         var incoming: PartialRecord?
     }
@@ -21,8 +20,9 @@ struct MembershipRecordExchange: Hashable, Sendable {
         var pieces: PieceAssembler
     }
 
-    /// The state for talking to a foreign peer, which is a machine that uses this cluster's name
-    /// but that this peer does not work with.
+    /// The state for talking to one foreign peer.
+    ///
+    /// A foreign peer uses this cluster's name, but this peer does not work with it.
     struct ForeignPeerLink: Hashable, Sendable {
         /// How many bytes may still be sent to the foreign peer.
         ///
@@ -71,11 +71,11 @@ extension RaftServer {
         if file?.membershipHeader != nil { recordSoleMembership(&step) }
     }
 
-    /// Writes the first membership record of a single-peer cluster whose data directory comes from
-    /// an earlier release.
+    /// Creates the first membership record of a single-peer cluster that was upgraded from an
+    /// earlier release.
     ///
-    /// The cluster needs a cluster id before it meets new peers, which may have bootstrapped a
-    /// cluster of their own.
+    /// The record gives the cluster a cluster id. The cluster needs that id before it meets new
+    /// peers, which may have bootstrapped a cluster of their own.
     mutating func recordSoleMembership(_ step: inout ServerStep) {
         guard membersPolicy.needsSingleMemberRecord(node, remembered: memoryKeeper.memory.members)
         else { return }
@@ -135,8 +135,9 @@ extension RaftServer {
         if reserveRecordExchange(to: peer, at: step.now) { sendProbe(to: peer, &step) }
     }
 
-    /// Returns whether 20 ms have passed since the last offer or request of a membership record for
-    /// this peer, and if so starts the next interval.
+    /// Limits the offers and requests of membership records to one every 20 ms for each peer.
+    ///
+    /// Returns `true` and starts the next interval if one may be sent now.
     private mutating func reserveRecordExchange(to peer: NodeID, at now: Instant) -> Bool {
         guard let next = recordExchange.transfers[peer]?.nextOffer, now >= next else {
             return false

@@ -5,12 +5,12 @@ internal import RaftWire
 // Handles datagrams from foreign peers: machines that use this cluster's name, but that this peer
 // does not work with.
 extension RaftServer {
-    /// Checks whether a dropped datagram comes from a foreign peer that has this cluster's name and
-    /// a cluster id.
+    /// Checks whether a dropped datagram reveals a foreign peer, which runs under this cluster's
+    /// name but does not work with this peer.
     ///
-    /// Such a peer is evidence that bootstrapping or recovering here would create a second cluster.
-    /// If the foreign peer has missed a recovery or its own removal, it is sent the current
-    /// membership record.
+    /// Only a sender that has a cluster id counts. It is evidence that bootstrapping or recovering
+    /// here would create a second cluster. If the foreign peer has missed a recovery or its own
+    /// removal, it is sent the current membership record.
     ///
     /// A peer with an empty disk trusts any such datagram. A member that has keys requires a valid
     /// signature.

@@ -20,8 +20,9 @@ struct RecordSaveState: Hashable, Sendable {
 // Connects `MembersPolicy`, which decides on membership changes, to the Raft node, the peer
 // directory and the disk.
 extension RaftServer {
-    /// How far log indexes jump ahead in a recovery, so that they exceed any index that only the
-    /// lost peers knew.
+    /// How far the log index jumps ahead in a recovery from a lost majority.
+    ///
+    /// The new indexes must exceed any index that the lost peers may have reached.
     private static var indexJump: UInt64 { 1_000_000_000 }
 
     /// The digest of this peer's cluster file together with its membership header, as sent in its
@@ -58,7 +59,7 @@ extension RaftServer {
         saveRecordIfNeeded(&step)
     }
 
-    /// Passes the Raft node the reconfigurations that bring it in line with the membership policy.
+    /// Reconfigures the Raft node to match the membership policy.
     mutating func syncNodeWithPolicy(_ step: inout ServerStep) {
         for order in membersPolicy.reconfigurations(for: node, settings.file, at: step.now) {
             stepNode(order, &step)
@@ -150,10 +151,10 @@ extension RaftServer {
         step.output.actions.backsUpLog = membersPolicy.needsLogBackup(node)
     }
 
-    /// Handles the end of a save of the membership record.
+    /// Handles the result of saving the membership record.
     ///
-    /// After a success, a probe lets the leader know. After a failure, the save is retried in one
-    /// second.
+    /// After a success, this peer sends a probe to let the leader know. After a failure, it tries
+    /// again in one second.
     mutating func finishRecordSave(failure: String?, _ step: inout ServerStep) {
         guard let record = recordSave.current.take() else { return }
         if let failure {
@@ -177,10 +178,10 @@ extension RaftServer {
 
     // MARK: For clients
 
-    /// Returns the members that were heard at a different address than the cluster file says, with
-    /// the leader first.
+    /// Returns the members that were heard at a different address from the one in the cluster file.
     ///
-    /// The list lets a client that has the same cluster file find those members.
+    /// The list lets a client with the same cluster file find those members. The leader comes
+    /// first.
     func movedPeers(at now: Instant) -> [MovedPeer] {
         let moved = settings.peers.compactMap { peer -> MovedPeer? in
             guard let contact = membersPolicy.contacts[peer.id], contact.source != peer.endpoint,

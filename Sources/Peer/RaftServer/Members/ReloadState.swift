@@ -21,30 +21,32 @@ struct ReloadState: Hashable, Sendable {
     /// peer with the highest priority anyway.
     var isServiceOutdated: Bool { restartKeys.contains("service") }
 
-    /// A reloaded cluster file with different peer ids, which cannot take effect until this peer
-    /// has a membership record.
+    /// A reloaded cluster file that waits until this peer has a membership record, because it
+    /// changes the peer ids.
     fileprivate var postponedFile: ClusterFile?
 
-    /// A reload that gives a member's address to another id, and that waits until probes have shown
-    /// whether the member is still running.
+    /// A reload that is on hold because it gives a member's address to another id.
+    ///
+    /// It waits until probes have shown whether that member is still running.
     fileprivate(set) var held: HeldReload?
 
-    /// The machines listed in a cluster file that was refused because it keeps none of the members.
+    /// The machines in the last refused cluster file, if it was refused for listing none of the
+    /// current members.
     ///
     /// This peer probes them, so that they learn that the cluster exists and do not bootstrap a
     /// second one.
     var peersOfRefusedFile: PeerDirectory?
 
-    /// Until when new machines are probed every 20 ms instead of every 100 ms.
+    /// The end of the period in which new machines are probed every 20 ms instead of every 100 ms.
     ///
-    /// This applies after a reload that replaces every address, because those machines could elect
-    /// a leader of their own at once.
+    /// The period follows a reload that replaces every address, because the new machines could
+    /// elect a leader of their own at once.
     fileprivate(set) var fastProbingEnd = Instant.zero
 
     struct HeldReload: Hashable {
         let change: ConfigurationChange
 
-        /// The members whose addresses the new cluster file gives to other ids.
+        /// The members that would lose their addresses to other ids under the new cluster file.
         let displaced: [NodeID]
         let until: Instant
     }
@@ -61,8 +63,7 @@ struct ReloadState: Hashable, Sendable {
 }
 
 extension RaftServer {
-    /// Handles a reloaded configuration by applying it, postponing it, or refusing it if the
-    /// cluster file cannot be right.
+    /// Applies, postpones or refuses a reloaded configuration.
     mutating func reload(_ change: ConfigurationChange, _ step: inout ServerStep) {
         step.output.actions.logLevel = change.logLevel
         guard let file = change.file else { return acceptReload(change, &step) }
@@ -82,8 +83,10 @@ extension RaftServer {
             change: change, displaced: displaced, until: step.now + node.contactTimeout * 3 / 2)
     }
 
-    /// Applies or refuses a reload that gives a member's address to another id, once probes have
-    /// had time to show whether that member is still running.
+    /// Applies or refuses the reload that is waiting for probes, once its wait is over.
+    ///
+    /// Such a reload gives a member's address to another id. The probes show whether that member is
+    /// still running.
     mutating func finishHeldReloadIfDue(_ step: inout ServerStep) {
         guard let held = reloadState.held, let file = held.change.file, step.now >= held.until
         else { return }

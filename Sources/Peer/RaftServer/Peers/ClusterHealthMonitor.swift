@@ -6,7 +6,10 @@ struct ClusterHealthMonitor: Hashable, Sendable {
     private var silentFollowers: [NodeID] = []
     private var leadershipStartTime: Instant?
     private var leaderlessPeriod: LeaderlessPeriod?
-    /// For each peer, when it was last logged that the peer contradicts the other peers.
+    /// When a contradiction was last logged for each peer.
+    ///
+    /// A peer contradicts this one if it claims to be a second leader of the term, or sends entries
+    /// that conflict with committed ones.
     private var lastContradictionLogTimes: [NodeID: Instant] = [:]
     private var hasLoggedLastTerm = false
 

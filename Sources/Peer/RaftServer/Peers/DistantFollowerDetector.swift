@@ -7,7 +7,8 @@ internal import RaftWire
 /// stall therefore counts once, however many replies it delays.
 struct DistantFollowerDetector: Hashable, Sendable {
     private struct FollowerLatency: Hashable {
-        /// How many more late replies it takes until the follower counts as distant.
+        /// The number of further late replies after which the follower is reported as distant (too
+        /// slow to renew the lease).
         ///
         /// Each late reply subtracts one, and a timely reply resets the number.
         var lateRepliesLeft = 1
@@ -36,10 +37,10 @@ struct DistantFollowerDetector: Hashable, Sendable {
         }
     }
 
-    /// Adds the leader's distant followers to a state report, along with an election timeout that
-    /// would suit them.
+    /// Adds to a state report the followers that reply too late to renew the lease.
     ///
-    /// Followers that have stopped replying are left out.
+    /// The report also gets an election timeout that would suit them. Followers that have stopped
+    /// replying are left out.
     func add(to report: inout StateReport, _ node: RaftNode, at now: Instant) {
         report.distantFollowers = node.others.filter {
             guard node.isLeader, let last = followers[$0], last.lateRepliesLeft <= 0 else {

@@ -11,8 +11,7 @@ enum SenderProof: Hashable, Sendable {
     /// The datagram comes from a peer's address without a signature, and the configuration allows
     /// that.
     case unsignedAccepted
-    /// The datagram has no signature, so it cannot be accepted as a peer's message or as a request
-    /// that changes something.
+    /// The datagram is unsigned, so it is accepted only as a client's read-only query.
     case missing
     /// A client signed the datagram, but it may be a replay.
     case client(QuerySender)
@@ -24,9 +23,9 @@ enum SenderProof: Hashable, Sendable {
         self == .notNeeded || self == .signed || self == .unsignedAccepted
     }
 
-    /// The client that signed the datagram, if the signature is fresh and so authorizes a change.
+    /// The client that signed the datagram, if the datagram is known not to be a replay.
     ///
-    /// The value is `nil` for every other proof.
+    /// Only such a signature authorizes a change. The value is `nil` for every other proof.
     var freshClient: QuerySender? { if case .freshClient(let asker) = self { asker } else { nil } }
 }
 
@@ -50,8 +49,10 @@ struct PeerAuthentication: Hashable, Sendable {
     /// The minimum time between two log lines about the same problem.
     static let logInterval = Duration.seconds(60)
 
-    /// The next reminder that unsigned datagrams are accepted, and how many have been accepted
-    /// since the last reminder.
+    /// A periodic log reminder that this peer accepts unsigned datagrams.
+    ///
+    /// It holds the time of the next reminder, and the number of unsigned datagrams since the last
+    /// one.
     private struct UnsignedReminder: Hashable, Sendable {
         let due: Instant
         var count: UInt64
@@ -131,8 +132,10 @@ struct PeerAuthentication: Hashable, Sendable {
         return authenticator?.signAhead(bytes, to: peer.number)
     }
 
-    /// Returns the key and the session that a datagram signed in advance for a peer depends on, or
-    /// `nil` if there are no keys.
+    /// Returns the key and the session that currently sign datagrams for a peer, or `nil` if there
+    /// are no keys.
+    ///
+    /// A datagram that was signed in advance must be signed again when the result changes.
     func signingBasis(with peer: NodeID) -> SigningBasis? {
         authenticator.map {
             SigningBasis(key: $0.signingKeyID, sessions: $0.sessionCount(with: peer.number))
@@ -146,10 +149,10 @@ struct PeerAuthentication: Hashable, Sendable {
         return .keysInUse(ring)
     }
 
-    /// Records that a message from a peer was accepted with the given proof.
+    /// Records how an accepted message from a peer was authenticated.
     ///
-    /// A valid signature resolves the problems that were logged for the peer, and an unsigned
-    /// message is counted for the next reminder.
+    /// A valid signature resolves the problems that were logged for the peer. An unsigned message
+    /// is counted for the next reminder.
     mutating func recordProof(_ proof: SenderProof, of peer: NodeID) {
         switch proof {
         case .signed, .notNeeded:
@@ -192,11 +195,11 @@ package struct SigningBasis: Hashable, Sendable {
     let sessions: UInt64
 }
 
-/// The host's random number generator, which a server step borrows to create session ids that
-/// cannot be guessed.
+/// A wrapper around the host's random number generator, used to create session ids that cannot be
+/// guessed.
 ///
-/// Each number comes directly from the host: from the operating system in a real peer, and from the
-/// seed in the simulator.
+/// Each server step borrows the generator. Its numbers come from the operating system in a real
+/// peer, and from the seed in the simulator.
 struct SecretGenerator: RandomNumberGenerator {
     /// The host's generator.
     ///

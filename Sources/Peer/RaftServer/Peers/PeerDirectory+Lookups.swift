@@ -99,8 +99,10 @@ extension PeerDirectory.Entry {
         return lastHeardTime.map { now < $0 + PeerDirectory.silenceTimeout } ?? false
     }
 
-    /// Alternates between the address in the membership record and the host name in the cluster
-    /// file, for a peer that has moved and does not answer.
+    /// Switches the next lookup to the other name of a peer that has moved and does not answer.
+    ///
+    /// The lookups alternate between the address in the membership record and the host name in the
+    /// cluster file.
     fileprivate mutating func switchToAlternateName() {
         guard let other = outdatedFileEntry, other.endpoint == nil, !lookups.isUrgent else {
             return

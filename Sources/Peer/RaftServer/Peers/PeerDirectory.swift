@@ -20,8 +20,8 @@ struct PeerDirectory: Hashable, Sendable {
     /// How long a peer must be silent before its host name is looked up again.
     static let silenceTimeout = Duration.seconds(1)
 
-    /// How long the directory remembers that a peer's host refused a datagram, or that a NAT router
-    /// changed a peer's port.
+    /// How long the directory remembers a peer's closed port, or a port that a NAT router has
+    /// changed.
     static let observationLifetime = Duration.seconds(3)
 
     struct Entry: Hashable, Sendable {
@@ -29,9 +29,10 @@ struct PeerDirectory: Hashable, Sendable {
         var address: String
         var needsLookup: Bool
         var endpoints: [SocketAddress]
-        /// Other addresses where a peer that is moving may still be, or may be again.
+        /// The other addresses of a peer that is changing its address.
         ///
-        /// Datagrams from these addresses are also accepted.
+        /// The peer may still be there or may return there, so datagrams from these addresses are
+        /// accepted too.
         var alternateEndpoints: [SocketAddress] = []
         /// The peer's entry in the cluster file, if the membership record says that the peer has
         /// moved away from that address.
@@ -57,7 +58,7 @@ struct PeerDirectory: Hashable, Sendable {
         /// This happens when a NAT router changes the port, or when the peer is still at its old
         /// address.
         var observedSource: SocketAddress?
-        /// When it was last logged that a NAT router has changed the peer's port.
+        /// The time of the last warning that a NAT router has changed the peer's port.
         var lastPortWarningTime: Instant?
         var lookups: LookupSchedule
     }
@@ -79,7 +80,7 @@ struct PeerDirectory: Hashable, Sendable {
     /// Returns a peer's configured address as text, which may contain a host name.
     func address(of id: NodeID) -> String? { self[id]?.address }
 
-    /// Returns whether a peer's address in a cluster file is known to resolve to `endpoint`.
+    /// Returns whether this entry of a cluster file is known to resolve to `endpoint`.
     func resolves(_ peer: ClusterFile.Peer, to endpoint: SocketAddress) -> Bool {
         self[peer.id].map { $0.address == peer.address && $0.endpoints.contains(endpoint) } ?? false
     }
@@ -266,8 +267,9 @@ struct PeerDirectory: Hashable, Sendable {
         }.map(\.id)
     }
 
-    /// Returns whether to log that a NAT router has changed a peer's port, which is logged at most
-    /// once a minute.
+    /// Returns whether to warn that a NAT router has changed a peer's port.
+    ///
+    /// The warning is limited to one per minute.
     mutating func shouldWarnAboutPort(of id: NodeID, at now: Instant) -> Bool {
         if let lastPortWarningTime = self[id]?.lastPortWarningTime,
             now - lastPortWarningTime < .seconds(60)

@@ -3,19 +3,20 @@ internal import Raft
 // Each peer remembers the latest term in which each other peer answered it (see
 // `ClusterMemoryTracker`). This reveals a peer whose disk was restored from an old copy.
 extension RaftServer {
-    /// Probes the other peers at startup, to learn the latest term in which they heard from this
-    /// peer.
+    /// Probes the other peers at startup, to find out whether this peer's disk was restored from an
+    /// old copy.
     ///
-    /// Nothing is sent if the Raft node is going to probe them anyway.
+    /// Each reply names the latest term in which its sender heard from this peer. Nothing is sent
+    /// if the Raft node is going to probe the peers anyway.
     mutating func probeForRememberedTerms(_ step: inout ServerStep) {
         guard !node.timing.isProbing, node.mayVote else { return }
         for peer in node.others { sendProbe(to: peer, &step) }
     }
 
-    /// Makes the Raft node continue as if its disk were empty, if another peer has shown that the
-    /// disk was restored from an old copy.
+    /// Handles the discovery that this peer's disk was restored from an old copy.
     ///
-    /// A leader hands over first, so that the next fencing token is a new one.
+    /// The Raft node continues as if its disk were empty. A leader hands over first, so that the
+    /// next fencing token is a new one.
     ///
     /// - Returns: Whether this call has made the node start over.
     mutating func handleDiskRollback(_ step: inout ServerStep) -> Bool {

@@ -12,7 +12,8 @@ struct ReusedCounterDetector: Hashable, Sendable {
         var last: Instant
     }
 
-    /// For each peer, the reused counters that have arrived since its last accepted datagram.
+    /// For each peer, a count of the datagrams with reused counters since its last accepted
+    /// datagram.
     private var streaks: [NodeID: ReuseStreak] = [:]
 
     /// How long a peer must have been silent before a reused counter is counted.
@@ -21,11 +22,13 @@ struct ReusedCounterDetector: Hashable, Sendable {
     /// after the original.
     static let minimumSilence = Duration.milliseconds(500)
 
-    /// How many reused counters it takes to suspect that a peer's machine was reverted.
+    /// The number of reused counters after which a peer is suspected of having been reverted to a
+    /// VM snapshot.
     private static let threshold = 3
 
-    /// Counts a datagram with a reused counter, and returns whether its sender is now suspected of
-    /// having been reverted.
+    /// Counts a datagram with a reused counter.
+    ///
+    /// Returns whether its sender is now suspected of having been reverted to a VM snapshot.
     mutating func countReuse(_ peer: NodeID, at now: Instant) -> Bool {
         let count = min(Self.threshold, (streaks[peer]?.count ?? 0) + 1)
         streaks[peer] = ReuseStreak(count: count, last: now)
@@ -37,8 +40,8 @@ struct ReusedCounterDetector: Hashable, Sendable {
         if !streaks.isEmpty { streaks[peer] = nil }
     }
 
-    /// Returns the peers that are suspected of having been reverted, and that are still sending
-    /// reused counters.
+    /// Returns the peers that keep sending reused counters, which suggests that they were reverted
+    /// to a VM snapshot.
     func suspects(_ timing: Timing, at now: Instant) -> [NodeID] {
         let limit = max(.seconds(2), timing.heartbeatInterval * 3)
         return streaks.filter { $1.count == Self.threshold && now < $1.last + limit }.keys.sorted()

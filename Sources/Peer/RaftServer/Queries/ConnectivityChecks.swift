@@ -1,22 +1,21 @@
 internal import Raft
 
-/// Checks, at a client's request, whether this peer can reach the members that it has not heard
-/// recently.
+/// Checks whether this peer can reach the members that have been silent recently.
 ///
 /// Followers do not normally talk to each other, so a broken network path between two of them would
-/// go unnoticed until the next election. No probes are sent unless a client asks.
+/// go unnoticed until the next election. The checks run only when a client asks for them.
 struct ConnectivityChecks: Hashable, Sendable {
     private struct Check: Hashable {
         let peer: NodeID
 
-        /// When the path counts as broken if the member has still not answered.
+        /// The deadline for the member's reply, after which the network path counts as broken.
         let end: Instant
 
         /// When a client last asked for the result of this check.
         var lastRequestTime: Instant
     }
 
-    /// The checks of the members that have not been heard since their check began.
+    /// The unanswered checks, one for each silent member.
     private var checks: [Check] = []
 
     /// The time between two probes.
@@ -29,8 +28,10 @@ struct ConnectivityChecks: Hashable, Sendable {
     /// This is longer than the usual interval between two scrapes by a monitoring system.
     private static let resultLifetime = Duration.seconds(120)
 
-    /// Returns the members to probe now: those whose check has no result yet, or whose result a
-    /// client has just asked for.
+    /// Returns the members to probe now.
+    ///
+    /// A member is probed until its check has a result, and again whenever a client asks for that
+    /// result.
     func peersToProbe(at now: Instant) -> [NodeID] {
         checks.isEmpty
             ? []

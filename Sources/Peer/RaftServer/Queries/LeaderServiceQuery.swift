@@ -8,7 +8,9 @@ package enum LeaderServiceState: Hashable, Sendable {
     /// The service is stopping, and will be killed if the leader loses its lease before the service
     /// has exited.
     case stopping
-    /// The leader may have a service, but no stop is in progress that depends on the lease.
+    /// The leader is not stopping a service under its lease.
+    ///
+    /// It may or may not have a service.
     case notStopping
 
     init(_ report: StateReport) {
@@ -23,8 +25,9 @@ package enum LeaderServiceState: Hashable, Sendable {
     }
 }
 
-/// The latest query for the leader's ``LeaderServiceState``, and the reply until the caller
-/// collects it.
+/// A follower's latest query for the state of the leader's service.
+///
+/// It also holds the reply until the caller collects it.
 struct LeaderServiceQuery: Hashable, Sendable {
     let leader: NodeID
     let query: StateQuery

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftWire
 
-/// Schedules the repeated queries that a peer sends to other machines outside the Raft algorithm.
+/// Schedules a peer's repeated queries to other machines, which are not part of the Raft algorithm.
 ///
 /// In each step, the server works out from its current state which queries are open. No code
 /// therefore has to remember to start or cancel a query, and a peer without open queries neither
@@ -39,8 +39,9 @@ struct QuerySchedule: Hashable, Sendable {
 
     var deadline: Instant? { entries.isEmpty ? nil : entries.lazy.map(\.due).min() }
 
-    /// Replaces the list of open queries, and returns the topics of those that are due now, in the
-    /// given order.
+    /// Returns the topics of the queries that are due now, and schedules their next attempt.
+    ///
+    /// `open` replaces the previous list of open queries, and determines the order of the result.
     mutating func takeDue(of open: [OpenQuery], at now: Instant) -> [Topic] {
         guard !open.isEmpty || !entries.isEmpty else { return [] }
         var dueTopics: [Topic] = []

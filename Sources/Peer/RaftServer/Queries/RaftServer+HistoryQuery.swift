@@ -25,8 +25,8 @@ extension RaftServer {
         }
     }
 
-    /// Handles a datagram if it is the reply to a query for a machine's cluster id, and returns
-    /// whether it was.
+    /// Handles a datagram if it answers one of this peer's cluster id queries, and returns whether
+    /// it did.
     mutating func receiveClusterIDReply(_ datagram: IncomingDatagram, _ step: inout ServerStep)
         -> Bool
     {

@@ -4,12 +4,11 @@ internal import RaftWire
 
 // A peer probes other machines to discover membership records and disks that it does not know yet.
 extension RaftServer {
-    /// A socket address, together with the id of the peer that the cluster file lists at that
-    /// address.
+    /// A peer id and its socket address from the cluster file.
     typealias PeerEndpoint = (id: NodeID, endpoint: SocketAddress)
 
-    /// Whether this peer has no reason to contact any machine outside the Raft algorithm, either to
-    /// ask for its membership record or to announce this cluster to it.
+    /// Whether there is no machine to query for its membership record, and none to announce this
+    /// cluster to.
     ///
     /// This is nearly always true. Checking it first saves each step from building the lists of
     /// machines to contact.
@@ -21,8 +20,8 @@ extension RaftServer {
             && peers.peersWithUnconfirmedAddress.isEmpty
     }
 
-    /// Returns the interval between two rounds of `queryRecords(_:)`, or `nil` if there is no
-    /// machine to query.
+    /// Returns the interval between two rounds of `queryMembershipRecords(_:)`, or `nil` if there
+    /// is no machine to query.
     func recordQueryInterval(at now: Instant) -> Duration? {
         guard node.disk != nil else { return nil }
         if !peersToSearchFor(at: now).isEmpty || !peers.movingPeers.isEmpty || !unheardPeers.isEmpty
@@ -61,8 +60,9 @@ extension RaftServer {
         peers.peersWithUnconfirmedAddress.filter { node.isMember && node.others.contains($0) }
     }
 
-    /// The peers that have never answered this peer, in a cluster that has no membership record
-    /// yet.
+    /// The peers that this peer has never heard from.
+    ///
+    /// The list is empty once this peer has a membership record.
     private var unheardPeers: [NodeID] {
         guard !node.hasRecord else { return [] }
         return node.others.filter { peer in

@@ -45,7 +45,7 @@ struct Counters: Hashable, Sendable {
     }
 }
 
-/// Measures how late a leader sends its heartbeats because its process does not get CPU time.
+/// Measures how late a leader sends its heartbeats when its process is starved of CPU time.
 ///
 /// Only the leader can tell. Its followers just see late heartbeats, which look like a network
 /// problem.

@@ -20,8 +20,8 @@ package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
     case malformed
     /// The datagram is addressed to a different peer.
     case misaddressed
-    /// The datagram does not come from the configured address of the peer that it names as its
-    /// sender.
+    /// The datagram claims to be from a peer, but does not come from that peer's configured
+    /// address.
     case stranger
     /// The sender has an incompatible `cluster.json`.
     case otherConfiguration = "other_configuration"
@@ -38,8 +38,7 @@ package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
     /// The datagram is signed in an unknown session, so its sender has been challenged to open a
     /// new session.
     case challenged
-    /// The datagram does not come from a peer, and the rate limit for such datagrams has been
-    /// reached.
+    /// The datagram comes from an unknown sender, and exceeds the rate limit for such senders.
     case tooMany = "too_many"
 
     init(_ error: WireError) {

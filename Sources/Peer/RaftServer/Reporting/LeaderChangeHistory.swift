@@ -8,8 +8,9 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// The maximum number of leader changes that are kept.
     static let capacity = 256
 
-    /// The maximum number of service outages that are kept for one leader change, which must fit
-    /// into a single datagram.
+    /// The maximum number of service outages that are kept for one leader change.
+    ///
+    /// A leader change and its outages must fit into a single datagram.
     static let gapCapacity = 8
 
     private var changes: [TimedChange] = []
@@ -36,8 +37,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// The Raft node forgets this time when the term ends, so it is kept here.
     private var lastLeaderContact = Instant.zero
 
-    /// The last election that another peer started because the leader ordered it to (TimeoutNow),
-    /// and when that peer's vote request arrived.
+    /// The last election that another peer started on a TimeoutNow from the leader.
     private var orderedElection: OrderedElection?
 
     private struct OrderedElection: Hashable, Sendable {
@@ -45,14 +45,15 @@ struct LeaderChangeHistory: Hashable, Sendable {
         let requestedAt: Instant
     }
 
-    /// Records an observation of the Raft node if it concerns the leader.
+    /// Adds a leader change to the history if the Raft node's observation shows one.
     ///
     /// `node` is the state after the step that made the observation.
     ///
-    /// If the leader orders an election, or its guard process does after the leader has died, a
-    /// follower takes the time of that order as the end of the leadership, and records the end
-    /// under the new term. Otherwise the follower knows only when it last heard the leader, and
-    /// records that time under the old term. Clients use the term to tell the two cases apart.
+    /// A follower dates the end of a leadership in one of two ways, which clients tell apart by the
+    /// term. If the election was ordered with TimeoutNow, the follower records the time of that
+    /// order under the new term. The order comes from the leader, or from its guard process after
+    /// the leader has died. Otherwise, the follower records when it last heard the leader, under
+    /// the old term.
     mutating func record(
         _ observation: Observation, after event: Event?, of node: RaftNode, at now: Instant
     ) {
@@ -100,8 +101,8 @@ struct LeaderChangeHistory: Hashable, Sendable {
         now - lastLeaderContact <= timing.heartbeatInterval * 2
     }
 
-    /// Records the end of the previous leadership when this peer hears a new leader without ever
-    /// having suspected the old one.
+    /// Records that the old leader was lost, if this peer learns of that only by hearing the new
+    /// leader.
     ///
     /// Suppose that leader 1 is killed, and its guard process orders peer 2 to take over. Peer 3
     /// only votes. If peer 3 did not record the time without a leader, only peer 2 would know of
@@ -135,7 +136,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
         changes.append(TimedChange(change: change, time: max(instant, changes.last?.time ?? .zero)))
     }
 
-    /// Copies the time of the last contact with the leader from the Raft node.
+    /// Copies the time of the last leader contact from the Raft node.
     ///
     /// This also fills in the cause of the last election, which a restarted peer learns shortly
     /// after it first hears the leader.

@@ -2,8 +2,9 @@ internal import Raft
 
 // Log lines about outdated cluster files, and about disks that were restored from an old copy.
 extension LogLine {
-    /// Reports that the peer may not vote yet, because its `cluster.json` lists different members
-    /// than it last knew and may be outdated.
+    /// Reports that the peer may not vote yet, because its `cluster.json` may be outdated.
+    ///
+    /// The file lists different members from those that the peer last knew.
     static func clusterFileMayBeOutdated(
         _ known: [NodeID], _ node: RaftNode, _ uncertainty: MembershipMismatch
     ) -> LogLine {
@@ -31,8 +32,10 @@ extension LogLine {
         }
     }
 
-    /// Reports that this peer's disk was restored from an old copy: another peer remembers a reply
-    /// from this peer in a later term than the disk shows.
+    /// Reports that this peer's disk was restored from an old copy.
+    ///
+    /// The evidence is that another peer has heard from this peer in a later term than the one on
+    /// the disk.
     static func rolledBack(
         to restored: Term, _ peer: NodeID, remembers remembered: Term
     ) -> LogLine {

@@ -61,8 +61,8 @@ extension LogLine {
 
     /// Reports that a peer uses a different cluster name.
     ///
-    /// The caller passes `name` only if it differs from this cluster's name just in letter case,
-    /// because anybody can forge it.
+    /// Anybody can forge that name, so the caller passes `name` only if it matches this cluster's
+    /// name apart from letter case.
     static func clusterNameMismatch(_ peer: NodeID, _ name: String?, than own: String) -> LogLine {
         let consequence = "neither accepts the other until both have the same name in cluster.json"
         return LogLine(
@@ -115,8 +115,9 @@ extension LogLine {
 
     /// Reports that the cluster has had no leader for some time.
     ///
-    /// A peer that does not start elections sends no requests, and may hear nobody for that reason
-    /// alone. The message then says so, instead of claiming that the other peers are down.
+    /// If this peer does not start elections, the message says so instead of claiming that the
+    /// other peers are down. Such a peer sends no requests, and may hear nobody for that reason
+    /// alone.
     static func leaderless(_ node: RaftNode, for duration: Duration, answering: Int) -> LogLine {
         let peers = node.membership.members.count
         let outcome: String

@@ -1,11 +1,10 @@
 package import Raft
 internal import RaftWire
 
-/// One line of a peer's diagnostic log, with an event name and fields for programs, and a sentence
-/// for people.
+/// One line of a peer's diagnostic log.
 ///
-/// Each kind of event has one static function or property, which defines its level, its fields and
-/// its message.
+/// It has an event name and fields for programs, and a sentence for people. Each kind of event has
+/// one static function or property, which defines its level, its fields and its message.
 @usableFromInline
 package struct LogLine: Hashable, Sendable {
     package let level: LogLevel

@@ -2,12 +2,11 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// Consecutive AppendEntries requests from the leader that arrive in the same server step, merged
-/// into one request.
+/// A run of consecutive AppendEntries requests from the leader, merged into one request.
 ///
-/// A large value is split over as many as 150 requests, and merging them lets the Raft node handle
-/// all of them at once. To the follower, it is as if the leader had sent all the entries in its
-/// last request.
+/// Only requests that arrive in the same server step are merged. A large value is split over as
+/// many as 150 requests, and merging them lets the Raft node handle all of them at once. To the
+/// follower, it is as if the leader had sent all the entries in its last request.
 struct AppendEntriesBatch {
     private let previous: LogPosition
     private var entries: [LogEntry]
@@ -17,15 +16,16 @@ struct AppendEntriesBatch {
     private var last: AppendEntries
     /// The sequence number of the most recent request that was fully decoded.
     private(set) var sequence: UInt64
-    /// The index, among the inputs of the step, of the last datagram in the batch.
+    /// The position of the batch's last datagram in the step's list of inputs.
     private(set) var inputIndex: Int
 
-    /// The datagram of the most recent request that was fully decoded, with the proof of its
-    /// sender.
-    private var template: (datagram: IncomingDatagram, proof: SenderProof)?
-    /// The parts of `template` that further datagrams must repeat.
+    /// The last fully decoded datagram, and how its sender was authenticated.
     ///
-    /// It is computed when first needed.
+    /// Later datagrams are compared with it, so that they need not be fully decoded.
+    private var template: (datagram: IncomingDatagram, proof: SenderProof)?
+    /// The bytes of `template` that a later datagram must share in order to skip full decoding.
+    ///
+    /// The value is computed when first needed.
     private var frame: BurstFrame?
 
     init(

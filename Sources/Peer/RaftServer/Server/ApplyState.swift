@@ -34,11 +34,12 @@ struct ApplyState: Hashable, Sendable {
         queue.map { $0.isFreeForSnapshot && pendingSnapshot == nil } ?? isCurrent
     }
 
-    /// Returns whether a read that must see the entries up to `position` may go ahead.
+    /// Returns whether the state machine is far enough along to serve a read that needs the entries
+    /// up to `position`.
     ///
-    /// With a state machine on its own thread, the read does not wait for an empty backlog, because
-    /// under load the backlog of a slow state machine is never empty. However, a read is never
-    /// queued behind commands of earlier terms, where it would keep waiting even after a hand-over.
+    /// If the state machine has its own thread, the read does not wait for an empty backlog. Under
+    /// load, the backlog of a slow state machine is never empty. However, a read is never queued
+    /// behind commands of earlier terms, where it would keep waiting even after a hand-over.
     func canServeRead(after position: LogPosition) -> Bool {
         guard let term = queue?.lastApplied.term else { return isCurrent }
         guard term == cursor.lastApplied.term else { return false }

@@ -1,16 +1,17 @@
 package import Raft
 internal import RaftWire
 
-/// The server behind the `RaftPeer` library and `raftlab`, where the clients and the leader's work
-/// are in the same process as the peer.
+/// The server behind the `RaftPeer` library and `raftlab`.
 ///
-/// It wraps a ``RaftServer`` and adds what the library needs:
+/// Its clients and the leader's work run in the same process as the peer.
+///
+/// This type wraps a ``RaftServer`` and adds what the library needs:
 ///
 /// - Commands and reads arrive as inputs, and their responses leave as actions.
 /// - `LeaderWorkController` starts the leader's work (the closure given to `lead`) when the peer
 ///   holds the lease, and cancels it before the lease ends.
-/// - `WorkAttempts` and `StateMachineHealth` determine the peer's fitness, which is how well it
-///   could serve as leader. A peer whose work fails or whose state machine lags hands over to a
+/// - `LeaderWorkAttempts` and `StateMachineHealth` determine the peer's fitness, which is how well
+///   it could serve as leader. A peer whose work fails or whose state machine lags hands over to a
 ///   fitter one.
 ///
 /// `raftd` uses `ServiceServer` instead, which runs the leader's work as a separate process.
@@ -19,8 +20,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case peer(ServerInput)
         case command([UInt8], ticket: UInt64)
         case read(ticket: UInt64)
-        /// The thread of a ``DetachedStateMachine`` has reached this ``StateMachineJob/report(_:)``
-        /// in its queue.
+        /// The state machine's thread has finished all jobs up to this progress marker (see
+        /// ``StateMachineJob/report(_:)``).
         case stateMachineReached(StateMachineProgress)
         /// What the state machine's thread is doing, sampled several times a second.
         ///
@@ -28,10 +29,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case stateMachineSampled(StateMachineActivity?)
         /// The state machine has taken this snapshot, but would not be able to restore it.
         case snapshotRefused(Snapshot)
-        /// The application wants work to run whenever this peer leads, and will report the end of
-        /// each run with ``workFinished(error:)``.
+        /// The application wants its work to run whenever this peer leads.
+        ///
+        /// It will report the end of each run with ``workFinished(error:)``.
         case workExpected
-        /// The leader's work has returned or thrown an error before it noticed any cancellation.
+        /// The leader's work has returned or thrown on its own, without having been cancelled.
         case workFinished(error: String?)
         /// The application has work that is waiting for the lease.
         ///
@@ -95,8 +97,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         return makeOutput(&step, with: order)
     }
 
-    /// Handles the inputs of a step, and returns the order for the leader's work that follows from
-    /// them, if any.
+    /// Handles the inputs of a step, and returns any resulting order to start or cancel the
+    /// leader's work.
     @_specialize(where Machine == DetachedStateMachine)
     private mutating func handleInputs(_ inputs: [Input], _ step: inout ServerStep)
         -> LeaderWorkOrder?
@@ -138,8 +140,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         peer.fitness = work.state == .stuck ? .unable(.stuck) : fitness
     }
 
-    /// Whether the leader's work could not start at once on this peer, because the state machine is
-    /// not up to date.
+    /// Whether the state machine is too far behind for the leader's work to start at once on this
+    /// peer.
     ///
     /// A leader that has already caught up never counts as warming, so a slow state machine does
     /// not cost it the leadership.

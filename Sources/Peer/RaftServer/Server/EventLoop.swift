@@ -14,7 +14,7 @@ package protocol Server: Sendable {
     /// When the server next needs a ``ServerInput/tick``, unless another input arrives first.
     var deadline: Instant { get }
 
-    /// Wraps an input for the ``RaftServer`` as an input for this server.
+    /// Wraps a ``ServerInput`` in this server's own input type.
     static func input(_ input: ServerInput) -> Input
 
     /// Takes one step, in which the inputs are handled in order.

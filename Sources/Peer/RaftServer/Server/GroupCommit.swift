@@ -34,13 +34,13 @@ struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
     /// The outputs of the steps whose actions are being held back, oldest first.
     @usableFromInline var heldOutputs: [ServerOutput<Actions>] = []
 
-    /// How many of the held outputs wait for the write in progress, as opposed to a later write.
+    /// The number of held outputs that wait for the current write rather than for a later one.
     @usableFromInline var coveredOutputCount = 0
 
-    /// The maximum number of held outputs that keep their replies.
+    /// The number of held outputs above which further replies are dropped.
     ///
-    /// Any further step drops its replies, as a network might. A disk can hang for days, and the
-    /// replies would otherwise fill the memory.
+    /// A disk can hang for days, and the replies would otherwise fill the memory. To their
+    /// receivers, this looks like packet loss.
     private static var heldOutputLimit: Int { 1_024 }
 
     /// Adds the output of a step, and returns the actions that may be performed at once, if any.
@@ -92,8 +92,8 @@ struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
         return change
     }
 
-    /// Ends the current write, and returns the actions that it releases along with the saved
-    /// change.
+    /// Ends the current write, and returns the saved change and the actions that were waiting for
+    /// it.
     ///
     /// The caller must perform the actions in order, before it delivers `Event.persisted(_:)`.
     @inlinable

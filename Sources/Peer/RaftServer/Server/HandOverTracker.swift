@@ -1,6 +1,6 @@
 internal import Raft
 
-/// Finds out whether another peer has run the leader's work and then handed over without a failure.
+/// Detects that another peer has led without its work failing, and has then handed over.
 ///
 /// A follower sees which peer hands over, but not why. It learns the reason only when it leads
 /// itself, because a peer whose work has failed says so in its replies to the leader.
@@ -8,12 +8,11 @@ struct HandOverTracker: Hashable, Sendable {
     private var leader: NodeID?
     private var term = Term.zero
 
-    /// The other peers that have handed over their leadership, and whose work is not known to have
-    /// failed.
+    /// The other peers that have handed over the leadership with no known failure of their work.
     private var formerLeaders: [NodeID] = []
 
-    /// Records the current leader, and returns whether another peer has just handed over the
-    /// leadership to that leader.
+    /// Records the current leader, and returns whether it has just taken over through a hand-over
+    /// from another peer.
     mutating func observe(_ node: RaftNode) -> Bool {
         guard let newLeader = node.leader, node.durable.term != term else { return false }
         let isHandOver = node.cause == .leadershipTransfer && node.durable.term == term.next

@@ -42,7 +42,7 @@ struct LeaderWorkController: Hashable, Sendable {
     /// With less time left, the work does not start until the lease is renewed.
     private static let minimumRunTime = Duration.milliseconds(40)
 
-    /// How much the lease must have grown before the cancellation is rescheduled.
+    /// The smallest extension of the lease for which the work's cancellation is postponed.
     ///
     /// The lease of a peer without other members grows continuously, which would otherwise cause a
     /// new order in every step.
@@ -73,8 +73,10 @@ struct LeaderWorkController: Hashable, Sendable {
 
     mutating func markEnded() { phase = .idle }
 
-    /// Brings the work in line with the lease, and returns the order to start it, cancel it or
-    /// postpone its cancellation, if one is needed.
+    /// Decides whether to start the work, cancel it, or postpone its cancellation, based on the
+    /// current lease.
+    ///
+    /// Returns the order to carry out, or `nil` if nothing changes.
     mutating func update(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ step: inout ServerStep)
         -> LeaderWorkOrder?
     {

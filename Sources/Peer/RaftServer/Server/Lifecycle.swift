@@ -71,8 +71,10 @@ extension RaftServer {
 
     package var isStopping: Bool { if case .stopping = lifecycle { true } else { false } }
 
-    /// Whether a shutdown has gone far enough for the process to exit, because the peer does not
-    /// lead or no other peer can take over.
+    /// Whether the process may now exit.
+    ///
+    /// During a shutdown, this becomes true once the peer no longer leads, or if no other peer can
+    /// take over.
     package var isReadyToExit: Bool { lifecycle == .stopping(.readyToExit) }
 
     mutating func handleStartup(_ startup: StartupInfo, _ step: inout ServerStep) {
@@ -183,8 +185,8 @@ extension RaftServer {
 
     /// Hands over to the fittest follower after this peer's work has failed.
     ///
-    /// This peer's failure is the most recent and so ranks last, which means that the peers take
-    /// turns if the work fails everywhere.
+    /// This peer ranks last, because its failure is the most recent. The peers therefore take turns
+    /// if the work fails everywhere.
     private mutating func completeResignation(_ step: inout ServerStep) {
         let successor = node.fittestSuccessor(at: step.now) { $1.rank < fitness.rank }
         guard successor != nil || !node.awaitsFirstReplies(at: step.now) else { return }

@@ -16,8 +16,9 @@ package struct ClientResponse: Hashable, Sendable {
         /// The command was applied at this log position, and the state machine returned this
         /// response.
         case applied(LogPosition, response: [UInt8])
-        /// The client may now read the state machine, which has every change that was acknowledged
-        /// before the read was requested.
+        /// The client may now read the state machine.
+        ///
+        /// The state includes every change that was acknowledged before the read was requested.
         case readable
         /// The request was refused.
         ///
@@ -42,7 +43,7 @@ struct PendingClientRequests: Hashable, Sendable {
 
     /// How many commands have been applied and acknowledged.
     private(set) var commits: UInt64 = 0
-    /// The total time from request to response of all acknowledged commands.
+    /// The sum of the response times of all acknowledged commands.
     private(set) var commitTime = Duration.zero
 
     /// The total size of the pending commands, in bytes.
@@ -97,10 +98,11 @@ struct PendingClientRequests: Hashable, Sendable {
         commands[command].applied = applied
     }
 
-    /// Returns when the last lease of an earlier leader expires, which may allow responses without
-    /// any new input.
+    /// Returns when the pending requests must be checked again, which is when the leases of all
+    /// earlier leaders have expired.
     ///
-    /// Returns `nil` if no request is pending, or if that time has already been handled.
+    /// Responses may then become possible without any new input. Returns `nil` if no request is
+    /// pending, or if that time has already been handled.
     func deadline(of node: RaftNode) -> Instant? {
         guard !commands.isEmpty || !reads.isEmpty else { return nil }
         return node.leaseFreeFrom.flatMap { $0 > lastCheckTime ? $0 : nil }

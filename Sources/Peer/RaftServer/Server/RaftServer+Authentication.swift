@@ -27,7 +27,7 @@ extension RaftServer {
         return try authenticatePeer(datagram, claimed, from: peer, &step)
     }
 
-    /// Drops the datagram of a peer that accepts only signed datagrams, when this peer has no keys.
+    /// Drops a datagram if its sender requires signatures and this peer has no keys.
     ///
     /// That way, both peers notice the mismatch.
     private mutating func rejectIfSenderRequiresKeys(
@@ -70,8 +70,8 @@ extension RaftServer {
         }
     }
 
-    /// Counts a replayed datagram that suggests that the sender's machine was reverted to a
-    /// snapshot, and logs a warning after several of them.
+    /// Warns if a peer keeps reusing signature counters, which suggests that it was reverted to a
+    /// VM snapshot.
     private mutating func checkForRevertedPeer(
         _ datagram: IncomingDatagram, from peer: NodeID, _ step: inout ServerStep
     ) {
@@ -128,8 +128,7 @@ extension RaftServer {
             endpoint: datagram.source, sequence: sequence, signer: signer, maximumReplyBytes: room)
     }
 
-    /// Admits a client's datagram for the key-value store, or replies that the client may not use
-    /// the store.
+    /// Checks that a client may use the key-value store, and replies with a refusal if it may not.
     ///
     /// With keys, even a read needs a fresh signature. Otherwise an attacker could replay a
     /// recorded request and read the current data.

@@ -26,8 +26,9 @@ extension RaftServer {
         if reason != .challenged { dropSummary.countDrop(reason, from: source, at: now) }
     }
 
-    /// Counts a replayed datagram in the metrics without logging it, for replays that also occur in
-    /// a healthy cluster.
+    /// Counts a harmless replay in the metrics without logging it.
+    ///
+    /// Such replays also occur in a healthy cluster.
     mutating func countExpectedReplay() { counters.dropped[.replayed, default: 0] += 1 }
 
     /// Authenticates, decodes and dispatches a datagram, or throws the reason for dropping it.
@@ -220,9 +221,9 @@ extension RaftServer {
         step.log(.clusterNameMismatch(peer, isSameWord ? name : nil, than: settings.cluster))
     }
 
-    /// Handles a host's report that no process is listening at `endpoint`.
+    /// Handles an ICMP error saying that no process is listening at `endpoint`.
     ///
-    /// If a peer has exactly this address, the Raft node takes the report as a hint that the peer
+    /// If a peer has exactly this address, the Raft node takes the error as a hint that the peer
     /// has died.
     mutating func handleConnectionRefused(by endpoint: SocketAddress, _ step: inout ServerStep) {
         counters.unsent[.refused, default: 0] += 1
@@ -236,8 +237,9 @@ extension RaftServer {
     }
 }
 
-/// The peers whose last datagram showed settings that differ from this peer's, so that each
-/// mismatch is logged only once.
+/// The peers whose settings currently differ from this peer's.
+///
+/// They are tracked so that each mismatch is logged only once.
 struct ConfigurationMismatches: Hashable, Sendable {
     /// The peers that are ignored because their timing or their peer ids differ from this peer's.
     var configurations: Set<NodeID> = []
@@ -263,8 +265,7 @@ struct DatagramRateLimiter: Hashable, Sendable {
     /// The maximum number of tokens, which is how many datagrams a burst may have.
     static let burst = 256
 
-    /// The extra tokens that a query costs if it asks for a page of the leader changes or of the
-    /// metrics.
+    /// The extra tokens charged for a query for one page of the leader history or of the metrics.
     static let pageCost = 3
 
     /// The time it takes to earn one token, which allows 2,000 datagrams per second.

@@ -10,8 +10,8 @@ extension RaftServer {
     /// covers the whole log.
     var isLogSealed: Bool { node.isLeader && applyState?.queue?.sealedTerm == node.durable.term }
 
-    /// Whether this peer leads, and its state machine has applied every command that any leader has
-    /// acknowledged to a client.
+    /// Whether this peer is the leader and has applied every command that was ever acknowledged to
+    /// a client.
     ///
     /// Only earlier terms need checking, because a command of the current term is acknowledged only
     /// after this peer has applied it.
@@ -78,11 +78,11 @@ extension RaftServer {
 }
 
 extension ApplyState {
-    /// Queues any snapshot that waits to be restored, and then committed entries until the queue is
-    /// full.
+    /// Fills the state machine's queue with committed entries, and returns the commands that were
+    /// queued.
     ///
-    /// If `term` is given, queuing stops at the first entry of that term. Returns the commands that
-    /// were queued.
+    /// A snapshot that is waiting to be restored is queued first. If `term` is given, queuing stops
+    /// at the first entry of that term.
     fileprivate mutating func fillQueue(before term: Term?, _ step: inout ServerStep)
         -> [AppliedCommand]
     {

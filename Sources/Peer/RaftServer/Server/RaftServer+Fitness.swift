@@ -22,8 +22,10 @@ extension RaftServer {
         return settings.peers.first { $0.id == node.id }.map { $0.priority == 0 } ?? !mayLead
     }
 
-    /// Whether this peer has been left out of the cluster: the membership record does not list its
-    /// disk as a member, and no leader is replicating the log to it.
+    /// Whether this peer has been left out of the cluster.
+    ///
+    /// That is the case if the membership record does not list its disk, and no leader is
+    /// replicating the log to it.
     package var isDismissed: Bool { membersPolicy.isExcludedFromCluster(node) }
 
     /// Whether this peer has no service configured although another member has one.
@@ -34,8 +36,7 @@ extension RaftServer {
             && node.others.contains(where: peersWithCommand.contains)
     }
 
-    /// Records whether another peer has a service configured, if the message is a probe or a reply
-    /// to one.
+    /// Learns from a probe or a probe reply whether its sender has a service configured.
     ///
     /// Every peer probes all other peers when it starts.
     mutating func recordServicePresence(of peer: NodeID, in message: Message) {
@@ -48,11 +49,10 @@ extension RaftServer {
         if hasCommand { peersWithCommand.insert(peer) } else { peersWithCommand.remove(peer) }
     }
 
-    /// Returns whether this peer does not want to lead at the moment, so that it must not advertise
-    /// itself as ready.
+    /// Returns whether this peer currently does not want to lead.
     ///
     /// That is the case if it is drained, stopping, resigning, in an election cooldown, or not a
-    /// member.
+    /// member. It must then not advertise itself as ready.
     package func avoidsLeadership(at now: Instant) -> Bool {
         node.isDrained || isStopping || !node.isMember || lifecycle == .resigning
             || node.isCoolingDown(at: now)

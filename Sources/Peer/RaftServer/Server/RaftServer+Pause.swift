@@ -21,7 +21,8 @@ extension RaftServer {
         return nil
     }
 
-    /// Ends an operator's pause when another peer leads, because that peer has started the service.
+    /// Ends `raftctl pause` on this peer once another peer leads, because the new leader has
+    /// started the service.
     ///
     /// The pause continues if the new leader is a witness (a peer with priority 0), which leads
     /// only to pass on its entries.

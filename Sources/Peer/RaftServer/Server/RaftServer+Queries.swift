@@ -20,8 +20,10 @@ package struct ReplyRecipient: Hashable, Sendable {
     let maximumReplyBytes: Int
 }
 
-/// A client's query that ``RaftServer`` has admitted but leaves to its caller to answer, because
-/// the caller may have information to add.
+/// A client's query that the caller of ``RaftServer`` has to answer.
+///
+/// The server has already admitted the query, but the caller may have information to add to the
+/// reply.
 package enum ClientQuery {
     case state(asksForLease: Bool, ReplyRecipient)
     case metrics(afterLine: UInt64, ReplyRecipient)
@@ -145,7 +147,8 @@ extension RaftServer {
         enqueueImmediate(signed ?? reply, to: client.endpoint, &step)
     }
 
-    /// Executes a client's request for a change, and returns the encoded reply.
+    /// Executes a client's control request, such as a transfer or a drain, and returns the encoded
+    /// reply.
     ///
     /// The closure `change` makes the change, or returns the reason for refusing it.
     ///
@@ -201,9 +204,9 @@ extension RaftServer {
 
     /// Returns why the successor is unfit to take over, or `nil` if the transfer may go ahead.
     ///
-    /// A successor whose health check fails is refused, unless the client named it and this
-    /// leader's check fails too. A successor whose last run of the service has not ended is always
-    /// refused, because it could not start another run.
+    /// A successor is always refused if its last run of the service has not ended, because it could
+    /// not start another run. It is also refused if its health check fails. The exception is a
+    /// successor that the client has named while this leader's check fails too.
     private func successorFitnessRefusal(to target: NodeID?, at now: Instant) -> String? {
         guard let successor = target ?? node.successors(at: now).first else { return nil }
         let reason = node.fitness(of: successor).reason
@@ -294,8 +297,8 @@ extension RaftServer {
 }
 
 extension StateReport {
-    /// The steps that shorten a state report, which are applied in order until the report fits into
-    /// the reply.
+    /// The steps that shorten a state report until it fits into the reply, in the order in which
+    /// they are applied.
     ///
     /// The first three only shorten a text or drop hints, which cannot mislead a client. From the
     /// fourth step on, the report is marked with `isShortened`.

@@ -152,8 +152,10 @@ extension RaftServer {
 }
 
 extension Envelope {
-    /// Returns the AppendEntries request in `other` if it differs from this envelope's request only
-    /// in its entries, and otherwise `nil`.
+    /// Returns the AppendEntries request in `other` if it belongs to the same burst as this
+    /// envelope, and otherwise `nil`.
+    ///
+    /// The requests of a burst go to the same peer, and differ only in their entries.
     fileprivate func burstRequest(in other: Envelope) -> AppendEntries? {
         guard to == other.to, sequence == other.sequence, case .appendEntries(let own) = message,
             case .appendEntries(let request) = other.message, own.term == request.term,

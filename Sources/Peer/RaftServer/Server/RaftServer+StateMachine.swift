@@ -82,7 +82,7 @@ extension RaftServer {
         step.responses.append(ClientResponse(ticket: ticket, outcome: outcome))
     }
 
-    /// Applies committed entries, collects the responses that have become possible, and starts a
+    /// Applies committed entries, collects the client responses that are now ready, and starts a
     /// snapshot if one is due.
     ///
     /// A new leader first appends an empty entry if it needs one to commit earlier entries (§8).
@@ -132,11 +132,11 @@ extension RaftServer {
             .restore(snapshot, like: Applier(current, at: cursor)))
     }
 
-    /// Returns a snapshot of the state after all committed entries, which a leader needs in order
-    /// to replace its whole log.
+    /// Returns a snapshot that covers all committed entries.
     ///
-    /// A state machine on its own thread takes a while to produce the snapshot. Until it has, the
-    /// result is `nil`, and the caller should try again in a later step.
+    /// A leader needs it in order to replace its whole log. A state machine on its own thread takes
+    /// a while to produce the snapshot. Until it has, the result is `nil`, and the caller should
+    /// try again in a later step.
     mutating func fullSnapshot(_ step: inout ServerStep) -> [UInt8]? {
         guard !isStateMachineDetached else {
             return applyState?.queue?.takeFullSnapshot(in: node.durable.term)
@@ -156,11 +156,11 @@ extension RaftServer {
         finishRestoringSnapshot(snapshot.last, with: Machine(snapshot: snapshot.data), &step)
     }
 
-    /// Installs a state machine that was decoded from the snapshot ending at `last`, unless a later
-    /// snapshot has superseded that one.
+    /// Installs the state machine that was decoded from a snapshot, unless a newer snapshot has
+    /// arrived in the meantime.
     ///
-    /// If the snapshot was unreadable, the argument is `nil`, and the server continues without a
-    /// state machine.
+    /// `last` is the snapshot's last entry. If the snapshot was unreadable, `machine` is `nil`, and
+    /// the server continues without a state machine.
     mutating func finishRestoringSnapshot(
         _ last: LogPosition, with machine: Machine?, _ step: inout ServerStep
     ) {

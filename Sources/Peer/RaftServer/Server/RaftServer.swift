@@ -68,15 +68,16 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The other peers that have said that they run a service when they lead.
     var peersWithCommand: Set<NodeID> = []
 
-    /// The earliest time at which this peer may again hand over because its work is failing or not
-    /// ready.
+    /// The earliest time for this peer's next hand-over on account of failing or unready work.
     var nextFitnessHandOver = Instant.zero
 
     /// Whether the state machine has been up to date with the committed log at least once since
     /// this peer started.
     package internal(set) var hasCaughtUp = false
 
-    /// The latest time until which a client may rely on a lease that this peer has reported to it.
+    /// The end of the latest lease that this peer has reported to a client.
+    ///
+    /// Clients may rely on the lease until then.
     package internal(set) var reportedLeaseEnd = Instant.zero
 
     /// The state of the leader's work.
@@ -256,8 +257,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         reloadState.peersOfRefusedFile?.startLookups(hasLeader: false, &step)
     }
 
-    /// Finishes a step by carrying out a planned hand-over if the leader's work has ended, and by
-    /// responding to clients.
+    /// Finishes a step, which includes responding to clients and carrying out a planned hand-over.
+    ///
+    /// The hand-over waits until the leader's work has ended.
     ///
     /// `generator` must be the one that was passed to ``beginStep(at:using:)``. The step has used a
     /// copy of it, whose state is written back here.
@@ -274,11 +276,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         step.output.actions.memory = memoryKeeper.update(from: node, at: step.now)
     }
 
-    /// Writes the state of the step's copy of the random number generator back to the caller's
-    /// generator.
+    /// Copies the state of the step's random number generator back into the caller's generator.
     ///
-    /// This is a separate function because the type lookup for the cast happens on entry to the
-    /// enclosing function, even when the cast is not reached.
+    /// This is a separate function so that the cast costs nothing when it is not needed. Swift
+    /// looks up the type for a cast on entry to the enclosing function, even if the cast is never
+    /// reached.
     @inline(never)
     private static func restoreGenerator<Generator>(
         _ generator: inout Generator, from lent: any RandomNumberGenerator
@@ -405,7 +407,8 @@ extension RaftServer {
     }
 }
 
-/// The time of day in seconds since 2026, and the time on the monotonic clock at which it was read.
+/// A reading of the wall clock, in seconds since 2026, paired with the monotonic time of that
+/// reading.
 struct WallClockReading: Hashable, Sendable {
     let seconds: UInt64
     let readTime: Instant

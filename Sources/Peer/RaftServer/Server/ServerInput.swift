@@ -21,8 +21,7 @@ package enum ServerInput: Hashable, Sendable {
     /// A datagram could not be sent, or was returned for a reason other than a closed port.
     case undelivered(SendFailure)
 
-    /// The host has reopened its sockets at other addresses, and they can reach addresses of this
-    /// family.
+    /// The host has moved its sockets to other addresses, and can now reach this address family.
     case socketFamilyChanged(SocketAddress.Family)
 
     /// Time has passed.
@@ -70,15 +69,15 @@ package enum ServerInput: Hashable, Sendable {
     /// A DNS lookup has found no address for a peer, for the given reason.
     case lookupFailed(NodeID, String)
 
-    /// The maximum number of datagrams that the host reads in one iteration of the event loop, so
-    /// that a flood cannot delay heartbeats.
+    /// The maximum number of datagrams that the host reads in one iteration of the event loop.
     ///
-    /// The limit allows a full congestion window, so that a large value is saved with a single
-    /// flush.
+    /// The limit keeps a flood from delaying heartbeats. It allows a full congestion window, so
+    /// that a large value is saved with a single flush.
     @usableFromInline package static let datagramsPerIteration = CongestionWindow.maximumSize
 }
 
-/// What the host found when it started, for the server to log.
+/// The facts that the server logs at startup: the bound addresses, repairs of the data directory,
+/// and warnings.
 @usableFromInline
 package struct StartupInfo: Hashable, Sendable {
     package var endpoint: SocketAddress

@@ -36,9 +36,9 @@ package protocol DeferrableActions: Hashable, Sendable {
     /// The actions that come from the ``RaftServer`` itself.
     var peer: ServerActions { get set }
 
-    /// A value with only the action that stops the server.
+    /// A copy of these actions that keeps only the order to stop the server.
     ///
-    /// The value is `nil` if these actions do not stop it.
+    /// The value is `nil` if there is no such order.
     var exit: Self? { get }
 
     /// Removes and returns the actions that depend on a lease, and so must never wait for the disk.
@@ -62,7 +62,9 @@ package struct NodeStep: Hashable, Sendable {
     package let output: Output
 }
 
-/// What the host must do after a step of a ``RaftServer``, in the order of these properties.
+/// The actions that the host must perform after a step of a ``RaftServer``.
+///
+/// The host performs them in the order in which the properties are declared.
 @usableFromInline
 package struct ServerActions: Hashable, Sendable {
 
@@ -83,7 +85,7 @@ package struct ServerActions: Hashable, Sendable {
 
     package internal(set) var snapshotJobs: [SnapshotJob] = []
 
-    /// The peers whose host names the host must look up.
+    /// The peers that need a DNS lookup.
     package internal(set) var lookups: [NodeID] = []
     /// The host name and port to look up for each peer in ``lookups``.
     package internal(set) var names: [NodeID: String] = [:]
@@ -102,7 +104,7 @@ package struct ServerActions: Hashable, Sendable {
     /// flag again for each retry.
     package internal(set) var backsUpLog = false
 
-    /// What this peer remembers about the other peers, if it is time to save that.
+    /// This peer's notes about the other peers, if they are due to be saved.
     ///
     /// No action waits for this save.
     package internal(set) var memory: ClusterMemory?

@@ -27,13 +27,15 @@ package struct ServerSettings: Hashable, Sendable {
     package var isDrained: Bool
     /// Whether the operator has paused the management of the service with `raftctl pause`.
     package var isPaused = false
-    /// What the peer remembered about the other peers, according to its saved state.
+    /// This peer's saved notes about the other peers, such as the latest term in which each one
+    /// replied.
     package var memory = ClusterMemory()
 
-    /// How long the peer must keep the promises that it made to a leader before it restarted.
+    /// How long after a restart the peer must keep its earlier promise not to vote against a
+    /// leader.
     ///
-    /// This is the minimum election timeout that it used then, as saved on its disk. The value is
-    /// `nil` if no duration was saved.
+    /// This is the minimum election timeout that it used before the restart, as saved on its disk.
+    /// The value is `nil` if no duration was saved.
     ///
     /// The default is correct only for a peer whose timing never changes. Any other peer must set
     /// this property.
@@ -119,8 +121,7 @@ package struct ServerSettings: Hashable, Sendable {
 
     package var digest: ConfigurationDigest { file.digest(with: timing) }
 
-    /// The settings that come from the cluster file, and that a reload can replace without a
-    /// restart.
+    /// The settings from the cluster file that a reload can change without a restart.
     var file: ClusterFile {
         get {
             ClusterFile(

@@ -25,10 +25,10 @@ struct StateMachineHealth: Hashable, Sendable {
     private var currentCall: Int?
     private var callStartTime = Instant.zero
 
-    /// A commit index from an earlier sample, which is used to measure how long the state machine
-    /// takes to reach it.
+    /// An earlier commit index that the state machine has not reached yet.
     ///
-    /// The value is `nil` if the state machine is up to date.
+    /// The time that it takes to get there is the state machine's lag. The value is `nil` if the
+    /// state machine is up to date.
     private var targetIndex: LogIndex?
     private var targetSetTime = Instant.zero
 

@@ -72,7 +72,7 @@ struct StateMachineQueue: Hashable, Sendable {
 
     /// A leader's request for a snapshot that covers its whole log.
     ///
-    /// The log is *sealed*, which means that nothing may be appended, until that snapshot arrives.
+    /// Until that snapshot arrives, the log is *sealed*: nothing may be appended to it.
     private struct LogSeal: Hashable {
         let term: Term
         var isSnapshotRequested = false
@@ -95,8 +95,8 @@ struct StateMachineQueue: Hashable, Sendable {
     /// The last entry that the state machine is known to have applied.
     var lastApplied: LogPosition { lastReceivedReport.position }
 
-    /// Moves the end of the queue past newly queued work, and returns a job for a progress report
-    /// if the server needs one at that point.
+    /// Records that more work has been queued, and returns a job for a progress report if one is
+    /// needed.
     ///
     /// Each report wakes the peer's thread, so most commands do not get one. The server needs a
     /// report only to learn that the queue has space, that the first entry of a term has been
@@ -135,14 +135,16 @@ struct StateMachineQueue: Hashable, Sendable {
 
     // MARK: A snapshot of the whole log
 
-    /// The term in which this leader has sealed its log to wait for a snapshot of the whole log.
+    /// The term in which this leader stopped appending to its log, in order to wait for a snapshot
+    /// of the whole log.
     ///
-    /// The value is `nil` if the log is not sealed.
+    /// The value is `nil` if the leader is not waiting for one.
     var sealedTerm: Term? { seal?.term }
 
-    /// Returns the snapshot of the whole log and unseals the log, if that snapshot has arrived.
+    /// Removes and returns the snapshot of the whole log, if it has arrived.
     ///
-    /// Otherwise, seals the log and returns `nil`.
+    /// Otherwise, this method requests the snapshot and returns `nil`. Nothing may be appended to
+    /// the log while the request is open.
     mutating func takeFullSnapshot(in term: Term) -> [UInt8]? {
         if seal?.term != term { seal = LogSeal(term: term) }
         return seal?.state == nil ? nil : seal.take()?.state

@@ -27,7 +27,7 @@ package struct WorkFailureTracker: Hashable, Sendable {
     /// It doubles each time, until a run lasts long enough to count as healthy.
     private var nextBackoff = WorkFailureTracker.backoffRange.lowerBound
 
-    /// How long this peer will refrain from preempting the leader after it next resigns.
+    /// How long this peer will wait after its next resignation before it preempts another leader.
     ///
     /// The delay doubles like the backoff, but only a long run on this peer resets it. Otherwise a
     /// preferred machine that stays broken would take the work away from a healthy machine every
@@ -56,16 +56,15 @@ package struct WorkFailureTracker: Hashable, Sendable {
     /// How long a streak of failures is remembered after it was last extended.
     private static let streakLifetime = Duration.seconds(60)
 
-    /// The limits of the probation period.
+    /// The shortest and the longest time for which the work must run before it stops counting as
+    /// failing.
     ///
-    /// Work stops counting as failing once it has run for twice as long as its last failed run,
-    /// clamped to this range.
+    /// Within this range, the required time is twice the length of the last failed run.
     package static let probationRange = Duration.seconds(5)...Duration.seconds(60)
 
     package init() {}
 
-    /// Ends the streak of failures and resets the backoff, if a run has lasted as long as the
-    /// longest probation period.
+    /// Resets the failure streak and the backoff if the work has run for at least a minute.
     package mutating func resetIfHealthy(afterRunOf length: Duration) {
         if length >= Self.probationRange.upperBound {
             streakLength = 0
@@ -73,9 +72,10 @@ package struct WorkFailureTracker: Hashable, Sendable {
         }
     }
 
-    /// Records the end of a run.
+    /// Records the end of a run of the leader's work.
     ///
-    /// A failure extends the streak, and a run that has outlasted its probation ends it.
+    /// A failure extends the streak of failures. A run that did not fail ends the streak, if it
+    /// lasted at least as long as `probation`.
     package mutating func recordRun(lasting length: Duration, hasFailed: Bool) {
         if hasFailed {
             streakLength += 1
@@ -86,8 +86,8 @@ package struct WorkFailureTracker: Hashable, Sendable {
         }
     }
 
-    /// Counts a failure after which something other than this peer restarts the work, so that no
-    /// backoff applies.
+    /// Counts a crash without starting a backoff, because something else, such as systemd, restarts
+    /// the work.
     package mutating func countCrash(after length: Duration, at now: Instant) {
         resetIfHealthy(afterRunOf: length)
         recordRun(lasting: length, hasFailed: true)
@@ -97,8 +97,8 @@ package struct WorkFailureTracker: Hashable, Sendable {
 
     /// Returns how many times in a row the work has failed, or `nil` if it is not in a crash loop.
     ///
-    /// `length` is how long the current run has lasted, and a run that has outlasted its probation
-    /// is not in a crash loop.
+    /// `length` is how long the current run has lasted. Once that reaches `probation`, the crash
+    /// loop is over.
     package func consecutiveFailures(currentRun length: Duration, at now: Instant) -> UInt64? {
         streakLength > 1 && length < probation && !hasStreakExpired(at: now) ? streakLength : nil
     }
@@ -108,8 +108,10 @@ package struct WorkFailureTracker: Hashable, Sendable {
         return now - lastUpdate >= Self.streakLifetime
     }
 
-    /// Forgets the streak of failures and its backoff once the streak is a minute old, or once
-    /// another peer has run the work and handed over without failing.
+    /// Forgets the streak of failures and its backoff once they are outdated.
+    ///
+    /// That is the case when the streak has not been extended for a minute, or when another peer
+    /// has run the work and handed over without failing.
     ///
     /// Call this in every step. ``last`` is kept, so that every other peer is still tried before
     /// this one.
