@@ -135,8 +135,7 @@ extension Options {
         return simulation
     }
 
-    /// Returns the simulation for a seed, of the kind that the options select but before their
-    /// adjustments.
+    /// Returns the selected kind of simulation for a seed, before the other options adjust it.
     private func baseSimulation(peers: Int, seed: UInt64) -> Simulation {
         if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
         if hasDefects { return Simulation(defectsAmong: peers, seed: seed) }

@@ -82,10 +82,10 @@ extension MembersOperator {
     /// It usually has only five ids, because each machine costs processor time.
     private var idRange: ClosedRange<Int> { 1...max(5, cluster.settings.peers) }
 
-    /// Returns a cluster file with a different random set of peer ids, which includes at least one
-    /// current member.
+    /// Returns a cluster file with a new random set of peer ids.
     ///
-    /// An id that was removed earlier may return on its old machine.
+    /// At least one current member stays. An id that was removed earlier may return on its old
+    /// machine.
     private mutating func makeFileWithRandomIDs() -> SimulatedClusterFile {
         var next = targetFile
         while next.hosts == targetFile.hosts {
@@ -207,8 +207,9 @@ extension MembersOperator {
         rollOut(old)
     }
 
-    /// Rolls out a cluster file that lists only a drained follower, which must not lead, and then
-    /// restores the old file.
+    /// Shrinks the cluster file to a single drained follower, and then restores the old file.
+    ///
+    /// A drained peer has been asked not to lead, so the cluster is left without a willing leader.
     private mutating func shrinkToDrainedPeer() {
         let old = targetFile
         let leader = leader
@@ -222,8 +223,9 @@ extension MembersOperator {
         healAndSettle(undraining: false)
     }
 
-    /// Gives every member a wrong cluster file in which the ids are shifted by one host, and checks
-    /// that the service keeps running.
+    /// Installs a wrong cluster file on every member, and checks that the service keeps running.
+    ///
+    /// In the wrong file, each peer id has the address of the next peer.
     private mutating func installRenumberedFile() {
         let old = targetFile
         let starts = cluster.statistics[.commands]

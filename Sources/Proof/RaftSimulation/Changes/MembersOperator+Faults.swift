@@ -80,10 +80,11 @@ extension MembersOperator {
         }
     }
 
-    /// Partitions the network around a machine, often injects a further fault there, and later
-    /// replaces the partition with a different one.
+    /// Injects a network partition around a machine, and later replaces it with a different
+    /// partition.
     ///
-    /// Usually, the machine can then reach only the members that are joining.
+    /// In between, the machine often suffers a further fault. Usually, the first partition lets the
+    /// machine reach only the members that are joining.
     private mutating func injectShiftingPartition(around index: Int) {
         let record = cluster.recordInUse(at: index)
         let newcomers = involvedMachines.filter { other in
@@ -171,8 +172,9 @@ extension MembersOperator {
         cluster.record(.custom(.partition, "cuts off \(names)"))
     }
 
-    /// Restores one of a machine's cut links, and soon afterwards resumes the daemon at the other
-    /// end if it is suspended.
+    /// Restores one of a machine's cut links at random.
+    ///
+    /// If the daemon at the other end is suspended, it is resumed soon afterwards.
     private mutating func restoreRandomLink(of index: Int) {
         let unreachable = involvedMachines.filter { !cluster.network[index, $0].isOpen(at: now) }
         guard !unreachable.isEmpty else { return }

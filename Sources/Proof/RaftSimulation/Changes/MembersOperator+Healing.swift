@@ -46,7 +46,7 @@ extension MembersOperator {
         if isUndraining, peer.disk.isDrained { cluster.sendQuery(.undrain, to: index) }
     }
 
-    /// Applies the manual's remedies to a cluster that does not settle by itself.
+    /// Does what the user manual recommends when a cluster is stuck in a membership change.
     ///
     /// The operator powers off the machines that were replaced, and wipes the members whose disks
     /// belong to an unrelated cluster. If a majority of the disks is really gone, the operator also
@@ -76,11 +76,10 @@ extension MembersOperator {
         if hasLostMajority(of: ancestry[0]) { requestRecovery() }
     }
 
-    /// Returns whether the running machines fail to form a quorum of the newest membership record
-    /// that any of them has saved.
+    /// Returns whether too few machines are running to form a quorum.
     ///
-    /// Only records of the cluster at `clusterIndex` in `SimulationChecker.clusters` are
-    /// considered.
+    /// The quorum is taken from the newest membership record that a running machine has saved. Only
+    /// records of the cluster at `clusterIndex` in `SimulationChecker.clusters` are considered.
     private func hasLostMajority(of clusterIndex: Int) -> Bool {
         let running = involvedMachines.filter { cluster.peers[$0].isRunning }
         let record = running.filter { cluster.checker.clusterIndex(of: $0) == clusterIndex }
@@ -93,11 +92,12 @@ extension MembersOperator {
         }
     }
 
-    /// Simulates `raftctl recover` on a random member, and declares the voters that the target
-    /// cluster file no longer lists to be gone.
+    /// Simulates `raftctl recover` on a random member, so that the cluster continues without its
+    /// lost voters.
     ///
-    /// If no running machine counts as a member in its own membership record, a removed peer is
-    /// used instead.
+    /// A voter is declared lost if the target cluster file no longer lists it. If no running
+    /// machine counts as a member in its own membership record, the command runs on a removed peer
+    /// instead.
     mutating func requestRecovery() {
         let peers = cluster.peers
         let candidates = members.filter { peers[$0].isRunning && peers[$0].disk.record != nil }

@@ -5,10 +5,10 @@ internal import RaftWire
 
 // The membership changes that are forced by lost machines and disks.
 extension MembersOperator {
-    /// Loses a majority of the members, recovers without them, and then brings the lost machines
-    /// back.
+    /// Takes a majority of the members down, recovers the cluster without them, and then brings
+    /// them back.
     ///
-    /// The returning machines must yield to the cluster that the survivors have recovered.
+    /// The returning machines must yield to the recovered cluster.
     mutating func loseMajority() {
         let all = shuffled(members)
         let lost = Array(all.prefix((all.count + 1) / 2 + generator.below(all.count / 2)))
@@ -42,8 +42,9 @@ extension MembersOperator {
         involvedMachines += lost
     }
 
-    /// Checks that machines which missed a recovery stop leading their outdated cluster within 3 s
-    /// of reaching a current member.
+    /// Checks that machines returning after a recovery stop leading the old cluster.
+    ///
+    /// They must stop within 3 s of reaching a current member.
     private mutating func verifyLostMachinesYield(_ lost: [Int]) {
         let members = members
         let checker = cluster.checker
@@ -97,8 +98,11 @@ extension MembersOperator {
         runUntilChangeEnds()
     }
 
-    /// Lets one member continue alone after all others are lost, then loses that member too and
-    /// continues with a different one.
+    /// Shrinks the cluster to a single surviving member twice, with a different survivor each time.
+    ///
+    /// First, all members but one are powered off, and the survivor gets a cluster file that lists
+    /// only itself. Then that survivor is powered off too. Finally, one of the other members is
+    /// started again, also with a cluster file that lists only itself.
     mutating func continueWithSuccessiveSurvivors() {
         let old = targetFile
         let all = shuffled(members)

@@ -19,14 +19,14 @@ extension MembersOperator {
         return true
     }
 
-    /// Makes a replaced machine and its replacement become candidates in the same term, on opposite
-    /// sides of a partition.
+    /// Makes two machines with the same peer id become candidates in the same term.
     ///
-    /// Suppose that peer 1 leads peers 1, 2 and 3, and that a new machine takes over id 3. As soon
-    /// as peer 1 has created the joint membership record, the network splits. Peer 2 and the old
-    /// peer 3 are on one side and never see that record, so they can elect the old peer 3. On the
-    /// other side, peer 1 hands over to the new peer 3. If the votes of peer 1 and the new peer 3
-    /// were enough to win, the term would have two leaders.
+    /// One machine is replacing the other, and they are on opposite sides of a partition. Suppose
+    /// that peer 1 leads peers 1, 2 and 3, and that a new machine takes over id 3. As soon as peer
+    /// 1 has created the joint membership record, the network splits. Peer 2 and the old peer 3 are
+    /// on one side and never see that record, so they can elect the old peer 3. On the other side,
+    /// peer 1 hands over to the new peer 3. If the votes of peer 1 and the new peer 3 were enough
+    /// to win, the term would have two leaders.
     mutating func raceDuplicateCandidates(replacing old: Int) {
         let leader = leader
         let id = id(of: old)
@@ -51,16 +51,16 @@ extension MembersOperator {
         run(forMilliseconds: 500...1_000)
     }
 
-    /// Makes the loser of an election ask for the vote of a peer whose disk has been replaced since
-    /// it voted for the winner.
+    /// Replaces a voter's disk during an election, to tempt that voter into voting twice in one
+    /// term.
     ///
     /// Suppose that peer 1 leads term 4 and hands over to peer 2, which is cut off just after it
     /// has become a candidate in term 5. Peers 1 and 3 elect a different leader for term 5. Peer 3
     /// then gets an empty disk, and its link to peer 2 is restored. If peer 3 now voted for peer 2,
     /// term 5 would have two leaders.
     ///
-    /// The loser has restarted while its link to the victim was cut. It has therefore never seen
-    /// the victim's old disk, and cannot notice the replacement by itself.
+    /// Peer 2 has restarted beforehand, while its link to peer 3 was cut. It has therefore never
+    /// seen the old disk of peer 3, and cannot notice the replacement by itself.
     mutating func replaceDiskDuringElection() {
         let leader = leader
         let others = shuffled(members.filter { $0 != leader })
@@ -89,8 +89,10 @@ extension MembersOperator {
         }
     }
 
-    /// Suspends a leader whose joint membership record has reached only the new members, and
-    /// resumes it after the other peers have completed the change.
+    /// Suspends the leader in the middle of joint consensus, until the other peers have completed
+    /// the change.
+    ///
+    /// When the leader is suspended, its joint membership record has reached only the new members.
     mutating func suspendLeaderInJointConsensus(towards file: SimulatedClusterFile) {
         let leader = leader
         let old = members
@@ -111,11 +113,12 @@ extension MembersOperator {
         cluster.resume(leader)
     }
 
-    /// Runs until one of `machines` creates or adopts a membership record in this phase with a
-    /// version number above `number`.
+    /// Runs the cluster until one of `machines` creates or adopts a membership record in the given
+    /// phase.
     ///
-    /// The run stops before that machine has sent any datagram about the record. The result is
-    /// `false` if no such record appears within 4 s.
+    /// Only records with a version number above `number` count. The run stops before that machine
+    /// has sent any datagram about the record. The result is `false` if no such record appears
+    /// within 4 s.
     private mutating func awaitRecord(
         _ phase: MembershipRecord.Phase, after number: UInt64 = 0, among machines: [Int]
     ) -> Bool {

@@ -4,8 +4,9 @@ internal import RaftWire
 /// A simulation driver that makes random membership changes amid faults, as carelessly as the
 /// manual allows.
 ///
-/// `raftsim --changes` uses this driver instead of `Operator`. It calls `bootstrapCluster()` once,
-/// and then `makeRandomChange()` for each change. A change has four phases:
+/// `raftsim --changes` uses this driver instead of `SimulatedOperator`. It calls
+/// `bootstrapCluster()` once, and then `makeRandomChange()` for each change. A change has four
+/// phases:
 ///
 /// 1. The cluster is settled, which means that all members have adopted the same cluster file and
 ///    the service works.
@@ -66,8 +67,10 @@ struct MembersOperator: Sendable {
         set { cluster.generators.faults = newValue }
     }
 
-    /// The index of the involved machine that leads the highest term, or of the first member if no
-    /// machine leads.
+    /// The machine index of the current leader, or of the first member if there is no leader.
+    ///
+    /// Only `involvedMachines` are considered. If several of them lead, the one with the highest
+    /// term counts.
     var leader: Int {
         involvedMachines.filter { cluster.peers[$0].isLeading }
             .max { cluster.peers[$0].disk.state.term < cluster.peers[$1].disk.state.term }
@@ -143,8 +146,8 @@ struct MembersOperator: Sendable {
     /// Runs the next event or scheduled action, or moves the time forward to `end` if none is due
     /// by then.
     ///
-    /// Before that, this method injects any faults that the previous event has triggered, and only
-    /// then sends that event's datagrams, so that the faults affect them.
+    /// First, this method injects any faults that the previous event has triggered. Only then does
+    /// it send that event's datagrams, so that the faults affect them.
     mutating func runNextEvent(dueBy end: TrueTime) {
         while let opportunity = cluster.faultOpportunities.popLast() {
             if injectsFaults { handleFaultOpportunity(opportunity) }
@@ -196,10 +199,10 @@ struct MembersOperator: Sendable {
         if hasNoViolations { cluster.statistics.changes[kind] += 1 }
     }
 
-    /// Makes this cluster file the target, and delivers it to the members and to the removed
-    /// machines after random delays.
+    /// Makes this the target cluster file, and delivers it to each machine after a random delay.
     ///
-    /// A machine whose id the file gives to another machine keeps its old file.
+    /// The file goes to the members and to the removed machines. A machine that is being replaced
+    /// under the same id keeps its old file.
     mutating func rollOut(_ file: SimulatedClusterFile) {
         let leavers = involvedMachines.filter { !file.lists(cluster.peers[$0].id) }
         setTargetFile(file)
@@ -209,8 +212,7 @@ struct MembersOperator: Sendable {
         }
     }
 
-    /// Makes this cluster file the target, and creates the machines that it lists and that do not
-    /// exist yet.
+    /// Makes this the target cluster file, and creates any listed machines that do not exist yet.
     mutating func setTargetFile(_ file: SimulatedClusterFile) {
         for (id, host) in targetFile.hosts where file.hosts[id] == nil { formerHosts[id] = host }
         cluster.file = file

@@ -16,7 +16,7 @@ enum MembershipChangeKind: String, Hashable, Sendable, CaseIterable {
     case move
     /// The cluster grows with a cluster file that also changes the keys or the timing.
     case settings
-    /// A majority is lost, and the surviving peers recover without it.
+    /// A majority of the members is lost, and the survivors recover the cluster without them.
     ///
     /// The lost machines then return, possibly after they have been replaced.
     case recovery
@@ -25,14 +25,16 @@ enum MembershipChangeKind: String, Hashable, Sendable, CaseIterable {
     /// New machines take over the ids of a majority, or of all members, while the old machines keep
     /// running.
     case majority
-    /// One survivor continues alone and is then lost, after which another member continues alone.
+    /// The cluster shrinks to one surviving member, which is then lost too.
+    ///
+    /// A member that was down until then comes back and continues alone.
     case halves
     /// A member discards its damaged log, and the other members are then down for a while.
     case damage
-    /// The cluster file is reduced to a drained peer, which must not lead, and is then restored.
+    /// The cluster file temporarily lists only a drained peer, which is a peer that has been asked
+    /// not to lead.
     case drained
-    /// A wrong template gives each address the id of its neighbour, and the cluster file is then
-    /// restored.
+    /// The cluster file is temporarily wrong, and gives each peer the id of its neighbour.
     case renumbering
 
     /// The relative frequency with which this kind of change is chosen, and the minimum number of

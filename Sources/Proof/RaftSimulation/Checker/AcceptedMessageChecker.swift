@@ -28,8 +28,7 @@ struct AcceptedMessageChecker: Sendable {
 
     init(hasKeys: Bool) { self.hasKeys = hasKeys }
 
-    /// Checks that the messages that a node received from a packet are what the packet's sender put
-    /// into it.
+    /// Checks that the messages that a node received from a packet match what was really sent.
     mutating func checkReceived(
         _ events: [Event], of index: Int, in incarnation: Int, from packet: InFlightPacket
     )
@@ -105,11 +104,10 @@ struct AcceptedMessageChecker: Sendable {
 }
 
 extension Message {
-    /// Recovers the last request from an `AppendEntries` message into which a follower has merged
-    /// several requests.
+    /// Extracts the last original request from a merged `AppendEntries` message.
     ///
-    /// The result contains only the entries after `sent.previous`. If this message does not contain
-    /// that entry, it is returned unchanged.
+    /// A follower can merge several requests into one. The result contains only the entries after
+    /// `sent.previous`. If this message does not contain that entry, it is returned unchanged.
     fileprivate func unmerged(matching sent: Message?) -> Message {
         guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
             let offset = joined.entries.firstIndex(where: { $0.position == sent.previous })

@@ -10,7 +10,7 @@ internal import RaftGuard
 ///
 /// All sets and dictionaries identify a peer by its machine index.
 struct CommandChecker: Sendable {
-    /// The time at which the lease of each possibly running command expires, by peer.
+    /// The lease expiry of each peer whose service command may still be running.
     private var leaseEnds: [Int: Instant] = [:]
 
     /// The peers that currently have the floating address.
@@ -19,24 +19,22 @@ struct CommandChecker: Sendable {
     /// The peers whose systemd unit currently has processes.
     private var unitHolders: Set<Int> = []
 
-    /// The peers whose daemon and guard process have both been dead or suspended at some point
-    /// during the current lease.
+    /// The peers whose systemd unit and floating address are exempt from the lease checks.
     ///
-    /// Nothing could stop their unit or remove their address in time, so those are not checked.
+    /// At some point during the current lease, such a peer's daemon and guard process were both
+    /// dead or suspended. Nothing could then stop the unit or remove the address in time.
     private var exemptPeers: Set<Int> = []
 
     /// The lease expiry that each peer has most recently promised to its guard process.
     private var promisedLeaseEnds: [Int: Instant] = [:]
 
-    /// The service that each peer has most recently led, which is service 0 if the peer has no
-    /// entry.
+    /// The index of the service that each peer most recently led, or 0 for a peer without an entry.
     ///
-    /// A service is identified by the index of the cluster that began it (see `TrackedCluster`).
-    /// Commands of different services may run at the same time.
+    /// A run has several services if it bootstraps again, or if a recovery may lose entries (see
+    /// `TrackedCluster`). Commands of different services may run at the same time.
     var services: [Int: Int] = [:]
 
-    /// The latest fencing token that a command has received in each service, and the peer on which
-    /// that command ran.
+    /// The latest fencing token of each service, together with the peer whose command received it.
     private var tokens: [Int: LeaderIndexAndTerm] = [:]
 
     /// The time at which each peer learned that its command had ended without being asked to.
@@ -71,8 +69,7 @@ struct CommandChecker: Sendable {
 
     init(hasCleanup: Bool = false) { self.hasCleanup = hasCleanup }
 
-    /// Checks that a peer's order to its guard process does not promise a longer lease than the
-    /// peer holds, and returns any violations.
+    /// Checks that a peer does not promise its guard process a longer lease than the peer holds.
     mutating func checkOrder(_ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant)
         -> [String]
     {
@@ -105,8 +102,9 @@ struct CommandChecker: Sendable {
         return []
     }
 
-    /// Records an order to start the command, and checks that the order does not follow an
-    /// unexpected exit too soon.
+    /// Checks that the service's command is not restarted too soon after an unexpected exit.
+    ///
+    /// This method also counts the start order.
     private mutating func checkStartOrder(of index: Int, at now: Instant) -> [String] {
         stopRequested.remove(index)
         startOrders += 1
@@ -140,8 +138,10 @@ struct CommandChecker: Sendable {
         stopRequested.insert(index)
     }
 
-    /// Checks that a command starts under a valid lease, with a current fencing token, after any
-    /// due cleanup, and while no other command runs.
+    /// Checks that the service's command may start on this peer now.
+    ///
+    /// The peer needs a valid lease and a current fencing token. Any due cleanup must have been
+    /// attempted, and no other command may be running.
     mutating func checkStart(of index: Int, in term: Term, at now: Instant) -> [String] {
         var violations: [String] = []
         if cleanupDue.contains(index) {
@@ -173,7 +173,8 @@ struct CommandChecker: Sendable {
         return violations
     }
 
-    /// Returns whether two peers were most recently leaders in the same service.
+    /// Returns whether two peers last led the same service, so that their commands must not
+    /// overlap.
     private func sharesService(_ first: Int, _ second: Int) -> Bool {
         services[first, default: 0] == services[second, default: 0]
     }
@@ -225,10 +226,10 @@ extension CommandChecker {
             ? [] : checkLeaseOverrun(of: "a running unit", index, at: now)
     }
 
-    /// Stops checking a peer's floating address and unit until its next lease, because neither its
-    /// daemon nor its guard process can release them.
+    /// Exempts a peer's floating address and systemd unit from the checks until its next lease.
     ///
-    /// The result contains a violation if the address or the unit has already outlived the lease.
+    /// This is for a peer whose daemon and guard process are both unable to release them. The
+    /// result contains a violation if the address or the unit has already outlived the lease.
     mutating func exemptResources(of index: Int, at now: Instant) -> [String] {
         exemptPeers.insert(index)
         return checkAddressRelease(of: index, at: now) + checkUnitEnd(of: index, at: now)

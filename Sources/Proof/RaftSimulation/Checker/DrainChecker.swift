@@ -34,8 +34,8 @@ struct DrainChecker: Sendable {
     /// The progress of the followers in each peer's latest term as leader, by machine index.
     private var leaderships: [Int: ReplicationProgress] = [:]
 
-    /// Checks a peer after a step of its server, given the lines that the server logged in that
-    /// step.
+    /// Checks that a ready successor exists if this step's log shows a drained or leaving leader
+    /// giving way.
     mutating func check(_ node: RaftNode, _ log: [LogLine], of index: Int, at now: Instant)
         -> [String]
     {

@@ -18,11 +18,11 @@ struct HealthChecker: Sendable {
     /// If `isExcused` is true, the check is allowed to exceed its timeout.
     private var check: (since: Instant, isKilled: Bool, isExcused: Bool)?
 
-    /// Whether the command has reached the failure limit.
+    /// Whether the service has failed enough health checks in a row to be stopped.
     private var hasFailed = false
 
-    /// The number of the current consecutive failures whose check was running while the guard
-    /// process was suspended.
+    /// How many of the current consecutive health check failures coincided with a suspension of the
+    /// guard process.
     ///
     /// The guard may ignore up to five such failures.
     private var failuresWhileSuspended: UInt32 = 0
@@ -47,7 +47,8 @@ struct HealthChecker: Sendable {
         var hasEndedEarly: Bool { hasPassed && !lastsFullLength }
     }
 
-    /// How long after a check's timeout a running guard process may still take to kill the check.
+    /// The time that the guard process may take to kill a health check after the check has timed
+    /// out.
     private static let timeoutTolerance = Duration.milliseconds(100)
 
     init(_ plan: HealthCheckPlan?) { self.plan = plan }

@@ -41,14 +41,15 @@ struct HookChecker: Sendable {
     /// the hook.
     mutating func waiveTimeLimit() { isTimeLimitWaived = true }
 
-    /// Records that the peer has seen the leader change.
+    /// Records that the peer has observed a change of leader.
     mutating func recordLeaderChange(to leader: NodeID?, in term: Term) {
         unreportedChanges = unreportedChanges.prefix(1) + [(term, leader)]
         knowsLeader = leader != nil
     }
 
-    /// Records a leader change if the peer has logged that it lost contact with its leader, or if
-    /// the peer hears a leader again.
+    /// Records a leader change when the peer loses or regains contact with a leader.
+    ///
+    /// The loss is detected from the peer's log lines.
     mutating func trackLeaderContact(of node: RaftNode, _ log: [LogLine], at now: Instant) {
         let hasChanged =
             knowsLeader ? log.contains { $0.event == "leaderless" } : node.hearsLeader(at: now)
@@ -57,8 +58,7 @@ struct HookChecker: Sendable {
         }
     }
 
-    /// Checks that the hooks requested in a server's step match the leader changes that have not
-    /// been reported yet.
+    /// Checks that a server step requests the right hooks for the unreported leader changes.
     ///
     /// The peer chooses the hook's notice in this step, even if the hook then has to wait for a
     /// disk write.

@@ -16,10 +16,10 @@ struct LeaseChecker: Sendable {
     /// The latest time at which each peer's lease can end, by machine index.
     private(set) var ends: [TrueTime] = []
 
-    /// The service that each peer has most recently led.
+    /// The index of the service that each peer most recently led.
     ///
-    /// A service is identified by the index of the cluster that began it (see `TrackedCluster`).
-    /// Leases of different services may overlap.
+    /// A run has several services if it bootstraps again, or if a recovery may lose entries (see
+    /// `TrackedCluster`). Leases of different services may overlap.
     private var services: [Int] = []
 
     /// The time at which each peer was last seen without a lease.
@@ -30,7 +30,8 @@ struct LeaseChecker: Sendable {
     /// The term of the latest lease of each peer.
     private var terms: [Term] = []
 
-    /// The time until which a client may rely on a lease that each peer has reported to it.
+    /// The end of the lease that each peer has reported to its clients, who may rely on it until
+    /// then.
     private var advertisedEnds: [TrueTime] = []
 
     /// The leaders, with their terms, whose clock has stood still while they were leading.
@@ -99,7 +100,7 @@ struct LeaseChecker: Sendable {
     /// Stops extending a leader's lease in this term, because the leader's clock has stopped.
     ///
     /// The lease keeps the end that it had at that moment. The leader believes in the lease for
-    /// longer, and the `Operator` checks for how long when the machine wakes up.
+    /// longer, and the `SimulatedOperator` checks for how long when the machine wakes up.
     mutating func recordStoppedClock(of index: Int, in term: Term) {
         stoppedClocks.insert(LeaderIndexAndTerm(peer: index, term: term))
     }
@@ -138,11 +139,11 @@ struct LeaseChecker: Sendable {
         advertisedEnds[index] = max(advertisedEnds[index], now + longestTrueDuration(lease))
     }
 
-    /// Ends a dead leader's lease early, because its guard process has announced in the last will
-    /// that the service has ended.
+    /// Ends a dead leader's lease early, because its guard process has announced that the service
+    /// has stopped.
     ///
-    /// If the leader reported the lease to a client, the lease still lasts as long as that client
-    /// may rely on it.
+    /// That announcement is called the last will. If the leader reported the lease to a client, the
+    /// lease still lasts as long as that client may rely on it.
     mutating func recordLastWill(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
         endLease(of: index, at: max(now, advertisedEnds[index]))

@@ -42,8 +42,9 @@ struct PreVoteChecker: Sendable {
         granted[candidate, default: [:]][voter] = max(term, before)
     }
 
-    /// Checks that a candidate had a quorum of pre-votes for an election that is not part of a
-    /// leadership transfer.
+    /// Checks that a candidate won a quorum of pre-votes before it started an election.
+    ///
+    /// Do not call this method for an election that is part of a leadership transfer.
     func checkElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
         func grants(_ voter: NodeID) -> Bool {
             if voter == candidate { return true }

@@ -10,10 +10,11 @@ internal import RaftServer
 struct PriorityChecker: Sendable {
     private let priorities: [Int]
 
-    /// The membership of the peer that is being checked, whose priorities apply when the machines
-    /// have different cluster files.
+    /// The membership from which peer priorities are read, or `nil` to use the priorities in the
+    /// run's settings.
     ///
-    /// If this is `nil`, the priorities from the run's settings apply.
+    /// When the machines have different cluster files, this is the membership of the peer that is
+    /// being checked.
     var membership: Membership?
 
     /// The term and start time of each current leader, and whether it was drained or a witness when
@@ -71,8 +72,10 @@ struct PriorityChecker: Sendable {
         return ["it has a lease although it was elected as a witness or a drained peer"]
     }
 
-    /// Checks that a hand-over by priority, if the log line reports one, goes to a peer of higher
-    /// priority and does not come too early.
+    /// Checks that a leader yields by priority only to a peer of higher priority, and not too
+    /// early.
+    ///
+    /// Log lines that report anything else are ignored.
     func checkLogLine(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
         guard Self.isPriorityHandOver(line) else { return [] }
         let own = priority(of: id, at: index)

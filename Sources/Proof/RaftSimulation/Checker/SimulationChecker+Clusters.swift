@@ -7,8 +7,8 @@ internal import RaftWire
 // tracks which cluster each machine belongs to, and checks that each new cluster was allowed to
 // begin.
 extension SimulationChecker {
-    /// How long a datagram from an existing cluster must keep an empty peer from bootstrapping a
-    /// new one, in microseconds.
+    /// How long an empty peer must refrain from bootstrapping after it hears from an existing
+    /// cluster, in microseconds.
     ///
     /// The value is reduced by a margin for clock drift.
     private static let bootstrapHoldOff: Int64 = 2_900_000
@@ -16,8 +16,9 @@ extension SimulationChecker {
     /// Returns the index in `clusters` of the cluster that a machine belongs to.
     func clusterIndex(of index: Int) -> Int { machines[index].clusterIndex }
 
-    /// Returns the service of the cluster that a machine belongs to, as explained in
-    /// `TrackedCluster`.
+    /// Returns the index of the service to which a machine's cluster belongs.
+    ///
+    /// A service is a cluster together with its lossless recoveries (see `TrackedCluster`).
     func service(of index: Int) -> Int { clusters[clusterIndex(of: index)].service }
 
     /// Returns the index of a cluster, followed by the indices of the clusters from which it was
@@ -35,11 +36,10 @@ extension SimulationChecker {
 
     // MARK: Bootstrap
 
-    /// Assigns a machine to a cluster when it enters its first term without having a membership
-    /// record.
+    /// Records that a machine is taking part in a bootstrap, and assigns it to a cluster.
     ///
-    /// The machine joins the latest bootstrap with the same peer ids that is still in progress, or
-    /// else begins a new cluster.
+    /// This happens when the machine enters its first term without a membership record. It joins
+    /// the latest unfinished bootstrap with the same peer ids, or else begins a new cluster.
     mutating func recordFirstTerm(
         of index: Int, _ node: RaftNode, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses,
         at now: TrueTime
@@ -131,8 +131,10 @@ extension SimulationChecker {
         return violations
     }
 
-    /// Checks that a peer recovers by itself only if its cluster file allows that, and only if it
-    /// has not just heard from a member that the recovery drops.
+    /// Checks that a peer was allowed to recover the cluster without an operator's request.
+    ///
+    /// The peer's cluster file must permit that. The peer must also not have just heard from a
+    /// member that the recovery drops.
     private func checkAutomaticRecovery(
         _ record: MembershipRecord, by index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
@@ -177,11 +179,11 @@ extension SimulationChecker {
         return violations
     }
 
-    /// Records a cluster's first leader, and decides whether a recovered cluster continues its
-    /// parent's service.
+    /// Checks the first leader of a cluster, and records it.
     ///
-    /// A cluster that continues the service inherits its guarantees, so the leader must have every
-    /// entry that the parent committed.
+    /// For a recovered cluster, this method also decides whether the cluster continues its parent's
+    /// service (see `TrackedCluster`). If so, the leader must have every entry that the parent
+    /// committed.
     private mutating func checkFirstLeader(of own: Int, _ leader: RaftNode) -> [String] {
         defer { clusters[own].firstLeader = (leader.durable.term, leader.log.last) }
         let earlier = ancestry(of: own).dropFirst()
@@ -203,11 +205,12 @@ extension SimulationChecker {
 
     // MARK: Last copies
 
-    /// Checks that a disk write has not destroyed the last copy of the final committed entry that a
-    /// recovery gave up.
+    /// Checks that committed entries dropped by a recovery still exist on some disk after a disk
+    /// write.
     ///
-    /// `old` is the last position that the disk's log had before the write. The copy may be on any
-    /// disk, including a removed disk, or in a log that was set aside.
+    /// Only the last such entry is checked. `old` is the last position that the disk's log had
+    /// before the write. The copy may be on any disk, including a removed disk, or in a log that
+    /// was set aside.
     func checkLastCopySurvives(
         afterEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
     ) -> [String] {

@@ -98,7 +98,7 @@ extension SimulationChecker {
         return ["it reads its files, and does not go on as before"]
     }
 
-    /// Checks a peer once the state of its step is on its disk.
+    /// Runs the checks that apply once a peer has saved a step's changes to its disk.
     ///
     /// A candidate's vote for itself counts from this moment. For a leader, this method compares
     /// the match indices with the followers' disks, and checks the lease.
@@ -124,10 +124,11 @@ extension SimulationChecker {
         return violations + checkLease(of: index, peers, at: now)
     }
 
-    /// Returns the index of the machine whose replies a leader counts for a peer id.
+    /// Returns the machine index of the leader's follower with this peer id.
     ///
-    /// The result is `nil` if that is unknown, or if the member's disk is not in any machine of the
-    /// leader's cluster.
+    /// Several machines can have the same id, so the follower is identified by its disk id in the
+    /// leader's membership record. The result is `nil` if that disk is unknown, or is not in any
+    /// machine of the leader's cluster.
     private func followerIndex(
         of id: NodeID, for index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
     ) -> Int? {
@@ -146,8 +147,9 @@ extension SimulationChecker {
         settings.timings.isEmpty ? leases.checkCurrentLease(of: index, peers, at: now) : []
     }
 
-    /// Checks a message that a peer is about to send, and that the peer has saved everything that
-    /// the message promises.
+    /// Checks a message that a peer is about to send.
+    ///
+    /// Among other things, the peer must already have saved everything that the message promises.
     mutating func checkOutgoingMessage(
         _ envelope: Envelope, from index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
@@ -172,8 +174,9 @@ extension SimulationChecker {
         return violations
     }
 
-    /// Records that a daemon has died, which cancels its candidacy if it had not saved its vote for
-    /// itself yet.
+    /// Records that a daemon has died.
+    ///
+    /// If it was a candidate and had not yet saved its own vote, its candidacy is cancelled.
     mutating func recordCrash(of index: Int, _ peer: SimulatedPeer) {
         let node = peer.node
         guard node.durable.vote == node.id, peer.disk.state.term < node.durable.term else { return }
@@ -208,11 +211,11 @@ extension SimulationChecker {
         return clusters[own].elections.recordTerm(peer.node.durable.term, of: NodeID(at: index))
     }
 
-    /// Checks that a dead leader's last will announces the end of its lease only after its service
-    /// has stopped.
+    /// Checks that a dead leader's guard process gives up the lease only after the service has
+    /// stopped.
     ///
-    /// The last will consists of the datagrams that the guard process sends after the daemon has
-    /// died.
+    /// The guard does so with the last will, which consists of the datagrams that it sends after
+    /// the daemon has died.
     mutating func checkLastWill(
         _ order: TimeoutNow, of index: Int, _ peer: SimulatedPeer, at now: TrueTime
     )
@@ -283,7 +286,7 @@ extension NodeStep {
 }
 
 extension ProposalRefusal {
-    /// Returns whether this refusal gives a true reason why the node cannot accept the command.
+    /// Returns whether the stated reason for refusing the command really applies to this node.
     fileprivate func isTrue(of node: RaftNode, _ command: [UInt8]) -> Bool {
         switch self {
         case .notLeader(let leader): !node.isLeader && leader == node.leader

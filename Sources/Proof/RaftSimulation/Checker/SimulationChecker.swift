@@ -28,10 +28,12 @@ struct SimulationChecker: Sendable {
     /// The index in `clusters` for each cluster id.
     var clusterIndicesByID: [UInt64: Int] = [:]
 
-    /// The state of the daemon process on each machine, by machine index.
+    /// What the checker knows about the daemon on each machine, by machine index.
     var machines: [TrackedProcess] = []
 
-    /// The service, as explained in `TrackedCluster`, that has most recently elected a leader.
+    /// The index of the service that most recently elected a leader.
+    ///
+    /// A service is a cluster together with its lossless recoveries (see `TrackedCluster`).
     var latestService = 0
 
     /// Whether a peer is handling an operator's request for a recovery right now.
@@ -67,8 +69,8 @@ struct SimulationChecker: Sendable {
         acceptedMessages.register(peer.id, peer.file.keys, of: machines.count)
         machines.append(TrackedProcess())
         leases.addPeer()
-        // A health check that runs on every machine does not stop the command. The `Operator`
-        // checks the time of the resulting hand-over instead.
+        // A health check that runs on every machine does not stop the command. The
+        // `SimulatedOperator` checks the time of the resulting hand-over instead.
         health.append(HealthChecker(settings.checksMachines ? nil : settings.command?.plan.check))
         hooks.append(HookChecker(isEnabled: settings.mix[.hook] > 0))
         if priorities.isDrained.count < machines.count { priorities.isDrained.append(false) }
@@ -88,8 +90,9 @@ struct SimulationChecker: Sendable {
         recordLostLog(of: id, upTo: term)
     }
 
-    /// Records that a peer has lost its log, which invalidates the match indices that leaders up to
-    /// this term have for the peer.
+    /// Records that a peer has lost its log.
+    ///
+    /// Leaders up to this term then have an invalid match index for the peer.
     mutating func recordLostLog(of id: NodeID, upTo term: Term) {
         for cluster in clusters.indices {
             clusters[cluster].entries.recordLostDisk(of: id, upTo: term)

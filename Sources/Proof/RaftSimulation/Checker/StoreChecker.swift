@@ -3,8 +3,10 @@ internal import RaftServer
 internal import RaftStore
 internal import RaftSafetyChecker
 
-/// Checks that the operations on each key of the store are linearizable, and that no write takes
-/// effect after the term that it names.
+/// Checks that the key-value store is linearizable for each key, and that it enforces fencing
+/// tokens.
+///
+/// A write that carries a term as its fencing token must not take effect in a later term.
 struct StoreChecker: Sendable {
     /// The result of a store operation, as its client sees it.
     enum Outcome: Hashable {
@@ -69,8 +71,8 @@ struct StoreChecker: Sendable {
         return other == value ? [] : ["revision \(revision) has two different values"]
     }
 
-    /// Checks that a peer has applied no write in a later term than the write names, and that its
-    /// store matches those of the other peers.
+    /// Checks that a peer has applied no write with an outdated fencing token, and that its store
+    /// matches the other peers' stores.
     mutating func checkApplied(_ applied: [AppliedCommand], by store: Store) -> [String] {
         var violations: [String] = []
         for command in applied {

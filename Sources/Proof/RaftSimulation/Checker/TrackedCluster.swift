@@ -19,16 +19,21 @@ struct TrackedCluster: Sendable {
     var elections = ElectionChecker()
     var entries: EntryChecker
 
-    /// The checker for the clients of the ledger, which is used only in the first cluster of a
-    /// service.
+    /// The checker for the clients of the `Ledger` state machine.
+    ///
+    /// Clusters that continue this cluster through lossless recoveries use this checker instead of
+    /// their own.
     var clients = ClientChecker()
 
-    /// The checker for the clients of the store, which is used only in the first cluster of a
-    /// service.
+    /// The checker for the clients of the key-value store.
+    ///
+    /// Clusters that continue this cluster through lossless recoveries use this checker instead of
+    /// their own.
     var store = StoreChecker()
 
-    /// The service to which this cluster belongs, given as the index of the first cluster of that
-    /// service.
+    /// The index of the first cluster in this cluster's chain of lossless recoveries.
+    ///
+    /// The clusters of such a chain form one *service*, which this index identifies.
     var service: Int
 
     /// The index of the cluster from which this cluster was recovered, or `nil` if this cluster was
@@ -76,11 +81,11 @@ struct TrackedProcess: Sendable {
     /// The `stamp` of the process's membership record, or `nil` if the process has no record.
     var recordStamp: SIMD3<UInt64>?
 
-    /// The index of the cluster in which the machine entered its first term while it had no
-    /// membership record.
+    /// The index of the cluster that this machine helped to bootstrap.
     ///
-    /// This is `nil` if the machine has not taken part in a bootstrap with its current disk, or if
-    /// the process started with a record.
+    /// A machine does so by entering its first term without a membership record. This is `nil` if
+    /// the machine has not taken part in a bootstrap with its current disk, or if the process
+    /// started with a record.
     var bootstrappedCluster: Int?
 
     /// The reason why the process should not have bootstrapped a new cluster, or `nil` if it has
@@ -93,14 +98,15 @@ struct TrackedProcess: Sendable {
     /// The time since which the process has been running without being suspended.
     var runningSince = TrueTime.zero
 
-    /// The sender's disk id and the time of the last message that the process read from each
-    /// machine, by machine index.
+    /// The last message that the daemon read from each machine, given as the sender's disk id and
+    /// the time.
     ///
-    /// Only senders that had saved a membership record are included.
+    /// The keys are machine indices. Only senders that had saved a membership record are included.
     var lastContacts: [Int: (disk: UInt64, time: TrueTime)] = [:]
 
-    /// The machines for which a datagram in either direction, or a name lookup, may have been lost
-    /// or delayed.
+    /// The machines that the daemon may have failed to reach in time.
+    ///
+    /// A datagram in either direction, or a name lookup, may have been lost or delayed.
     var unreachableMachines: Set<Int> = []
 }
 

@@ -21,7 +21,7 @@ struct SimulatedClient: Sendable {
         /// This is `nil` if the change is unconditional.
         var expected: KeyState?
 
-        /// The index of the checker's service to which the key belongs.
+        /// The index of the service whose keys this operation uses.
         ///
         /// A new service, with its own keys, begins after each recovery that may have lost entries
         /// (see `TrackedCluster`).
@@ -44,7 +44,7 @@ struct SimulatedClient: Sendable {
     /// uses the local socket.
     let isService: Bool
 
-    /// The leader and term under which this client was started as the service.
+    /// The leader and term on whose behalf this client acts as the leader's service.
     ///
     /// This is `nil` if the client is not a service, or is waiting to be started by a leader.
     var leadership: LeaderIndexAndTerm?
@@ -71,7 +71,8 @@ struct SimulatedClient: Sendable {
     /// if it knows no leader.
     var leader: Int?
 
-    /// The state in which the client last saw each key, on which it bases conditional changes.
+    /// The revision and value that the client last saw for each key, which it uses for conditional
+    /// writes.
     var lastSeen: [StoreKey: KeyState] = [:]
 
     /// Returns the keys that the clients of a service use, which are few so that the clients
@@ -103,7 +104,7 @@ struct SimulatedClient: Sendable {
         }
     }
 
-    /// Returns the effect of writing a value that begins with `number`.
+    /// Returns a write of a random value that begins with `number`.
     ///
     /// Most values are short, but some are padded so that they need several datagrams and several
     /// log entries.

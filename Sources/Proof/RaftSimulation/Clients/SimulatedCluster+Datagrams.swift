@@ -167,7 +167,8 @@ extension SimulatedCluster {
 }
 
 extension Instant {
-    /// Creates the reading of a client's clock, which always shows the true simulation time.
+    /// Creates a client's clock reading from the true simulation time, because clients' clocks do
+    /// not drift.
     fileprivate init(_ time: TrueTime) { self.init(microseconds: UInt64(time.microseconds)) }
 }
 

@@ -40,8 +40,9 @@ extension SimulatedCluster {
         handle(.datagram(IncomingDatagram(session.sign(padded), from: client)), at: index)
     }
 
-    /// Decides at random whether to simulate `raftctl vouch`, which assures a newly started peer
-    /// that it has never run before and may vote.
+    /// Sometimes simulates `raftctl vouch` for a newly started peer.
+    ///
+    /// That command assures the peer that it has never run before, and may therefore vote.
     mutating func vouchAtRandom(for index: Int) {
         let strength = settings.mix[.vouch]
         guard strength > 0, generators.faults.below(FaultMix.greatestStrength) < strength,

@@ -37,7 +37,8 @@ extension SimulatedCluster {
         }
     }
 
-    /// Makes the clients send to this machine, provided that it has the floating address.
+    /// Directs the clients' traffic for the floating address to this machine, if the machine has
+    /// that address.
     ///
     /// On a real network, this happens when the machine announces the address or answers a client.
     mutating func claimAddress(at index: Int) {
@@ -46,8 +47,10 @@ extension SimulatedCluster {
         record(.custom(.command, "draws the clients of the floating address"), at: index)
     }
 
-    /// Removes the floating address and takes its network down until `end`, as a network manager
-    /// does when it reloads.
+    /// Takes a machine's network for the floating address down until `end`, which also removes the
+    /// address.
+    ///
+    /// A network manager does this when it reloads.
     mutating func loseNetwork(at index: Int, until end: TrueTime) {
         peers[index].offlineUntil = end
         removeAddress(at: index)

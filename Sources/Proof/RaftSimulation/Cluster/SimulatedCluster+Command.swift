@@ -13,7 +13,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// Starts the service's command, which is a standby without a lease if `term` is zero.
+    /// Starts the service's command.
+    ///
+    /// If `term` is zero, the command starts as a standby, which waits without a lease until its
+    /// peer leads.
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
         if isFaulty, generators.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
         if peers[index].defect == .lacksProgram { return .spawnFailed(.command, errno: 2) }
@@ -40,8 +43,9 @@ extension SimulatedCluster {
         return .spawned(.command, process: UInt32(lastProcessNumber))
     }
 
-    /// Creates a command whose reactions to signals and health checks are drawn from the enabled
-    /// faults.
+    /// Creates a simulated service command, which may misbehave according to the enabled faults.
+    ///
+    /// The faults determine how it reacts to signals and to health checks.
     private mutating func newCommand(of index: Int) -> SimulatedCommand {
         var command = SimulatedCommand(
             processNumber: lastProcessNumber,
@@ -74,8 +78,8 @@ extension SimulatedCluster {
         schedule(after: delay) { $0.endCommand(index, processNumber, isKilled: isKilled) }
     }
 
-    /// Sends the stop signal to the command's main process and, unless `isMainAlone` is true, to
-    /// its descendants.
+    /// Sends the stop signal to the command's main process and, unless `mainProcessOnly` is true,
+    /// to its descendants.
     mutating func terminateCommand(of index: Int, isMainAlone: Bool) {
         guard let command = peers[index].command else { return }
         if let delay = command.terminationDelay, !command.hasMainProcessEnded {
@@ -161,10 +165,11 @@ extension SimulatedCluster {
         checkCommandEnd(of: index)
     }
 
-    /// Exempts a machine's command, floating address and systemd unit from the lease checks if
-    /// neither the daemon nor its guard is running.
+    /// Exempts a machine's service from the lease checks if both its daemon and its guard process
+    /// are dead or suspended.
     ///
     /// In that state no process could stop the service in time, so an overrun is not a violation.
+    /// The exemption covers the command, the floating address and the systemd unit.
     mutating func exemptCommandIfUnsupervised(of index: Int) {
         exemptResourcesIfUnsupervised(of: index)
         guard peers[index].command != nil, isUnsupervised(index) else { return }

@@ -14,9 +14,9 @@ extension SimulatedCluster {
     /// A duration in microseconds that is longer than any simulation run.
     private static let indefinitely: Int64 = 86_400_000_000
 
-    /// Suspends a machine's daemon, guard process and clock, and keeps its floating address from
-    /// expiring.
+    /// Freezes a machine, as a hypervisor does when it suspends a virtual machine.
     ///
+    /// The daemon, the guard process and the clock stop, and the floating address does not expire.
     /// Other processes and the disk finish what they have begun. The daemon and the guard see the
     /// results when they wake up, so from their point of view that work takes no time.
     mutating func freeze(_ index: Int) -> FrozenMachine {

@@ -118,8 +118,9 @@ extension SimulatedCluster {
         return []
     }
 
-    /// Sends one datagram of the last will, which the guard sends on behalf of a daemon that has
-    /// died.
+    /// Sends one datagram from the guard process on behalf of its dead daemon.
+    ///
+    /// These datagrams are called the daemon's last will.
     private mutating func sendLastWill(_ bytes: [UInt8], to address: [UInt8], from index: Int) {
         guard let receiver = network.addresses.peer(at: address),
             let guardProcess = peers[index].guardProcess
@@ -134,8 +135,9 @@ extension SimulatedCluster {
             bytes, envelope, from: index, to: receiver, inIncarnation: guardProcess.peerIncarnation)
     }
 
-    /// Removes a guard process that has exited, and either notifies its daemon or starts the daemon
-    /// that was waiting for the exit.
+    /// Handles the exit of a machine's guard process.
+    ///
+    /// The guard's daemon is notified. If a new daemon was waiting for the exit, it starts now.
     private mutating func handleGuardExit(of index: Int) {
         peers[index].guardProcess = nil
         exemptResourcesIfUnsupervised(of: index)

@@ -77,15 +77,18 @@ extension SimulatedCluster {
         if peers[index].supervisor.hasShutDown { restart(index) }
     }
 
-    /// Removes a dead or stalled guard process, whose children the daemon inherits and kills.
+    /// Removes a dead or stalled guard process, and kills the service's command.
+    ///
+    /// In reality, the daemon inherits the guard's children and kills them.
     private mutating func endGuard(of index: Int) {
         peers[index].guardProcess = nil
         peers[index].guardEvents = EventQueue()
         killCommand(of: index)
     }
 
-    /// Requires the daemon to exit soon if its command has exited or failed its health checks, and
-    /// its exit policy is `exit`.
+    /// Requires the daemon to exit soon if its service has failed and the exit policy is `exit`.
+    ///
+    /// The service has failed if its command has exited by itself or has failed its health checks.
     private mutating func expectExitIfRequired(after report: GuardReport, at index: Int) {
         guard checker.commands.recordReport(report, of: index, at: clock(index)) else { return }
         if case .ended(_, let end) = report, end.reason == .check {
@@ -109,8 +112,9 @@ extension SimulatedCluster {
         }
     }
 
-    /// Starts the daemon's exit, in which it tells its guard process to quit and waits for the
-    /// guard with a timeout.
+    /// Starts a daemon's exit.
+    ///
+    /// The daemon tells its guard process to quit, and waits for that with a timeout.
     mutating func beginExit(_ index: Int) {
         peers[index].process = .exiting
         guard settings.hasGuards else { return restart(index) }

@@ -22,7 +22,9 @@ extension SimulatedCluster {
             of: index, after: generators.processes.longTailed(from: 5_000, doublings: 13))
     }
 
-    /// Starts a hook, which a fault can make fail to start, run slowly, or hang.
+    /// Starts the leader-change hook.
+    ///
+    /// A fault can make the hook fail to start, run slowly, or hang.
     private mutating func startHook(at index: Int) {
         report(checker.hooks[index].checkStart(at: clock(index)), by: index)
         lastProcessNumber += 1
@@ -47,8 +49,9 @@ extension SimulatedCluster {
         schedule(inIncarnationOf: index, after: delay) { $0.endHook(index, processNumber) }
     }
 
-    /// Ends a hook's process, or tries again in a millisecond if the daemon is not running and so
-    /// could not notice.
+    /// Ends a hook's process and notifies the daemon.
+    ///
+    /// If the daemon is not running, it could not notice, so the end is postponed by a millisecond.
     private mutating func endHook(_ index: Int, _ processNumber: Int) {
         guard peers[index].hook == processNumber else { return }
         guard peers[index].isRunning else {

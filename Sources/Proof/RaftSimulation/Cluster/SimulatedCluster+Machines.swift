@@ -7,10 +7,10 @@ internal import RaftStore
 // Machines can be added and removed during a run. Each has its own peer id, address, cluster file
 // and disk.
 extension SimulatedCluster {
-    /// Adds the next of the machines with which the run begins.
+    /// Adds one of the run's initial machines.
     ///
-    /// Its daemon is running from the start, unless the settings make it start late or make it a
-    /// newcomer that a script adds later.
+    /// Its daemon runs from the start, unless the settings make it start late or leave it for a
+    /// script to add later.
     mutating func addInitialMachine() {
         let index = peers.count
         let initialMembers = 0..<settings.peers - settings.newcomers

@@ -56,8 +56,9 @@ extension SimulatedCluster {
         withPeer(at: index) { $0.loop.server.peer.node.record }
     }
 
-    /// Whether no membership change is due or in progress, because every saved membership record is
-    /// settled and lists the current disks.
+    /// Whether no membership change is due or in progress.
+    ///
+    /// This is the case if every saved membership record is settled and lists the current disks.
     var hasSettledMembers: Bool {
         // Iterating over the peers instead of their indices would copy each peer.
         peers.indices.allSatisfy { index in
@@ -95,8 +96,10 @@ extension SimulatedCluster {
             && peers[index].lease(at: now) != nil
     }
 
-    /// Reloads the running peers with the cluster file that lists all peers, and starts the peers
-    /// that are not running yet.
+    /// Grows the cluster to include all machines.
+    ///
+    /// The running peers reload the cluster file that lists all peers, and the other peers are
+    /// started.
     mutating func addNewcomers() {
         for index in peers.indices {
             if peers[index].isUp { install(file, at: index) } else { start(index) }

@@ -125,8 +125,8 @@ extension SimulatedCluster {
 
     /// Records that two machines have failed to reach each other in time.
     ///
-    /// The checker then accepts it if either machine bootstraps a new cluster while the other is a
-    /// member of an existing one.
+    /// Either machine is then excused if it bootstraps a new cluster while the other belongs to an
+    /// existing one.
     mutating func markUnreachable(between one: Int, and other: Int) {
         checker.machines[one].unreachableMachines.insert(other)
         checker.machines[other].unreachableMachines.insert(one)

@@ -49,8 +49,8 @@ extension SimulatedCluster {
         return "exited with status 1"
     }
 
-    /// The indices of the peers that run no active command, but have not successfully cleaned up
-    /// after their last one.
+    /// The indices of the peers whose service command has ended, but whose cleanup has not
+    /// succeeded yet.
     var peersNeedingCleanup: [Int] {
         peers.indices.filter {
             checker.commands.notCleanedUp.contains($0) && peers[$0].command?.isStandingBy != false
@@ -79,7 +79,8 @@ extension SimulatedCluster {
         schedule(after: delay) { $0.endShellProcess(index, processNumber) }
     }
 
-    /// Makes the running health check or cleanup end this many microseconds from now.
+    /// Simulates a suspension of the running health check or cleanup, by moving its end to this
+    /// many microseconds from now.
     ///
     /// The process gets a new number, which cancels the end that was scheduled before.
     mutating func suspendShellProcess(of index: Int, for duration: Int64) {

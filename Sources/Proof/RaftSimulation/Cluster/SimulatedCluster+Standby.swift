@@ -6,8 +6,10 @@ internal import RaftService
 internal import RaftStore
 internal import RaftStoreHTTP
 
-/// The state of a standby, which is a service command that starts without a lease and asks the
-/// daemon for the leadership over a socket.
+/// The state of a standby, which is an instance of the service that starts early and waits for its
+/// peer to lead.
+///
+/// A standby starts without a lease, and asks the daemon for the leadership over a socket.
 struct SimulatedStandby: Sendable {
     /// The number by which the daemon identifies this run of the command.
     let number: UInt64
@@ -20,8 +22,8 @@ struct SimulatedStandby: Sendable {
     /// Whether a signal has suspended the standby's process.
     var isFrozen = false
 
-    /// The term of the lease under which the guard process has put the standby, or `nil` if the
-    /// standby has no lease yet.
+    /// The term of the lease that the standby now runs under, or `nil` if the guard process has not
+    /// given it a lease yet.
     var leasedTerm: Term?
 
     /// The fencing token that the standby has received from the daemon, or `nil` if it has none yet.
@@ -146,7 +148,7 @@ extension SimulatedCluster {
         peers[index].command?.standby?.token = term
     }
 
-    /// Records that the guard process has put a standby under a lease.
+    /// Records that the guard process has given a standby a lease.
     ///
     /// From then on, the checks treat the standby as the running service.
     mutating func promoteStandby(of index: Int, in term: Term) {
@@ -164,7 +166,8 @@ extension SimulatedCommand {
     /// Whether the command is a standby that has no lease yet.
     var isStandingBy: Bool { standby != nil && standby?.leasedTerm == nil }
 
-    /// Whether the command is doing the service's work, which a standby does only after it has
-    /// received its fencing token.
+    /// Whether the command is actively serving.
+    ///
+    /// A standby serves only after it has received its fencing token.
     var isWorking: Bool { !hasMainProcessEnded && (standby == nil || standby?.token != nil) }
 }

@@ -72,8 +72,10 @@ extension SimulatedCluster {
         return effect
     }
 
-    /// Traces and checks a server's step one input at a time, and then sends the step's requests
-    /// unless the daemon crashes first.
+    /// Traces and checks one step of a server, and then sends the step's requests.
+    ///
+    /// The inputs of the step are checked one at a time. The daemon may crash before it has sent
+    /// all requests.
     private mutating func processStep(
         _ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int
     ) {
@@ -267,8 +269,7 @@ extension ServiceInput {
         if case .peer(.event(.persisted)) = self { true } else { false }
     }
 
-    /// Whether this input is part of a reload of the configuration and keys that leaves the cluster
-    /// file unchanged.
+    /// Whether this input belongs to a reload that leaves the cluster file unchanged.
     fileprivate var isPlainReload: Bool {
         switch self {
         case .peer(.configurationRead(let change)): change.file == nil

@@ -5,7 +5,7 @@ internal import RaftGuard
 struct SimulatedUnit: Sendable {
     var state = UnitStatus.State.inactive
 
-    /// The term for which the gate is open, or `nil` while the gate is shut.
+    /// The term in which systemd may start the unit, or `nil` if it may not start the unit now.
     ///
     /// The gate is the condition that lets systemd start the unit only while this machine holds the
     /// lease.
@@ -129,10 +129,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// Starts the systemd unit if its gate is open, which means that the guard has allowed the
-    /// start.
+    /// Starts the systemd unit if the guard process currently allows that.
     ///
-    /// Once the start has passed the gate, it continues even if the gate is shut afterwards.
+    /// This permission is called the gate. Once the start has passed the gate, it continues even if
+    /// the gate is shut afterwards.
     private mutating func startUnit(at index: Int) {
         guard let term = peers[index].unit.gate else { return setUnitState(.inactive, at: index) }
         // The simulator counts the unit as having a process from the moment that it passes the

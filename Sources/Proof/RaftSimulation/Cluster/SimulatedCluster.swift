@@ -15,10 +15,10 @@ internal import RaftServer
 /// gives an input to a peer, whose outputs schedule further actions. The extensions in this folder
 /// each simulate one part of the world.
 ///
-/// A driver decides what happens to the cluster. `Operator` injects random faults and then heals
-/// them, `MembersOperator` changes the members, and `ScriptedCluster` follows the script of a test.
-/// After every step of a peer, the `SimulationChecker` compares the peer with everything that has
-/// happened so far. The first violation ends the run.
+/// A driver decides what happens to the cluster. `SimulatedOperator` injects random faults and then
+/// heals them, `MembersOperator` changes the members, and `ScriptedCluster` follows the script of a
+/// test. After every step of a peer, the `SimulationChecker` compares the peer with everything that
+/// has happened so far. The first violation ends the run.
 ///
 /// Methods identify a machine by its index in `peers`, and take durations as `Int64` microseconds.
 /// "The daemon" is the simulated `raftd` process on a machine. "The guard" is the separate process
@@ -49,10 +49,10 @@ package struct SimulatedCluster: Sendable {
     /// The disks that have been removed from their machines but may be put back.
     var removedDisks: [SimulatedDisk] = []
 
-    /// The packets that peers have sent and that the driver of the run has yet to dispatch.
+    /// The packets that peers have sent, but that are not on the network yet.
     ///
-    /// Packets wait here only if `Settings.changesMachines` is set. This lets the driver inject a
-    /// fault between a step and the departure of its datagrams.
+    /// Packets wait here only if `Settings.changesMachines` is set. The driver of the run
+    /// dispatches them, so it can inject a fault between a step and the departure of its datagrams.
     var pendingPackets: [InFlightPacket] = []
 
     /// The critical moments that have just occurred, at which the driver may inject a fault.
@@ -63,10 +63,10 @@ package struct SimulatedCluster: Sendable {
     /// The simulated programs that read and write the key-value store.
     var clients: [SimulatedClient] = []
 
-    /// The index of the machine that last claimed the floating address, and to which the clients
-    /// therefore send.
+    /// The index of the machine that receives the clients' traffic for the floating address, as in
+    /// an ARP cache.
     ///
-    /// This is `nil` until a machine has claimed the address.
+    /// This is the machine that last claimed the address, or `nil` if none has.
     var neighbourCache: Int?
 
     /// The most recent reply that a peer has sent to a client other than the store's clients.
@@ -88,7 +88,9 @@ package struct SimulatedCluster: Sendable {
     /// The sequence number of the most recent query that a client has sent to a peer.
     var lastQueryNumber: UInt64 = 0
 
-    /// Whether random faults are still being injected, which ends when the cluster is healed.
+    /// Whether random faults are still being injected.
+    ///
+    /// This becomes false when the cluster is healed.
     var isFaulty = true
 
     /// Whether the store's clients keep working even while no faults are being injected.
@@ -152,8 +154,9 @@ package struct SimulatedCluster: Sendable {
         generators.faults.longTailed(from: 1_000, doublings: 40)
     }
 
-    /// Returns a random clock drift in parts per million, which is at the permitted limit half of
-    /// the time.
+    /// Returns a random clock drift in parts per million.
+    ///
+    /// In half of the cases, the result is the greatest permitted drift.
     mutating func randomDrift() -> Int64 {
         let drift = SimulatedClock.greatestDrift
         guard generators.faults.oneIn(2) else {

@@ -1,6 +1,6 @@
 internal import Raft
 
-// Facts about the durations that the lessons mention, all of which are in milliseconds.
+// Assertions about the durations that the lessons mention, all of which are in milliseconds.
 extension Fact {
     private static func timingFact(
         _ text: String, _ holds: @escaping @Sendable (Scene) -> Bool
@@ -22,8 +22,7 @@ extension Fact {
         }
     }
 
-    /// Returns a fact that holds if the election timer of `peer` expires before the timers of all
-    /// `others`.
+    /// Asserts that the election timer of `peer` expires before the timers of all `others`.
     static func timer(of peer: Int, endsBefore others: [Int]) -> Fact {
         let names = others.map { "peer \($0)" }.joined(separator: ", ")
         return timingFact("the timer of peer \(peer) ends before that of \(names)") { scene in
@@ -35,8 +34,9 @@ extension Fact {
         }
     }
 
-    /// Returns a fact that holds if one of `peers` is starting a pre-vote, and no other peer's
-    /// election timer expires within the given number of milliseconds.
+    /// Asserts that one of `peers` is starting a pre-vote well ahead of all other peers.
+    ///
+    /// No other peer's election timer may expire within the given number of milliseconds.
     static func oneStartsPreVote(among peers: [Int], aheadBy duration: Int64) -> Fact {
         timingFact("one candidate asks again, \(duration) ms or more before any other peer") {
             scene in
@@ -50,8 +50,8 @@ extension Fact {
         }
     }
 
-    /// Returns a fact that holds if a peer's election timer expires in the given number of
-    /// milliseconds, with a tolerance of 20 percent.
+    /// Asserts that a peer's election timer expires in the given number of milliseconds, with a
+    /// tolerance of 20 percent.
     static func electionSlot(of peer: Int, isIn duration: Int64) -> Fact {
         timingFact("the turn of peer \(peer) is in about \(duration) ms") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
@@ -59,8 +59,7 @@ extension Fact {
         }
     }
 
-    /// Returns a fact that holds if a peer won its last election the given number of milliseconds
-    /// ago.
+    /// Asserts that a peer won its last election the given number of milliseconds ago.
     static func wonElection(_ peer: Int, millisecondsAgo duration: Int64) -> Fact {
         timingFact("peer \(peer) won its election \(duration) ms ago") { scene in
             let win = scene.lastEvent(of: peer) { $0.hasObservation(.leadershipWon) }
@@ -68,8 +67,8 @@ extension Fact {
         }
     }
 
-    /// Returns a fact that holds if a peer's last lease ends exactly the given number of
-    /// milliseconds after one of its heartbeats was sent.
+    /// Asserts that a peer's last lease lasts exactly this many milliseconds, counted from the
+    /// sending of a heartbeat.
     static func lease(of peer: Int, lasts duration: Int64) -> Fact {
         timingFact("the lease of peer \(peer) lasts for \(duration) ms from a heartbeat") { scene in
             scene.recording.datagrams.contains {
@@ -79,8 +78,8 @@ extension Fact {
         }
     }
 
-    /// Returns a fact that holds if links were last cut the given number of milliseconds ago, with
-    /// a tolerance of one heartbeat interval.
+    /// Asserts that links were last cut the given number of milliseconds ago, with a tolerance of
+    /// one heartbeat interval.
     static func linksCut(millisecondsAgo duration: Int64) -> Fact {
         timingFact("the network was cut about \(duration) ms ago") { scene in
             guard let cut = scene.lastEvent(of: nil, where: { $0.cause.kind == .linksCut }) else {

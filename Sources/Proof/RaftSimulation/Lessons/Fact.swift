@@ -2,26 +2,25 @@ internal import Raft
 
 /// A condition that must hold in a recorded run for a sentence of a `Lesson` to be true.
 ///
-/// Facts identify peers by their ids, which begin at 1.
+/// Assertions identify peers by their ids, which begin at 1.
 struct Fact: Sendable {
-    /// A description of the fact in a fixed wording, which names every peer and term that the fact
-    /// involves.
+    /// A description of the assertion in a fixed wording, which names every peer and term involved.
     let text: String
 
-    /// Checks the fact in a scene, and returns the time of the evidence for it, which the lesson's
-    /// page must keep visible.
+    /// Evaluates the assertion at one moment of a run, and returns `nil` if it does not hold.
     ///
-    /// That time is at or before the scene. The result is `nil` if the fact does not hold.
+    /// Otherwise, the result is the time of the evidence, which is at or before that moment. The
+    /// lesson's page must keep that time visible.
     let check: @Sendable (Scene) -> TrueTime?
 
-    /// Returns a fact that holds if all the given facts hold.
+    /// Asserts that all the given assertions hold.
     static func all(_ facts: [Fact]) -> Fact {
         Fact(text: facts.map(\.text).joined(separator: "; ")) { scene in
             facts.allSatisfy { $0.check(scene) != nil } ? scene.time : nil
         }
     }
 
-    /// Returns a fact that holds if a peer's state in the scene satisfies a predicate.
+    /// Asserts that a peer's current state satisfies a predicate.
     private static func state(
         of peer: Int, _ text: String, _ holds: @escaping @Sendable (NodeInspection) -> Bool
     ) -> Fact {
@@ -32,15 +31,15 @@ struct Fact: Sendable {
 
     // MARK: Elections
 
-    /// Returns a fact that holds if a peer has this role in this term.
+    /// Asserts that a peer has this role in this term.
     static func `is`(_ peer: Int, _ role: NodeInspection.RoleName, in term: UInt64) -> Fact {
         state(of: peer, "is a \(role) in term \(term)") {
             $0.role == role && $0.term.number == term
         }
     }
 
-    /// Returns a fact that holds if a peer is collecting votes or pre-votes, and exactly these
-    /// peers have granted and refused them so far.
+    /// Asserts that a peer is collecting votes or pre-votes, and has exactly these grants and
+    /// refusals so far.
     static func votes(for peer: Int, by voters: [Int], against refusers: [Int] = []) -> Fact {
         let yes = voters.sorted()
         let no = refusers.sorted()
@@ -67,15 +66,16 @@ struct Fact: Sendable {
 
     // MARK: Earlier events
 
-    /// Returns a fact that holds if a peer has logged a message that begins with `line`.
+    /// Asserts that a peer has logged a message that begins with `line`.
     static func logged(_ peer: Int, _ line: String) -> Fact {
         Fact(text: "peer \(peer) \(line)") { scene in
             scene.lastEvent(of: peer) { $0.observations.contains { "\($0)".hasPrefix(line) } }?.time
         }
     }
 
-    /// Returns a fact that holds if two peers last logged an event of this kind within the given
-    /// time of each other.
+    /// Asserts that two peers logged the same kind of event at nearly the same time.
+    ///
+    /// Their latest events of this kind may be at most `duration` apart.
     static func bothLogged(
         _ one: Int, _ other: Int, _ kind: Observation.Kind, within duration: Duration
     ) -> Fact {
@@ -88,8 +88,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if an event of this kind has happened to a peer or, if `peer` is
-    /// `nil`, to the network.
+    /// Asserts that an event of this kind has happened to a peer or, if `peer` is `nil`, to the
+    /// network.
     static func happened(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Fact {
         let subject = peer.map { "peer \($0)" } ?? "the network"
         return Fact(text: "\(kind) happened to \(subject)") { scene in
@@ -97,8 +97,7 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if the guard process of a dead leader has ordered `peer` to take
-    /// over.
+    /// Asserts that the guard process of a dead leader has ordered `peer` to take over.
     static func guardOrderedTakeOver(of leader: Int, to peer: Int) -> Fact {
         Fact(text: "the guard of peer \(leader) orders peer \(peer) to take over") { scene in
             scene.lastEvent(of: leader) {
@@ -107,7 +106,7 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if all links to and from a peer are cut.
+    /// Asserts that all links to and from a peer are cut.
     static func isCutOff(_ peer: Int) -> Fact {
         Fact(text: "peer \(peer) is cut off") { scene in
             let last = scene.lastEvent(of: nil) {
@@ -119,8 +118,7 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if exactly the last `count` probes from `sender` were never read
-    /// by `receiver`.
+    /// Asserts that `receiver` has missed exactly the last `count` probes from `sender`.
     static func unansweredProbes(_ count: Int, from sender: Int, to receiver: Int) -> Fact {
         Fact(text: "peer \(sender) asked peer \(receiver) \(count) times") { scene in
             let probes = scene.recording.datagrams.filter {
@@ -132,8 +130,9 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if the membership record that a peer saved last lists these ids,
-    /// written as in the trace.
+    /// Asserts that a peer's last saved membership record lists these ids.
+    ///
+    /// The ids are written as in the trace.
     static func members(of peer: Int, _ ids: String) -> Fact {
         let saving = "saves the members: "
         return Fact(text: "peer \(peer) \(saving)\(ids)") { scene in
@@ -157,23 +156,23 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if a peer has held a lease, and its last lease has expired.
+    /// Asserts that a peer has held a lease, and that its last lease has expired.
     static func leaseEnded(of peer: Int) -> Fact {
         Fact(text: "the lease of peer \(peer) has ended") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 <= scene.time ? $0 : nil }
         }
     }
 
-    /// Returns a fact that holds if a peer's last lease has not expired yet, even if the peer has
-    /// died or stepped down since.
+    /// Asserts that a peer's last lease has not expired yet, even if the peer has died or stepped
+    /// down since.
     static func leaseUnexpired(of peer: Int) -> Fact {
         Fact(text: "the last lease of peer \(peer) has not run out") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 > scene.time ? scene.time : nil }
         }
     }
 
-    /// Returns a fact that holds if the service runs only on this peer's machine, and was started
-    /// there with this fencing token.
+    /// Asserts that the service runs only on this peer's machine, and was started there with this
+    /// fencing token.
     ///
     /// A service on a frozen machine does not count as running.
     static func service(on peer: Int, token: UInt64) -> Fact {
@@ -198,8 +197,7 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if the service has ended on this peer's machine, and has not
-    /// started there again.
+    /// Asserts that the service has ended on this peer's machine, and has not started there again.
     static func serviceEnded(on peer: Int) -> Fact {
         Fact(text: "the service has ended on peer \(peer)") { scene in
             let last = scene.lastEvent(of: peer) { $0.cause.kind == .command }
@@ -207,8 +205,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if a store write with this fencing token has travelled from
-    /// `sender` to `receiver`.
+    /// Asserts that a store write with this fencing token has travelled from `sender` to
+    /// `receiver`.
     static func write(withToken token: UInt64, from sender: Int, to receiver: Int) -> Fact {
         Fact(text: "peer \(sender) sent peer \(receiver) a write with token \(token)") { scene in
             scene.arrivedDatagrams(from: sender, to: receiver).last {
@@ -217,8 +215,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if `receiver` has got a reply from `sender` that refuses a store
-    /// write because of its fencing token.
+    /// Asserts that `sender` has refused a store write because of its fencing token, and that the
+    /// refusal has reached `receiver`.
     static func writeRefused(from sender: Int, to receiver: Int) -> Fact {
         Fact(text: "peer \(sender) told peer \(receiver) that its write is refused") { scene in
             scene.arrivedDatagrams(from: sender, to: receiver).last {
@@ -229,16 +227,18 @@ struct Fact: Sendable {
 
     // MARK: The log
 
-    /// Returns a fact that holds if a peer's store has this content, such as `x=1, y=2`, or is
-    /// empty if `content` is `nil`.
+    /// Asserts that a peer's store has this content, such as `x=1, y=2`, or is empty if `content`
+    /// is `nil`.
     static func store(of peer: Int, _ content: String?) -> Fact {
         Fact(text: "the store of peer \(peer) has \(content ?? "nothing")") { scene in
             scene.state(of: peer)?.store == content ? scene.time : nil
         }
     }
 
-    /// Returns a fact that holds if a peer has received at least `count` AppendEntries requests
-    /// that the leader sent within the given number of milliseconds.
+    /// Asserts that a peer has received at least `count` recent AppendEntries requests from the
+    /// leader.
+    ///
+    /// A request is recent if it was sent in the last `duration` milliseconds.
     static func receivedHeartbeats(
         _ count: Int, from leader: Int, by peer: Int, within duration: Int64
     ) -> Fact {
@@ -250,8 +250,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// Returns a fact that holds if the entries in a peer's log have exactly these terms, and its
-    /// commit index is `committed`.
+    /// Asserts that the entries in a peer's log have exactly these terms, and that its commit index
+    /// is `committed`.
     static func log(of peer: Int, _ terms: [UInt64], committed: UInt64) -> Fact {
         let entries = terms.map { "term \($0)" }.joined(separator: ", ")
         return state(of: peer, "has entries of \(entries), and \(committed) are committed") {

@@ -19,8 +19,10 @@ extension Lesson {
         return lesson
     }
 
-    /// Returns a run with three writes, of which the first reaches all peers, the second misses a
-    /// follower, and the third initially reaches no follower.
+    /// Returns a run with three writes.
+    ///
+    /// The first write reaches all peers, the second misses one follower, and the third initially
+    /// reaches no follower.
     private static func runWithThreeWrites() -> ScriptedCluster {
         var cluster = ScriptedCluster(peers: 3, seed: nil) { settings in
             settings.latency = 2_000...2_000

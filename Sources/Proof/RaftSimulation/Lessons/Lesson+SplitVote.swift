@@ -129,8 +129,10 @@ private struct SplitVoteScenario {
         }
     }
 
-    /// Returns a fact that holds if a candidate has its own vote and one voter's, while the other
-    /// candidate and the other voter have refused.
+    /// Asserts that the vote is split from this candidate's point of view.
+    ///
+    /// The candidate has its own vote and that of one voter. The other candidate and the other
+    /// voter have refused.
     func tally(of candidate: Int) -> Fact {
         let opponent = candidate == first ? second : first
         let side = candidate == first ? 0 : 1

@@ -143,8 +143,9 @@ private struct TwoElectionsScenario {
     /// timers.
     static let start = TrueTime(microseconds: 40_000)
 
-    /// The run of the first seed whose election timers are far enough apart, which is true of about
-    /// one seed in thirty.
+    /// The scenario with the first seed whose election timers are far enough apart.
+    ///
+    /// About one seed in thirty qualifies.
     static var first: TwoElectionsScenario {
         guard let run = (1...5_000).lazy.compactMap({ TwoElectionsScenario(seed: $0) }).first else {
             preconditionFailure("no seed has two clear elections")

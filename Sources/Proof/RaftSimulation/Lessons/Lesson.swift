@@ -12,11 +12,11 @@ internal import RaftServer
 /// To build a lesson, script a `ScriptedCluster` and pass it to `addRun(_:as:edit:)`. Then call
 /// `narrate(_:_:_:_:view:notes:)` for each step of the narration, which is called a passage. A
 /// passage has a `SceneFinder` that locates its moment in the run, a sentence for the reader, and
-/// the `Fact` values on which that sentence relies.
+/// the `LessonAssertion` values on which that sentence relies.
 ///
-/// The facts keep the narration from going stale. Suppose that a sentence says that peer 2 leads
-/// term 2, but after a change to the algorithm peer 3 wins that election. The passage then adds a
-/// message to ``unsupportedClaims``, and `raftsim` reports that the lesson is wrong.
+/// The assertions keep the narration from going stale. Suppose that a sentence says that peer 2
+/// leads term 2, but after a change to the algorithm peer 3 wins that election. The passage then
+/// adds a message to ``unsupportedClaims``, and `raftsim` reports that the lesson is wrong.
 package struct Lesson: Sendable, CustomStringConvertible {
     /// The name of the lesson's HTML file, without the extension.
     package let name: String
@@ -31,11 +31,12 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// The lesson that should be read after this lesson, or `nil` if this is the last.
     private(set) var next: (name: String, title: String)?
 
-    /// A message for each statement of the narration that the recorded runs do not support, and for
-    /// each violation in those runs.
+    /// The error messages for narration that does not match the recorded runs, and for any
+    /// violations in those runs.
     package private(set) var unsupportedClaims: [String] = []
 
-    /// The scene of the most recent passage, or `nil` if the current run has no passage yet.
+    /// The moment that the most recent passage describes, or `nil` if the current run has no
+    /// passage yet.
     private var previousScene: Scene?
 
     /// The parts of the picture that are hidden in the following passages, because the narration
@@ -91,7 +92,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
         let hiddenTopics: [Topic]
 
-        /// The texts of the facts that were checked for this passage.
+        /// The descriptions of the assertions that were checked for this passage.
         let facts: [String]
     }
 
@@ -130,12 +131,11 @@ package struct Lesson: Sendable, CustomStringConvertible {
         previousScene = nil
     }
 
-    /// Adds a passage about the next moment that `finder` locates in the current run, and checks
-    /// the facts on which its text relies.
+    /// Adds a passage to the narration, and checks the assertions on which its text relies.
     ///
-    /// If there is no such moment, or if a fact does not hold, a message is added to
-    /// `unsupportedClaims`. The `notes` are labels for the timelines of the peers with the given
-    /// ids.
+    /// The passage describes the next moment that `finder` locates in the current run. If there is
+    /// no such moment, or if an assertion fails, a message is added to `unsupportedClaims`. The
+    /// `notes` are labels for the timelines of the peers with the given ids.
     mutating func narrate(
         _ finder: SceneFinder, _ text: String, _ facts: [Fact], _ details: String? = nil,
         view: TimeWindow = .sinceLastStep, notes: KeyValuePairs<Int, TimelineLabel> = [:]

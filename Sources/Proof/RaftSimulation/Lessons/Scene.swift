@@ -10,7 +10,7 @@ struct Scene {
     /// The index in `recording.events` of the last event that has happened by this moment.
     let eventIndex: Int
 
-    /// The time from that last event to this scene, in microseconds.
+    /// The time between the event at `eventIndex` and this moment, in microseconds.
     var delay: Int64 = 0
 
     var time: TrueTime { event.time + delay }
@@ -23,8 +23,9 @@ struct Scene {
 
     var peers: ClosedRange<Int> { 1...recording.peers.count }
 
-    /// Returns the most recent matching event, up to this scene, that happened to a peer or, if
-    /// `peer` is `nil`, to the network.
+    /// Returns a peer's most recent matching event up to this moment.
+    ///
+    /// If `peer` is `nil`, the events of the network are searched instead.
     func lastEvent(of peer: Int?, where matches: (Recording.Event) -> Bool) -> Recording.Event? {
         recording.events[...eventIndex].last { $0.peer.map { $0 + 1 } == peer && matches($0) }
     }
@@ -48,7 +49,7 @@ struct Scene {
     }
 }
 
-/// A rule that locates the moment in a recorded run that the next passage of a lesson describes.
+/// A rule for finding the moment in a recorded run at which a lesson's narration continues.
 struct SceneFinder: Sendable {
     /// Returns the first matching scene after `last`, or `nil` if the run has none.
     ///
@@ -96,7 +97,7 @@ struct SceneFinder: Sendable {
         first { $0.peer == peer && $0.event.cause.kind == kind }
     }
 
-    /// Returns a finder for the first event after the previous passage at which this fact holds.
+    /// Returns a finder for the next event at which this assertion holds.
     static func once(_ fact: Fact) -> SceneFinder { first { fact.check($0) != nil } }
 }
 

@@ -46,8 +46,9 @@ struct Adversary: Sendable {
         return makePacket(bytes, from: sender, to: receiver, addresses)
     }
 
-    /// Encodes an invented message from a captured packet's sender, in the captured term or in the
-    /// highest possible term.
+    /// Returns the bytes of a forged message that pretends to come from a captured packet's sender.
+    ///
+    /// The message has either the captured term or the highest possible term.
     private func inventMessage(_ packet: InFlightPacket, _ generator: inout SeededGenerator)
         -> [UInt8]
     {
@@ -74,7 +75,7 @@ struct Adversary: Sendable {
         return packets.isEmpty ? nil : generator.pick(packets)
     }
 
-    /// Returns a packet with these bytes, which is marked as the original if a peer really sent the
+    /// Wraps the attacker's bytes in a packet, which counts as genuine if a peer really sent the
     /// same bytes.
     ///
     /// An attack can reproduce a genuine datagram in several ways. It may replay the datagram from

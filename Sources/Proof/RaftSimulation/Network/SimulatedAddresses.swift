@@ -12,7 +12,7 @@ struct SimulatedAddresses: Sendable {
     /// The index of the machine to which each host name resolves.
     var names: [String: Int] = [:]
 
-    /// The number of address changes so far, from which unused addresses are derived.
+    /// The number of address changes so far, which is used to generate fresh addresses.
     private var moves: UInt32 = 0
 
     /// The address of a client that runs on the same machine as the peer.

@@ -21,7 +21,7 @@ struct SimulatedNetwork: Sendable {
     /// The uplink of each host, or an empty array if the bandwidth is unlimited.
     private var uplinks: [Uplink]
 
-    /// The indices of a majority of the peers, between which no link is severed.
+    /// The indices of the peers in one majority whose mutual links are never severed.
     ///
     /// These peers are sure to reach each other once the network is healed.
     private(set) var connectedMajority: [Int]
@@ -243,10 +243,11 @@ struct InFlightPacket: Sendable {
     /// address.
     var addressee: Int { resolvedAddressee ?? envelope?.to.index ?? receiver }
 
-    /// The index of the addressee as determined when the packet was sent, which matters if several
-    /// machines have had the same peer id.
+    /// The index of the machine that the sender meant to reach, or `nil` to derive it from the
+    /// envelope.
     ///
-    /// If this is `nil`, the addressee is derived from the envelope.
+    /// The index is determined when the packet is sent. That matters if several machines have had
+    /// the same peer id.
     var resolvedAddressee: Int?
 
     /// The bytes of the datagram, or an empty array if the packet is a refusal.

@@ -40,7 +40,8 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case wipe
     /// A peer's disk is replaced just after it has granted a vote.
     case forgottenVote = "forgotten-vote"
-    /// One peer, or every peer at once, gets a false report that another peer's process is gone.
+    /// One peer, or every peer at once, gets a false "connection refused" error, as if another
+    /// peer's daemon had died.
     case forgedRefusal = "forged-refusal"
     /// An operator asks the leader to hand over the leadership.
     case transfer
@@ -76,22 +77,24 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     ///
     /// Only runs that enable this fault have a hook.
     case hook
-    /// A peer is drained, so that it avoids leading, or is undrained.
+    /// An operator drains a peer, which asks it not to lead, or undoes that.
     ///
     /// If the service is a systemd unit or a floating address, the operator may instead pause or
     /// resume the service's supervision.
     case drain
     /// A machine restarts with an old `cluster.json` that has fewer peers or a different timing.
     case staleConfiguration = "stale-configuration"
-    /// An operator runs `raftctl vouch` for a peer that starts later than the others, which asserts
-    /// that the peer has never run before.
+    /// An operator runs `raftctl vouch` for a peer that starts late.
+    ///
+    /// That command assures the peer that it has never run before.
     case vouch
     /// A disk temporarily has no room for log entries, or has room for entries but not for a
     /// snapshot.
     case fullDisk = "full-disk"
-    /// All machines get a different timing in a rolling restart.
+    /// A rolling restart gives all machines different timing settings, such as the election
+    /// timeout.
     ///
-    /// Some of them behave as if they had run an earlier release before.
+    /// Some of the machines behave as if they had run an earlier release before.
     case timingChange = "timing-change"
 
     package var description: String { rawValue }

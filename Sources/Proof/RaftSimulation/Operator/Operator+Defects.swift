@@ -11,8 +11,10 @@ enum ServiceDefect: Hashable {
 // The tests of `raftsim --defects`. If the service works on only one peer that may lead, and a
 // majority can communicate, the service must end up on that peer.
 extension Operator {
-    /// The longest time that an attempt to run the service on a defective machine can take,
-    /// including the preceding backoff, in microseconds.
+    /// The time limit for one failed attempt to run the service on a defective machine, in
+    /// microseconds.
+    ///
+    /// It includes the backoff before the attempt.
     private static let longestServiceAttempt: Int64 = 40_000_000
 
     /// Makes the service fail on all machines except one, and checks that the service moves to that
@@ -61,11 +63,11 @@ extension Operator {
         awaitService(at: working)
     }
 
-    /// Waits for the service to run on the only machine on which it works, and reports a violation
-    /// if that takes too long or needs too many elections.
+    /// Waits for the service to reach the only machine on which it works.
     ///
-    /// Each machine may get one attempt. If the health check runs on all machines, the time for
-    /// three failed checks and a single election must be enough.
+    /// It is a violation if that takes too long or needs too many elections. Each machine may get
+    /// one attempt. If the health check runs on all machines, the time for three failed checks and
+    /// a single election must be enough.
     private mutating func awaitService(at working: Int) {
         let tries = settings.checksMachines ? 1 : peers.count
         let won = cluster.statistics[.won]

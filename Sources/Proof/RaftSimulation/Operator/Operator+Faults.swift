@@ -111,10 +111,10 @@ extension Operator {
         return true
     }
 
-    /// Falsely reports to one peer, or to all peers, that another peer's host has refused a
-    /// datagram because its daemon is gone.
+    /// Sends a false "connection refused" error to one peer or to all peers, as if another peer's
+    /// daemon had died.
     ///
-    /// Returns whether any peer got the report.
+    /// Returns whether any peer got the error.
     private mutating func forgeRefusal(_ victim: Int) -> Bool {
         let other = randomVictim()
         let text = "is told falsely that nobody listens at peer \(NodeID(at: other))"

@@ -105,11 +105,11 @@ extension Operator {
         }
     }
 
-    /// Waits until the same leader has held its lease for `stableLeaseDuration`, and returns how
-    /// many microseconds passed before that period began.
+    /// Waits until one leader has held its lease for `stableLeaseDuration`.
     ///
-    /// If no such leader appears within `recoveryTimeLimit`, this method reports a violation and
-    /// returns `nil`.
+    /// The result is the number of microseconds that passed before this stable period began. If no
+    /// such leader appears within `recoveryTimeLimit`, this method reports a violation and returns
+    /// `nil`.
     private mutating func awaitStableLeader(
         among healed: [Int], _ leader: (SimulatedCluster) -> LeaderIndexAndTerm?
     ) -> Int64? {
@@ -217,10 +217,10 @@ extension Operator {
         }
     }
 
-    /// In a cluster of two peers, wipes a peer that is waiting for a log entry which the other peer
-    /// has lost in a crash.
+    /// Unblocks a cluster of two peers by wiping the peer that waits for a lost log entry.
     ///
-    /// This is the remedy that the manual gives under "Replace a disk".
+    /// The other peer has lost that entry in a crash. Wiping is the remedy that the manual gives
+    /// under "Replace a disk".
     private mutating func wipePeerAwaitingLostEntry() {
         guard peers.count == 2 else { return }
         for index in peers.indices where peers[1 - index].disk.hasRecovered {
@@ -245,7 +245,8 @@ extension Operator {
         cluster.peers[index].command?.descendants?.terminationDelay = 1_000
     }
 
-    /// Puts a peer outside the healed majority into the given condition.
+    /// Leaves a peer outside the healed majority in the given state, such as dead or unable to
+    /// receive.
     private mutating func exclude(_ index: Int, _ condition: UnhealedCondition) {
         cluster.peers[index].crashPoint = nil
         switch condition {

@@ -33,10 +33,10 @@ extension Operator {
         if hasNoViolations, serviceHost == nil { cluster.report("the service does not start") }
     }
 
-    /// Checks that the service survives each kind of hiccup, and then that it moves promptly when
-    /// the leader really goes away.
+    /// Checks that the service survives each kind of brief disturbance, but moves promptly when the
+    /// leader really goes away.
     ///
-    /// With three or more peers, a follower is down during the hiccups in half of the runs.
+    /// With three or more peers, a follower is down during the disturbances in half of the runs.
     mutating func verifyHiccups() {
         if let serviceHost, peers.count > 2, generator.oneIn(2) {
             cluster.crash((serviceHost + 1) % peers.count, generator.oneIn(2) ? .host : .process)
@@ -135,12 +135,12 @@ extension Operator {
         if generator.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + duration) }
     }
 
-    /// Ends the leadership with a crash, a transfer or a power loss, and checks that the service
-    /// works on another machine within one second.
+    /// Ends the current leadership, and checks that the service works on another machine within one
+    /// second.
     ///
-    /// After a power loss, the limit also includes the time for the lease to expire. The limit
-    /// applies even if a monitor has just asked for the lease, and the service needs up to half a
-    /// second to exit.
+    /// The trial is a crash, a transfer or a power loss. After a power loss, the limit also
+    /// includes the time for the lease to expire. The limit applies even if a monitor has just
+    /// asked for the lease, and the service needs up to half a second to exit.
     mutating func verifyServiceMoves(after trial: Trial) {
         guard hasNoViolations, let old = serviceHost else { return }
         let exitDelay = generator.number(in: 0...500_000)

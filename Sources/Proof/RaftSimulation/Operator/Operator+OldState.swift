@@ -21,8 +21,8 @@ extension Operator {
         }
     }
 
-    /// Checks that no peer leads with a cluster file from before the cluster grew, even if a
-    /// majority of that file's peers restart with it.
+    /// Checks that peers with an outdated, smaller cluster file cannot elect a leader among
+    /// themselves.
     ///
     /// Suppose that a cluster with fixed members has grown from peers 1 to 3 to peers 1 to 5, and
     /// that peers 1 and 2 restart with the old file. They are a majority of the old three, while

@@ -26,11 +26,11 @@ extension Operator {
         return true
     }
 
-    /// Simulates maintenance, in which an operator pauses or resumes the service's supervision and
-    /// later stops and starts its systemd unit by hand.
+    /// Simulates an operator doing maintenance on a machine.
     ///
-    /// The peer may have lost its lease by then. This therefore also tests the gate, which keeps
-    /// the unit from starting without a lease.
+    /// The operator pauses or resumes the service's supervision, and later stops and starts its
+    /// systemd unit by hand. The peer may have lost its lease by then. This therefore also tests
+    /// the gate, which keeps the unit from starting without a lease.
     mutating func simulateMaintenance(at index: Int) {
         cluster.sendQuery(.pause(!generator.oneIn(3)), to: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {

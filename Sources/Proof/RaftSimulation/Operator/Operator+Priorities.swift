@@ -44,8 +44,9 @@ extension Operator {
         }
     }
 
-    /// The time that a leader may take to yield, in microseconds, including the delay before a peer
-    /// whose service has failed is preferred again.
+    /// The time that a leader may take to yield to a peer of higher priority, in microseconds.
+    ///
+    /// It includes the delay before a peer is preferred again after its service has failed.
     private var yieldTimeout: Int64 {
         let delays = peers.indices.map {
             peers[$0].server.remainingPreemptionDelay(at: cluster.clock($0)).microseconds

@@ -42,8 +42,10 @@ extension Operator {
         if !isReady, hasNoViolations { cluster.report("a healed standby never gets ready") }
     }
 
-    /// Checks that the service starts working on the leader in time, unless leases are too short at
-    /// this latency for it to start.
+    /// Checks that the service starts working on the leader in time.
+    ///
+    /// The check is skipped if the network is so slow that a lease is too short for the service to
+    /// start.
     private mutating func awaitServiceOnLeader() {
         guard settings.leavesTimeForService else { return }
         let works = cluster.run(within: recoveryTimeLimit) { cluster in

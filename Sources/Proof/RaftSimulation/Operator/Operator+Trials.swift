@@ -8,13 +8,13 @@ extension Operator {
     /// The longest time that a trial waits for any one outcome, in microseconds.
     private static let trialTimeout: Int64 = 30_000_000
 
-    /// The time in microseconds after which the leader is considered to have survived a trial, if
-    /// no new leader has been elected.
+    /// How long a trial waits for a new leader before it concludes that the old leader has
+    /// survived, in microseconds.
     private var leaderSurvivalTime: Int64 { max(3_000_000, settings.longestTimeout) }
 
     /// Runs a trial until a new leader is elected or the old leader has survived it.
     ///
-    /// The cluster must have a leader, unless the trial is `Trial.firstStart`.
+    /// The cluster must have a leader, unless the trial is `LeadershipTrial.firstStart`.
     ///
     /// - Parameter trial: The event that threatens the leadership.
     /// - Returns: The time without a leader in microseconds, or `nil` if no leader was elected in
@@ -101,8 +101,10 @@ extension Operator {
         }
     }
 
-    /// Makes the leader step down because of a higher term, by handing over to a follower that only
-    /// the leader can hear and then powering that follower off.
+    /// Makes the leader step down because it sees a higher term.
+    ///
+    /// The leader hands over to a follower that no other peer can hear. That follower is powered
+    /// off as soon as the leader has stepped down.
     private mutating func depose(_ leader: Int, by successor: Int) {
         for other in peers.indices where other != leader && other != successor {
             cluster.network[successor, other].cutUntil = .never
@@ -141,10 +143,11 @@ extension Operator {
         cluster.report("a command is stopped because of its lease in a healthy cluster")
     }
 
-    /// Runs until the leader no longer remembers round trips that were slow because of the faults.
+    /// Runs the cluster until the leader's round-trip measurements no longer reflect the earlier
+    /// faults.
     ///
-    /// The followers of a deposed leader wait for such a round trip before they start an election,
-    /// which would distort the trial.
+    /// The followers of a deposed leader wait for one such round trip before they start an
+    /// election, which would distort the trial.
     private mutating func forgetSlowRoundTrips() {
         let end = now + Self.trialTimeout
         let usual = settings.longestRoundTrip + 10_000
@@ -155,8 +158,8 @@ extension Operator {
         }
     }
 
-    /// Runs the trial that the seed has chosen on the healed cluster, and checks that the cluster
-    /// gets a leader within the trial's limits.
+    /// Runs this seed's trial, such as a crash of the leader, and checks that the cluster has a
+    /// leader again within the trial's limits.
     mutating func verifyTrial() {
         guard hasNoViolations, settings.timingFitsLatency, let trial = settings.trial,
             trial.applies(toPeers: peers.count), awaitLogConvergence()

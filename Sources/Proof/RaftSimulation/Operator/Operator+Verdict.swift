@@ -21,8 +21,10 @@ extension Operator {
         case warming = "never gets a standby ready again"
     }
 
-    /// Makes the current faults permanent in a copy of the cluster, and checks that the health
-    /// verdict does not promise more than that copy can survive.
+    /// Checks that the health verdict of `raftctl check` does not overstate what the faulty cluster
+    /// can survive.
+    ///
+    /// The check runs on a copy of the cluster, in which the current faults are made permanent.
     mutating func verifyVerdictUnderFaults() {
         runOnCopy { copy in
             copy.makeFaultsPermanent()
@@ -59,8 +61,8 @@ extension Operator {
         }
     }
 
-    /// Makes every link that is currently cut stay cut, ends all intermittent faults, and lets the
-    /// cluster adapt.
+    /// Makes the current link cuts permanent, ends all intermittent faults, and lets the cluster
+    /// adapt.
     private mutating func makeFaultsPermanent() {
         let faulty = cluster.network
         cluster.network.heal()
@@ -106,8 +108,8 @@ extension Operator {
         cluster.run(for: .microseconds(max(2_000_000, 3 * settings.longestTimeout)))
     }
 
-    /// Checks that the health verdict on a cluster without faults reports no fault within a time
-    /// limit.
+    /// Waits for `raftctl check` to report the healed cluster as healthy, and reports a violation
+    /// if that takes too long.
     private mutating func awaitGoodVerdict() {
         for index in peers.indices {
             cluster.reloadValidFiles(of: index)
@@ -143,14 +145,16 @@ extension Operator {
         cluster.report("the verdict on a healthy cluster is: \(view.verdict)")
     }
 
-    /// The total number of entries by which the peers' logs are shorter than the longest log.
+    /// The total number of log entries that the peers lack, compared with the longest log.
     private var missingEntryCount: UInt64 {
         let ends = peers.map(\.node.log.last.index.number)
         return (ends.max() ?? 0) * UInt64(ends.count) - ends.reduce(0, +)
     }
 
-    /// If the health verdict says that the cluster can lose a peer, checks that claim by powering
-    /// off each peer in a separate copy of the cluster.
+    /// Tests the health verdict's claim that the cluster can survive the loss of a peer, if the
+    /// verdict makes that claim.
+    ///
+    /// Each peer is powered off in a separate copy of the cluster.
     private mutating func verifyClaimedRedundancy() {
         guard hasNoViolations else { return }
         let verdict = queryClusterView().verdict

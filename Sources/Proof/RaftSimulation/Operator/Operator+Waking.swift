@@ -4,8 +4,10 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-/// The parameters of a test in which the leader's machine is frozen, with its clock standing still,
-/// and wakes up after it has been replaced.
+/// The parameters of a test that freezes the leader's machine and wakes it after a new leader has
+/// been elected.
+///
+/// The machine's clock stands still during the freeze.
 struct FrozenLeaderScenario: Sendable {
     /// A reason for a leader to stop its service.
     enum PlannedStop: CaseIterable { case transfer, shutdown }
@@ -27,12 +29,15 @@ struct FrozenLeaderScenario: Sendable {
     /// frozen.
     var cutTimeAfterWaking: Int64? = 0
 
-    /// The additional time for which the successor's datagrams to the woken machine are lost, in
-    /// microseconds, as after a failed ARP lookup.
+    /// How much longer the new leader's datagrams to the woken machine stay lost, in microseconds.
+    ///
+    /// This simulates a failed ARP lookup.
     var successorDelay: Int64 = 0
 
-    /// Whether the woken machine's kernel answers a client that asked for the floating address
-    /// during the freeze, and thereby claims the address again.
+    /// Whether the woken machine claims the floating address again by answering a client's old
+    /// request for it.
+    ///
+    /// The client asked for the address during the freeze, and the kernel answers on waking.
     var answersClient = true
 }
 

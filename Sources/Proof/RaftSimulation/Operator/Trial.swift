@@ -21,7 +21,8 @@ package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConver
     /// The leader steps down because it sees a higher term, and the peer with that term dies
     /// immediately afterwards.
     case higherTerm = "higher-term"
-    /// A majority of the peers get false reports that a distant leader's host refuses datagrams.
+    /// A majority of the peers get false "connection refused" errors, as if their distant leader
+    /// had died.
     ///
     /// The leader must stay in office.
     case forgedRefusals = "forged-refusals"

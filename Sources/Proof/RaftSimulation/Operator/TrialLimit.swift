@@ -1,8 +1,8 @@
 internal import Raft
 
 extension Settings {
-    /// Returns the maximum number of terms, and of microseconds without a leader, that a trial may
-    /// take in a healthy cluster.
+    /// Returns the limits for a trial in a healthy cluster: the number of terms, and the time
+    /// without a leader in microseconds.
     ///
     /// The limits are well above what `raftsim distance` measures. Exceeding them therefore
     /// indicates repeated split votes or a fallback to the election timeout, and not bad luck.
@@ -45,8 +45,7 @@ extension Settings {
     /// including one split vote.
     private var electionTime: Int64 { 8 * longestRoundTrip + 3 * extraVoteFlushDuration }
 
-    /// The time in microseconds for which a candidate waits for votes that are neither granted nor
-    /// refused.
+    /// How long a candidate waits for replies to its vote requests, in microseconds.
     private var candidateTimeout: Int64 { Timing.longestTimeout.microseconds }
 
     /// Whether the disks are so slow that a candidate can time out before its votes arrive.
@@ -59,8 +58,9 @@ extension Settings {
     /// leader.
     private var failoverTime: Int64 { 200_000 + 4 * heartbeat + electionTime }
 
-    /// The time to replace a leader that has gone silent, whose successor is not needed until the
-    /// old lease has expired.
+    /// An upper bound in microseconds for replacing a leader that has gone silent.
+    ///
+    /// A successor is not needed until the old lease has expired.
     private var silentFailoverTime: Int64 { max(failoverTime, shortestTimeout + electionTime) }
 
     /// Whether at most two peers may lead, so that only the old leader can take over if its

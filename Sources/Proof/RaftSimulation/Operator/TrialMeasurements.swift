@@ -1,8 +1,8 @@
 internal import Raft
 internal import RaftWire
 
-/// The measurements from repeating one `Trial` in many healthy clusters of the same size and
-/// network latency.
+/// The measurements from repeating one `LeadershipTrial` in many healthy clusters of the same size
+/// and network latency.
 package struct TrialMeasurements: Hashable, Sendable {
     /// The time without a leader in each run that ended with a leader, in microseconds and in the
     /// order of the seeds.
@@ -41,11 +41,10 @@ package struct TrialMeasurements: Hashable, Sendable {
     /// The mean time without a leader, in microseconds.
     package var mean: Int64 { leaderlessTimes.reduce(0, +) / Int64(max(1, leaderlessTimes.count)) }
 
-    /// Returns the time without a leader, in microseconds, that the given fraction of the runs did
-    /// not exceed.
+    /// Returns a quantile of the time without a leader, in microseconds.
     ///
-    /// `fraction` is between 0 and 1. Only runs that ended with a leader count, and the result is
-    /// zero if there are none.
+    /// `fraction` is between 0 and 1, so 0.5 gives the median. Only runs that ended with a leader
+    /// count, and the result is zero if there are none.
     package func quantile(_ fraction: Double) -> Int64 {
         leaderlessTimes.sorted().prefix(
             Int((Double(leaderlessTimes.count) * fraction).rounded(.up))

@@ -19,10 +19,10 @@ struct SimulatedDisk: Hashable, Sendable {
     /// Whether `raftctl pause` is in effect, which is saved together with `state`.
     var isPaused = false
 
-    /// How long the peer's acknowledgements to a leader bind the peer, which is saved together with
-    /// `state`.
+    /// How long the peer must honour an acknowledgement to a leader, or `nil` if no duration has
+    /// been saved.
     ///
-    /// This is `nil` if no duration has been saved.
+    /// The duration is the peer's minimum election timeout, and is saved together with `state`.
     var promiseDuration: Duration?
 
     /// What the peer remembers about the other peers, which is stored in a separate file that is
@@ -41,8 +41,9 @@ struct SimulatedDisk: Hashable, Sendable {
     /// The damaged data stays on the disk until the peer overwrites it.
     var isLogDamaged = false
 
-    /// The last position of each log that the peer backed up before a recovered cluster replaced
-    /// that log.
+    /// The last position of each backed-up log.
+    ///
+    /// A peer backs up its log before a recovered cluster replaces that log.
     private(set) var logBackups: [LogPosition] = []
 
     mutating func backUpLog() { logBackups.append(log.last) }
@@ -75,8 +76,7 @@ struct SimulatedDisk: Hashable, Sendable {
     /// is damaged.
     var readable: (snapshot: Snapshot?, log: Log) { isLogDamaged ? (nil, Log()) : (snapshot, log) }
 
-    /// Returns a violation for everything that a node believes to be saved but that is not on this
-    /// disk.
+    /// Checks that everything that a node believes to be saved is really on this disk.
     func checkSavedState(of node: RaftNode) -> [String] {
         var violations: [String] = []
         if !node.isSavingState, node.durable != state {
@@ -94,7 +94,7 @@ struct SimulatedDisk: Hashable, Sendable {
         return violations
     }
 
-    /// Whether a peer with this disk can contribute its vote to any majority.
+    /// Whether a peer with this disk can vote without restrictions.
     ///
     /// The peer must know its voting rights, and must have regained all entries that it might have
     /// acknowledged and then lost.

@@ -48,7 +48,9 @@ struct SimulatedCommand: Sendable {
     /// the signal.
     var terminationDelay: Int64?
 
-    /// The running descendants that the main process does not wait for, or `nil` if there are none.
+    /// The main process's running descendants, or `nil` if there are none.
+    ///
+    /// The main process does not wait for them when it exits.
     var descendants: Descendants?
 
     /// Whether the main process has ended, so that only its descendants are left.

@@ -57,8 +57,9 @@ struct SimulatedPeer: Sendable {
     /// The time of the server's next wake-up.
     var wakeTime = TrueTime.never
 
-    /// Whether the daemon's event loop is currently being run, in which case a new input is only
-    /// queued for that run.
+    /// Whether the daemon's event loop is running right now.
+    ///
+    /// If so, a new input is only queued, and the running loop picks it up.
     var isInEventLoop = false
 
     /// The packets that have been handed to the event loop for its next step.
@@ -109,11 +110,12 @@ struct SimulatedPeer: Sendable {
     var unit = SimulatedUnit()
     var address: SimulatedFloatingAddress?
 
-    /// The time until which the network of the floating address is down on this machine.
+    /// The time until which this machine has no network for the floating address.
     var offlineUntil = TrueTime.zero
 
-    /// The HTTP socket through which the service reaches the store during this peer's current or
-    /// most recent leadership, if any.
+    /// The HTTP handler of the local socket through which the service uses the store, if any.
+    ///
+    /// It belongs to this peer's current or most recent leadership.
     var storeService: StoreHTTPHandler?
 
     /// The HTTP socket of the standby command and the number of the standby's run, or `nil` if no
@@ -135,8 +137,8 @@ struct SimulatedPeer: Sendable {
     /// exited.
     var awaitsGuard = false
 
-    /// The number of times that a fault, such as a suspension or a slow disk, has kept the daemon
-    /// from responding in time.
+    /// The number of times that a fault has stalled the daemon, such as a suspension or a slow
+    /// disk.
     var stallCount = 0
 
     /// The state of the daemon's process.

@@ -10,8 +10,9 @@ struct Recorder: Sendable {
     /// The index of the datagram that the next step reads, or `nil` if that step has another cause.
     private var datagramBeingRead: Int?
 
-    /// The index of each peer's most recent event, which counts as the cause of whatever the peer
-    /// sends next.
+    /// The index of each peer's most recent event.
+    ///
+    /// That event is recorded as the cause of whatever the peer sends next.
     private var latestEventIndices: [Int: Int] = [:]
 
     /// The most recently recorded state of each peer, by machine index.
@@ -26,7 +27,9 @@ struct Recorder: Sendable {
 
     // MARK: Steps
 
-    /// Records that the next step reads the datagram with this index, unless the index is `nil`.
+    /// Records that the next step is caused by reading the datagram with this index.
+    ///
+    /// A `nil` index is ignored.
     mutating func recordRead(of datagram: Int?) {
         guard let datagram else { return }
         datagramBeingRead = datagram
@@ -134,8 +137,9 @@ extension Recording.State {
 }
 
 extension NodeStep {
-    /// Whether this step belongs in a recording, which omits completed disk writes unless they made
-    /// the node log something.
+    /// Whether this step belongs in a recording.
+    ///
+    /// A completed disk write is left out unless it made the node log something.
     fileprivate var isWorthRecording: Bool {
         if case .persisted = event { !output.observations.isEmpty } else { true }
     }

@@ -1,7 +1,9 @@
 internal import RaftJSON
 internal import Raft
 
-/// A key of a JSON object and its already encoded value, where a `nil` value omits the key.
+/// A key and its already encoded value in a JSON object.
+///
+/// A `nil` value omits the key.
 private typealias JSONMember = (key: String, value: String?)
 
 private func jsonObject(_ members: [JSONMember]) -> String {
@@ -46,13 +48,14 @@ extension Lesson {
 }
 
 extension Recording {
-    /// This run without a narration, as the JSON that the web page for playing it reads.
+    /// The JSON from which a web page plays back this run, without a narration.
     package var json: String {
         jsonObject([("recordings", jsonArray([runJSON])), ("passages", "[]")])
     }
 
-    /// The JSON object for this run, in which each peer state contains only the members that
-    /// changed since that peer's previous state.
+    /// The JSON object for this run.
+    ///
+    /// Each peer state contains only the fields that have changed since that peer's previous state.
     fileprivate var runJSON: String {
         var before: [Int?: State] = [:]
         let events = events.map { event in
@@ -118,8 +121,8 @@ extension WorldEvent {
 }
 
 extension Recording.State {
-    /// Returns a JSON object with the members that differ from the previous state, or with all
-    /// members if `before` is `nil`.
+    /// Returns a JSON object with the fields that differ from the previous state, or with all
+    /// fields if `before` is `nil`.
     fileprivate func json(after before: Recording.State?) -> String {
         guard let before else { return jsonObject(jsonMembers) }
         return jsonObject(

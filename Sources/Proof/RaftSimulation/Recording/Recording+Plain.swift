@@ -42,10 +42,10 @@ extension Recording.Event {
         .leadershipLost, .following, .termAdvanced, .committed,
     ]
 
-    /// Returns this event as it appears in a simplified recording, which keeps only the datagrams
-    /// with the indices in `shown`.
+    /// Returns this event as it appears in a simplified recording.
     ///
-    /// The result is `nil` if the event was caused by a datagram that is not kept.
+    /// That recording keeps only the datagrams whose indices are in `shown`. The result is `nil` if
+    /// the event was caused by a datagram that is not kept.
     fileprivate func plain(reading shown: [Int], hasTimers: Bool) -> Recording.Event? {
         var event = self
         event.observations.removeAll { !Self.plainKinds.contains($0.kind) }

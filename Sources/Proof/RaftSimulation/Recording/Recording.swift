@@ -22,7 +22,8 @@ package struct Recording: Hashable, Sendable {
 
     var begin = TrueTime.zero, end = TrueTime.zero
 
-    /// Whether the recording has been simplified for beginners by `plain(from:hasTimers:)`.
+    /// Whether the recording has been simplified for beginners by
+    /// `simplified(from:showingTimers:)`.
     var isPlain = false
 
     /// A description of each command in the log, such as `x=1`, in log order.
@@ -84,8 +85,7 @@ package struct Recording: Hashable, Sendable {
     ///
     /// A duplicate is recorded as a separate datagram.
     struct Datagram: Hashable, Sendable {
-        /// The content that represents a host's notice that no process listens at a datagram's
-        /// destination.
+        /// The `content` of a "connection refused" error.
         static let refusal = #"{"rpc":"refused"}"#
 
         /// The machine indices of the sending and the receiving peer.

@@ -39,17 +39,17 @@ package struct RunStatistics: Hashable, Sendable {
         case operations = "store operations"
         /// The store operations whose clients never learned the outcome.
         case unansweredOperations = "of unknown outcome"
-        /// The writes to the store that were refused because the leadership that they belong to had
-        /// ended.
+        /// The store writes that were refused because their fencing token was outdated.
         case fencedOperations = "changes fenced"
         case elections = "elections held"
         case won = "elections won"
-        /// The elections whose candidates saw them fail.
+        /// The elections that a candidate saw fail, because it lost or the vote was split.
         case split = "elections lost or split"
         case terms
         case transfers = "leadership transfers begun"
         case commands = "commands started"
-        /// The orders to take over that guard processes sent after their daemon had died.
+        /// The orders to take over the leadership that guard processes sent on behalf of their dead
+        /// daemons.
         case wills = "orders of dead leaders"
         case sickCommands = "commands ended by a check"
         /// The health verdicts which say that the cluster can survive the loss of a peer.

@@ -54,8 +54,10 @@ extension Settings {
         return settings
     }
 
-    /// Returns the settings for a cluster as `raftctl init` installs it on a local network, with a
-    /// kind of service that the seed determines.
+    /// Returns the settings for a typical cluster on a local network, as `raftctl init` installs
+    /// it.
+    ///
+    /// The seed determines the kind of service.
     static func installed(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x494E_4954_0000_0000)
@@ -72,10 +74,11 @@ extension Settings {
         return settings
     }
 
-    /// Returns the settings for an installed cluster with faults, in which the service moves to
-    /// another machine when it fails.
+    /// Returns the settings for a run with faults in which a failing service moves to another
+    /// machine.
     ///
-    /// The leader resigns when its service exits, or the health check runs on every machine.
+    /// The settings are based on `typicalInstallation(peers:seed:)`. The leader resigns when its
+    /// service exits, or the health check runs on every machine.
     static func withFailingService(peers: Int, seed: UInt64) -> Settings {
         var settings = installed(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
@@ -97,7 +100,7 @@ extension Settings {
         return settings
     }
 
-    /// Uses the timing that `raftctl init` writes for this shortest election timeout.
+    /// Applies the timing that `raftctl init` would derive from this minimum election timeout.
     package mutating func useTimeout(_ timeout: Duration) {
         timing = Timing(shortestTimeout: timeout)
     }
@@ -186,10 +189,10 @@ extension Settings {
         return !needsCheck || command.plan.check != nil
     }
 
-    /// Gives each peer a random priority from 1 to 3, or priority 0 to make it a witness, which
-    /// votes but does not run the service.
+    /// Gives each peer a random priority from 0 to 3.
     ///
-    /// Witnesses are always a minority, so every majority includes a peer that may lead.
+    /// Priority 0 makes the peer a witness, which votes but does not run the service. Witnesses are
+    /// always a minority, so every majority includes a peer that may lead.
     private mutating func drawPriorities() {
         var generator = SeededGenerator(seed: seed ^ 0x5052_494F_0000_0000)
         isPreempting = generator.oneIn(3)

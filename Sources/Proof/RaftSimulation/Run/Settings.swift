@@ -23,11 +23,10 @@ package struct Settings: Hashable, Sendable {
 
     var timing = Timing()
 
-    /// The timings of individual peers by machine index, where a peer without an entry uses
-    /// `timing`.
+    /// The timing of each peer by machine index, for runs in which the peers' timings differ.
     ///
-    /// Leases rely on all peers having the same timing, so they are checked only if this array is
-    /// empty.
+    /// A peer without an entry uses `timing`. Leases rely on all peers having the same timing, so
+    /// they are checked only if this array is empty.
     var timings: [Timing] = []
 
     /// The one-way latency without faults, in microseconds.
@@ -121,8 +120,10 @@ package struct Settings: Hashable, Sendable {
     /// A command requires `hasGuards`.
     var command: CommandSettings?
 
-    /// The number of peers, counted from the first, that run the command without `--standby`
-    /// although the other peers use that option.
+    /// The number of peers that run the command without `--standby` while the other peers use that
+    /// option.
+    ///
+    /// These are the first peers of the cluster.
     var peersWithoutStandby = 0
 
     /// The indices of the machines on which no service command is configured.
@@ -139,8 +140,10 @@ package struct Settings: Hashable, Sendable {
     /// `SimulatedCluster.pendingPackets`.
     var changesMachines = false
 
-    /// The number of peers, counted from the last, that stay stopped and out of the other peers'
-    /// cluster files until a scripted test adds them.
+    /// The number of peers that join the cluster later, when a scripted test adds them.
+    ///
+    /// These are the last peers. Until then, they stay stopped and are missing from the other
+    /// peers' cluster files.
     var newcomers = 0
 
     /// Whether the peers sign their datagrams and accept only signed ones.
@@ -226,7 +229,7 @@ package struct Settings: Hashable, Sendable {
 }
 
 extension CommandSettings {
-    /// Returns a copy of these settings whose guard plan suits a peer with this timing.
+    /// Returns a copy of these command settings, adjusted to a peer with this timing.
     ///
     /// If `service` is not `nil`, the copy runs that kind of service together with a floating
     /// address.

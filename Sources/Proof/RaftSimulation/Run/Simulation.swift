@@ -51,8 +51,9 @@ package struct Simulation: Hashable, Sendable {
         hasHiccups = true
     }
 
-    /// Creates a run in which the mix of faults that the seed determines is injected for this many
-    /// seconds.
+    /// Creates a run that injects faults for this many seconds.
+    ///
+    /// The seed determines the mix of faults.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
         settings = .swarm(peers: peers, seed: seed)
         faultyMilliseconds = Int64((seconds * 1_000).rounded())
@@ -135,13 +136,12 @@ package struct Simulation: Hashable, Sendable {
         return run.cluster
     }
 
-    /// Returns the shortest and simplest variant of this run that the search finds to still have a
-    /// violation of any kind.
+    /// Searches for the simplest variant of this run that still has a violation, and returns it.
     ///
     /// The search shortens the time with faults and switches off kinds of faults one by one, as
-    /// long as a violation remains. Each attempt is a separate run with the same seed. `report` is
-    /// called with each simpler run that still fails. A run without a violation is returned
-    /// unchanged.
+    /// long as a violation of any kind remains. Each attempt is a separate run with the same seed.
+    /// `report` is called with each simpler run that still fails. A run without a violation is
+    /// returned unchanged.
     package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
         guard hasViolation else { return self }
         var best = self

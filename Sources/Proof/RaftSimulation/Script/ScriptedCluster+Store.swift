@@ -59,7 +59,9 @@ extension ScriptedCluster {
         }
     }
 
-    /// Returns a description, such as `x=1`, of the first change in each entry of a peer's log.
+    /// Returns a short description of each entry in a peer's log, such as `x=1`.
+    ///
+    /// Only the first change of each entry is described.
     func commands(of peer: Int) -> [String] {
         node(peer).log.entries.map { entry in
             guard case .put(let key, let value)? = entry.storeTransaction?.changes.first else {

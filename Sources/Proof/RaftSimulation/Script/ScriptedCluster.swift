@@ -156,7 +156,8 @@ extension ScriptedCluster {
         cluster.handle(.event(.electionCooldown(for: duration)), at: index(peer))
     }
 
-    /// Forges a granted pre-vote, so that a peer starts an election as if there were no pre-vote.
+    /// Forges a pre-vote grant for a peer, so that it starts an election as if the pre-vote phase
+    /// did not exist.
     mutating func skipPreVote(of peer: Int, asIfBy other: Int) {
         let term = node(peer).durable.term
         let reply = RequestVote.Reply(term: term, isGranted: true, isPreVote: true)

@@ -45,8 +45,10 @@ struct EventQueue<Element: Sendable>: Sendable {
         entries.insert((time, element), at: start)
     }
 
-    /// Schedules an event no earlier than all other events, as a pipe would deliver it, and returns
-    /// the time at which it is due.
+    /// Schedules an event at `time`, but no earlier than the events already in the queue.
+    ///
+    /// This keeps the events in order, as in a pipe. The result is the time at which the event is
+    /// due.
     mutating func append(_ element: Element, at time: TrueTime) -> TrueTime {
         let time = max(time, entries.first?.time ?? time)
         entries.insert((time, element), at: 0)
