@@ -48,8 +48,8 @@ package struct Page: Sendable {
         return lines.compactMap(expandTemplateLine).joined(separator: "\n")
     }
 
-    /// Replaces a line of the HTML template with the policy, style sheet, data or script that it
-    /// refers to.
+    /// Expands one line of the HTML template by inlining the security policy, style sheet, data or
+    /// script that it refers to.
     ///
     /// All scripts are inlined in place of `start.js`, so the result is `nil` for the other script
     /// tags. Any other line is returned unchanged.
@@ -115,8 +115,8 @@ private enum PageSource {
 }
 
 extension String {
-    /// The hash source by which a content security policy allows an inline style or script with
-    /// this text.
+    /// The hash of this inline style or script, in the form that a content security policy uses to
+    /// allow it.
     fileprivate var cspHashSource: String {
         "'sha256-\(Base64.encode(SHA256.digest(of: Array(utf8)).bytes))'"
     }

@@ -8,7 +8,7 @@ internal import RaftWire
 
 // The implementations of the commands that accept `--all`.
 extension ClusterDirectory {
-    /// Runs the command that the arguments name for all clusters.
+    /// Runs the requested command on every cluster in the directory.
     ///
     /// The command must be one that accepts `--all`.
     func run(_ context: CommandContext) throws -> ExitStatus {
@@ -107,7 +107,7 @@ extension ClusterDirectory {
 }
 
 extension CommandContext {
-    /// Returns the peer that the command line names, or else the cluster's peers on this machine.
+    /// Returns the peer given on the command line, or by default this machine's peers.
     ///
     /// The result is empty if the cluster has no peer on this machine.
     fileprivate func targetPeerIDs(_ client: ClusterClient) throws -> [NodeID] {

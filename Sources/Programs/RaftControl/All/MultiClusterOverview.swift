@@ -13,7 +13,7 @@ struct MultiClusterOverview {
         let cluster: ClusterDirectory.Entry
         let view: ClusterView
 
-        /// The cluster's peers, each with the lowercased name of its machine.
+        /// The cluster's peers, each paired with its machine's name in lower case.
         fileprivate var peersWithMachines: [(machine: String, peer: PeerView)] {
             let machines = MachineNames(cluster.configuration)
             return view.peers.map { (machines.name(of: $0.id).lowercased(), $0) }
@@ -38,8 +38,9 @@ struct MultiClusterOverview {
         return machines
     }
 
-    /// Returns one cell for each of the `machines`, which says what that machine does for the row's
-    /// cluster.
+    /// Returns the table cells for one cluster, which show each machine's role in it.
+    ///
+    /// The cells are in the order of `machines`.
     func cells(of row: Row) -> [Table.Cell] {
         let peers = row.peersWithMachines
         let verdict = row.view.verdict

@@ -40,8 +40,9 @@ struct PlacementCheck {
             placedPeers.filter { $0.machine != failed && $0.peer.priority > 0 }
         }
 
-        /// Returns the machines that are expected to lead if the given machine fails, which are
-        /// those with the highest remaining priority.
+        /// Returns the machines that are expected to take over if the given machine fails.
+        ///
+        /// These are the remaining machines with the highest priority.
         fileprivate func preferredMachines(afterFailureOf failed: String) -> [String] {
             let best = possibleLeaders(afterFailureOf: failed).map(\.peer.priority).max()
             return possibleLeaders(afterFailureOf: failed).filter { $0.peer.priority == best }.map(
@@ -68,7 +69,7 @@ struct PlacementCheck {
 
     private let clusters: [Cluster]
 
-    /// The number of services on one machine at which a pile-up fails the check.
+    /// The check fails if at least this many services would pile up on one machine.
     ///
     /// A smaller pile-up is only a warning.
     private static let smallestFailingPileUp = 3
@@ -78,7 +79,7 @@ struct PlacementCheck {
 
     init(_ clusters: [Cluster]) { self.clusters = clusters }
 
-    /// A checklist line for each problem, or a single line that says that there is none.
+    /// One checklist line per problem, or a single line saying that no problem was found.
     var findings: [Line] {
         let found = conflicts + pileUps
         return found.isEmpty ? [(.good, "names, ports and priorities fit together")] : found
@@ -109,11 +110,11 @@ struct PlacementCheck {
         return found
     }
 
-    /// A line for each machine whose failure would cause an avoidable pile-up of services on
-    /// another machine.
+    /// Checklist lines that warn if a machine's failure would move too many services to one other
+    /// machine.
     ///
-    /// Each line describes the worst such pile-up. If no cluster ranks its machines by priority, a
-    /// single general warning replaces these lines.
+    /// There is one line per failing machine, which describes its worst avoidable pile-up. If no
+    /// cluster ranks its machines by priority, a single general warning replaces these lines.
     private var pileUps: [Line] {
         var machines: [PlacedPeer] = []
         for placed in clusters.flatMap(\.placedPeers)

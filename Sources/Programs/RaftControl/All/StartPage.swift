@@ -18,11 +18,11 @@ struct StartPage {
     /// The error messages about clusters that cannot be served, which the page lists.
     private let problems: [String]
 
-    /// The state that each cluster has reported for the waiting requests.
+    /// Each cluster's state, collected to answer the pending HTTP requests.
     ///
     /// An element is `nil` until that cluster's query has finished.
     private var views: [ClusterView?]
-    /// The metrics that each cluster has reported for the waiting requests.
+    /// Each cluster's metrics, collected to answer the pending HTTP requests.
     ///
     /// An element is `nil` until that cluster's query has finished.
     private var metrics: [String?]
@@ -34,8 +34,8 @@ struct StartPage {
         metrics = clusters.map { _ in nil }
     }
 
-    /// Returns the queries that must still be sent to one cluster before the requests for the given
-    /// paths can be answered.
+    /// Returns the queries that one cluster still has to answer before the given URL paths can be
+    /// served.
     func neededQueries(forClusterAt index: Int, paths: [String]) -> [QueryScheduler.Kind] {
         let isViewRequested = paths.contains { $0 == "/" || $0 == "/state" }
         let needsView = views[index] == nil && isViewRequested

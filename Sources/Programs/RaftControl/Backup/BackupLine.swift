@@ -6,8 +6,7 @@ struct BackupLine: Hashable {
     let key: StoreKey
     let value: [UInt8]
 
-    /// The total number of keys in the export that this line belongs to, for detecting a truncated
-    /// file.
+    /// The total number of keys in the backup, which lets an import detect a truncated file.
     ///
     /// It is `nil` unless the line was written by `export --output`.
     var exportedKeys: UInt64?
@@ -119,8 +118,7 @@ extension BackupLine.ParseError {
 }
 
 extension JSONValue {
-    /// Whether this value is a whole document that contains a list of entries, rather than a single
-    /// entry.
+    /// Whether this JSON value contains a whole list of key-value pairs instead of a single pair.
     fileprivate var containsListOfEntries: Bool {
         if case .list = self { return true }
         guard case .object(let members) = self, self["key"] == nil else { return false }
@@ -129,8 +127,8 @@ extension JSONValue {
 
     /// Whether this object looks like an entry from Consul's export.
     ///
-    /// Such an entry has a number in `flags`, followed by Base64 in `value`, and no fields that
-    /// Consul does not write.
+    /// Such an entry has a number in `flags`, followed by Base64 in `value`. It has only fields
+    /// that Consul writes.
     fileprivate var isConsulEntry: Bool {
         guard case .object(let members) = self, case .number? = self["flags"] else { return false }
         let names = members.map(\.key).filter { !["key", "namespace", "partition"].contains($0) }

@@ -55,8 +55,9 @@ struct BackupReader {
                 + "jq -c 'del(.\(BackupLine.countField))'")
     }
 
-    /// Passes a chunk to the line reader, or `nil` at the end of the file, and returns the lines
-    /// that it completes.
+    /// Feeds a chunk of the file to the line reader, and returns the completed lines.
+    ///
+    /// Pass `nil` at the end of the file.
     private mutating func splitIntoLines(_ bytes: [UInt8]?) throws(StoreProblem) -> [LineReader
         .Line]
     {

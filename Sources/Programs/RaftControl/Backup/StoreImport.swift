@@ -11,11 +11,10 @@ struct StoreImport {
     /// If this is false, such a key is an error.
     var overwrites = false
 
-    /// Writes the keys whose values differ from the store's, in batches, and returns how many were
-    /// written.
+    /// Writes the new and changed keys to the store in batches, and returns how many were written.
     ///
-    /// An error from the store usually means that nothing was changed. An import can fail halfway,
-    /// so its error says how many keys were already written.
+    /// An import can fail halfway, so its error says how many keys were already written. Without
+    /// that, an error from the store would suggest that nothing was changed.
     func write(to store: any StoreAccess) throws -> Int {
         var written = 0
         do {
@@ -76,8 +75,8 @@ struct StoreImport {
 
     /// Divides the lines into batches that each fit in one store request.
     ///
-    /// Each line becomes a condition and a change, so it uses two of the request's parts, and its
-    /// key is counted twice.
+    /// Each line needs a condition and a change. Both contain the key, and both count towards the
+    /// request's limits.
     static func batches(of lines: [BackupLine]) -> [[BackupLine]] {
         var batches: [[BackupLine]] = []
         var room = 0

@@ -98,8 +98,8 @@ extension CommandContext {
 }
 
 extension ClusterView {
-    /// Returns a finding if, at the given round-trip times, a leader on this machine could not
-    /// renew its lease in time.
+    /// Returns a finding if the round trips to the peers are too slow for this machine to renew a
+    /// leader's lease.
     ///
     /// If the peers run a service, the limit is tighter. The service is asked to stop some time
     /// before the lease expires, so the lease must be renewed before then.

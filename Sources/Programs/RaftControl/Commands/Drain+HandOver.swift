@@ -29,7 +29,7 @@ struct Drain {
     private let context: CommandContext
     private let client: ClusterClient
 
-    /// The peers that this run of `raftctl` has already drained before the hand-over began.
+    /// The peers that this `raftctl` command drained before it began the hand-over.
     ///
     /// If the drain has to be undone, these peers are undrained too.
     var drainedByThisCommand: [NodeID] = []
@@ -246,8 +246,7 @@ struct Drain {
 extension Drain {
     private var machines: MachineNames { MachineNames(client.configuration) }
 
-    /// The names of the drained machines with a matching verb, such as `db1 is`, to begin a
-    /// message.
+    /// The start of a message about the drained machines, such as "db1 is" or "db1 and db2 are".
     private var subjectAndVerb: String { "\(machines.names(ids)) \(ids.count == 1 ? "is" : "are")" }
 
     /// The advice that tells the user how to bring the service back to the drained machine.
@@ -262,8 +261,8 @@ extension Drain {
         view.reasonServiceIsUnproven(without: ids) ?? view.verdict.summaryWithCause
     }
 
-    /// Returns the error for a drain that remains in effect although the service does not work
-    /// elsewhere.
+    /// Returns an error saying that the peers stay drained, but the service does not work on any
+    /// other machine.
     private func serviceError(_ view: ClusterView) -> CommandError {
         CommandError("\(subjectAndVerb) drained, but \(failureReason(in: view)); \(recoveryAdvice)")
     }

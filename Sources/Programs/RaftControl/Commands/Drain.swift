@@ -79,7 +79,7 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Returns the peer that the command line names, or else the only peer on this machine.
+    /// Returns the peer given on the command line, or by default the only peer on this machine.
     fileprivate func targetPeer(_ client: ClusterClient) throws -> NodeID {
         let named = try arguments.operands.first.map { try peerID(named: $0, client) }
         let ids = try localPeerIDs(
@@ -91,8 +91,8 @@ extension CommandContext {
         return ids[0]
     }
 
-    /// Prints the outcome of a drain or undrain, followed by the leader that the peer's reply
-    /// names.
+    /// Prints the outcome of a drain or undrain, followed by the current leader according to the
+    /// peer's reply.
     fileprivate func printOutcome(
         _ outcome: String, _ report: ControlReport, _ machines: MachineNames
     ) throws

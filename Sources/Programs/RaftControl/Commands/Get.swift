@@ -58,8 +58,9 @@ extension CommandContext {
     /// The value of `--default`, or `nil` if the flag is absent.
     fileprivate var defaultValue: [UInt8]? { arguments.value(.defaultValue)?.systemBytes }
 
-    /// Runs `get --watch`, which polls a key and prints each new value until a signal arrives or
-    /// the reader goes away.
+    /// Runs `get --watch`, which polls a key and prints each new value.
+    ///
+    /// It stops when a signal arrives or the output pipe is closed.
     fileprivate func watchKey(_ key: StoreKey, in initialStore: any StoreAccess) throws
         -> ExitStatus
     {

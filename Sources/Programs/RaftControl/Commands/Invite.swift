@@ -5,8 +5,10 @@ internal import RaftConfiguration
 internal import RaftPOSIX
 
 extension Command {
-    /// The `raftctl invite` command, which prints the cluster file, the key and the service for
-    /// `raftctl join` on another machine.
+    /// The `raftctl invite` command, which prints an invitation for `raftctl join` to read on
+    /// another machine.
+    ///
+    /// The invitation contains the cluster file, the secret key and the definition of the service.
     static let invite = Command(
         syntax: CommandSyntax(
             "invite", "print an invitation for another machine",
@@ -60,10 +62,10 @@ extension Installation {
             name: paths.name, files: files, clusterIDs: installedState.clusterIDs, version: age)
     }
 
-    /// Returns the service that this machine's `raftd` unit is configured to run.
+    /// Reads the definition of the service from this machine's `raftd` systemd unit.
     ///
-    /// A witness votes but never runs the service, so its unit has none. On a witness, the result
-    /// is the service from the invitation that it joined with.
+    /// A witness votes but never runs the service, so its unit defines none. On a witness, the
+    /// definition comes from the invitation that it joined with.
     private func readService(in file: ClusterConfiguration, _ traces: InstalledState) throws
         -> ServiceDefinition
     {
@@ -85,8 +87,9 @@ extension Installation {
         }
     }
 
-    /// Returns the service that was saved during setup, for a machine whose unit has no service.
+    /// Returns the service definition that was saved during setup.
     ///
+    /// It is the fallback if this machine's `raftd` unit defines no service.
     /// - Throws: `CommandError` if this machine has left the cluster, or is a witness that does not
     ///   know the service.
     private func savedService(in file: ClusterConfiguration, _ traces: InstalledState) throws

@@ -4,10 +4,10 @@ internal import RaftPOSIX
 internal import Raft
 
 extension Command {
-    /// The `raftctl lead` command, which a standby service runs to wait until its peer holds the
-    /// lease.
+    /// The `raftctl lead` command, which blocks until the local peer holds the leader's lease.
     ///
-    /// The command prints the term, which the service can use as a fencing token.
+    /// A standby instance of the service runs it before taking over. The command prints the term,
+    /// which the service can use as a fencing token.
     static let lead = Command(
         syntax: CommandSyntax(
             "lead", "in the guarded command: wait for the lease, and print the term",

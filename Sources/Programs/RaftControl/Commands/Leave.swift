@@ -65,8 +65,8 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Throws if `leave --undo` is not safe on this machine, for example because it is one of
-    /// several members.
+    /// Throws if it is unsafe to run `leave --undo` on this machine, for example because the
+    /// cluster has other members.
     func checkUndoIsAllowed(_ traces: InstalledState, _ view: ClusterView?) throws {
         if let blocker = traces.reasonToRefuseUndo(view, isForced: arguments.has(.force)) {
             throw CommandError(blocker)
@@ -136,8 +136,9 @@ extension SetupExecutor {
 }
 
 extension UnitName {
-    /// The warning that this unit may start at the next boot, because a unit from a systemd
-    /// generator cannot be disabled.
+    /// A warning that this unit may start at the next boot.
+    ///
+    /// A unit that comes from a systemd generator cannot be disabled.
     fileprivate var generatedUnitWarning: String {
         "\(self) is stopped, but systemctl cannot disable a generated unit. To keep it from "
             + "starting at the next boot, type: systemctl mask \(description.shellQuoted)"

@@ -7,8 +7,9 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
-    /// The `raftctl pause` command, which stops the leader from supervising the service so that the
-    /// operator can stop and start it by hand.
+    /// The `raftctl pause` command, which suspends the leader's supervision of the service.
+    ///
+    /// The operator can then stop and start the service by hand.
     static let pause = Command(
         syntax: CommandSyntax(
             "pause", "leave the service to the operator until resume",

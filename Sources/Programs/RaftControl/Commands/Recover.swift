@@ -79,11 +79,10 @@ extension CommandContext {
         }
     }
 
-    /// Asks one of the remaining peers to start the recovery, unless the peers' state shows a
-    /// reason not to.
+    /// Asks a surviving peer to start the recovery, unless the state of the peers rules that out.
     ///
-    /// - Returns: The reason why the recovery has not started, which may be the peer's reason for
-    ///   refusing. It is `nil` if the recovery has started.
+    /// - Returns: `nil` if the recovery has started. Otherwise the reason why it has not, such as
+    ///   the peer's refusal.
     fileprivate func tryToStartRecovery(
         _ remaining: [NodeID], without gone: [NodeID], _ client: ClusterClient
     ) throws -> String? {

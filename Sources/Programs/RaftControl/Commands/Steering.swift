@@ -34,7 +34,7 @@ extension CommandContext {
         }
     }
 
-    /// Sends a query to one peer, and returns what `extract` finds in the reply.
+    /// Sends a query to one peer, and returns the result of applying `extract` to the reply.
     ///
     /// If there is no usable reply, the error explains the most likely cause.
     private func send<Answer>(

@@ -100,10 +100,10 @@ extension CommandContext {
 }
 
 extension ClusterView {
-    /// Returns a warning that names the higher-priority peer that will take over from `leader`, in
-    /// a cluster that has `preempt` turned on.
+    /// Returns a warning if a peer with a higher priority will take over from `leader`, and `nil`
+    /// otherwise.
     ///
-    /// Returns `nil` if no peer will take over.
+    /// That happens only in a cluster that has `preempt` turned on.
     func preemptionWarning(for leader: NodeID, after former: NodeID) -> String? {
         guard let current = peers.first(where: { $0.id == leader }) else { return nil }
         let candidates = peers.filter { candidate in
@@ -128,8 +128,8 @@ extension ClusterView {
 }
 
 extension LeaderAndTerm {
-    /// Returns an error message if this leader is not the intended result of a transfer, or `nil`
-    /// if the transfer has succeeded.
+    /// Returns an error message if a leadership transfer has produced the wrong leader, and `nil`
+    /// otherwise.
     ///
     /// A transfer has failed if the old leader was elected again, or if a peer other than `target`
     /// was elected.

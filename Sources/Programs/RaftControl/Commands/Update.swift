@@ -90,8 +90,8 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Runs an `update` without options, which rewrites outdated gates and prints the current
-    /// settings.
+    /// Runs `raftctl update` without options, which rewrites outdated gate drop-ins and prints the
+    /// current settings.
     ///
     /// A gate is the systemd drop-in that keeps a unit from starting unless this machine holds the
     /// lease. `settingsLine` shows the current settings in the form of a `raftctl update` command
@@ -266,8 +266,8 @@ extension CommandContext {
 extension ValidatedSetup {
     /// Throws if a new floating address is already in use, on this machine or on another one.
     ///
-    /// The cluster's own addresses are exempt. They include those that the peers report, because a
-    /// peer can hold an address that the files no longer list until it is restarted.
+    /// The cluster's own addresses are exempt, including any that the peers report. A peer keeps a
+    /// removed address until it is restarted.
     fileprivate func checkAddressesAreFree(except old: ServiceDefinition, _ view: ClusterView)
         throws
     {
@@ -293,8 +293,8 @@ extension ValidatedSetup {
 }
 
 extension Installation {
-    /// Throws if the UDP port is in use, or if it is a privileged port that root can bind but the
-    /// peer cannot.
+    /// Throws if the peer could not bind the UDP port, because the port is in use or requires root
+    /// privileges.
     fileprivate func checkPortIsUsable(_ port: UInt16) throws {
         do throws(SystemError) {
             _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
@@ -314,11 +314,10 @@ extension Installation {
 }
 
 extension PeerAddress {
-    /// The IP addresses that the host resolves to, for testing whether two hosts are the same
-    /// machine.
+    /// The host's IP addresses, normalized for testing whether two hosts are the same machine.
     ///
-    /// Every address of this machine appears as the empty string. These addresses must compare as
-    /// equal, because the machine's own host name may resolve to 127.0.1.1 rather than to its
+    /// Every local address is replaced by the empty string, so that they all compare as equal. This
+    /// matters because the machine's own host name may resolve to 127.0.1.1 rather than to its
     /// network address.
     fileprivate var comparableAddresses: Set<String> {
         let own = (try? SocketAddress.ownAddresses()) ?? []
@@ -336,11 +335,10 @@ extension ParsedArguments {
     /// Returns whether `--without` names the given flag.
     func removes(_ flag: Flag) -> Bool { removedSettingNames.contains { "--\($0)" == flag.name } }
 
-    /// Throws if `--without` names an unknown setting, or a setting that the same command line also
-    /// gives.
+    /// Throws if `--without` names an unknown setting, or one that the same command line also sets.
     ///
-    /// The exception is `--witness`, which may be both removed and given, because giving it only
-    /// adds to the current witnesses.
+    /// The exception is `--witness`. That flag only adds to the current witnesses, so it may be
+    /// combined with `--without witness`.
     func checkRemovals() throws(UsageError) {
         for name in removedSettingNames where name != "witness" {
             let flag = (ClusterFileEditor.flags + ServiceOptions.flags).first {

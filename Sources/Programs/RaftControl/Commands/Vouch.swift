@@ -14,8 +14,9 @@ extension Flag {
 }
 
 extension Command {
-    /// The `raftctl vouch` command, which lets a peer vote on the operator's assurance that it has
-    /// not forgotten an earlier vote.
+    /// The `raftctl vouch` command, which allows a peer to vote again.
+    ///
+    /// By running it, the operator guarantees that the peer has not forgotten an earlier vote.
     static let vouch = Command(
         syntax: CommandSyntax(
             "vouch", "confirm that a peer has forgotten no vote, so that it may vote",

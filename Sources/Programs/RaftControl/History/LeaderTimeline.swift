@@ -18,12 +18,13 @@ internal import RaftWire
 /// records that its tenure has ended only then. Its own record would hide the gap entirely, which
 /// is why the earliest end that any peer remembers is the one that counts.
 struct LeaderTimeline: Equatable {
-    /// Says whether the true length of a gap is at most or at least the reported length.
+    /// Marks a reported duration as an upper or a lower bound on the true duration.
     ///
     /// The raw values appear in the output of `raftctl history --json`.
     enum Bound: String { case atMost, atLeast }
 
-    /// The shortest "at least" gap that is worth reporting.
+    /// A gap between leaders that is known only as a lower bound is not reported if it is shorter
+    /// than this.
     ///
     /// A frozen leader that wakes up needs a moment to hear of its successor, even if the successor
     /// was elected long ago. A shorter gap may be no more than that moment.
@@ -32,19 +33,24 @@ struct LeaderTimeline: Equatable {
     /// The period during which one peer was the leader of one term.
     struct Tenure: Equatable {
         let leadership: LeaderAndTerm
-        /// When the leader won its election, or when the first peer learned of it if the leader's
-        /// own record is missing.
+        /// When the leader won its election.
+        ///
+        /// If the leader's own record is missing, this is when another peer first learned of the
+        /// leader.
         var since: Instant
-        /// Whether the tenure really began before `since`, because every peer that remembers it was
-        /// started later or was frozen.
+        /// Whether the tenure really began before `since`.
+        ///
+        /// This happens if all peers that remember the tenure missed its start, because they were
+        /// down or frozen.
         var beganEarlier = false
         /// When the tenure ended.
         ///
         /// It is `nil` if no peer remembers an end.
         var until: Instant?
-        /// Whether the gap that begins at `until` is only an upper or a lower bound.
+        /// Whether the leaderless time after this tenure is known only as an upper or a lower
+        /// bound.
         ///
-        /// It is `nil` if the gap is exact.
+        /// It is `nil` if that time is known exactly.
         var endBound: Bound?
         /// Whether a follower, and not only the leader itself, remembers the end of the tenure.
         var isEndSeenByFollower = false
@@ -78,10 +84,10 @@ struct LeaderTimeline: Equatable {
         var reportingPeers: [NodeID]
         /// The outages of the service during this tenure, as the leader remembers them.
         var outages: [Outage]
-        /// The outage that began during or at the end of this tenure, and that this leader did not
-        /// end.
+        /// The service outage that this leader has left unresolved.
         ///
-        /// It is `nil` if no peer remembers such an outage beginning.
+        /// It began during the tenure or at its end. It is `nil` if no peer remembers the start of
+        /// such an outage.
         var lastOutage: Outage?
         /// The previous leader, if it handed over because its service had failed, and `nil`
         /// otherwise.
@@ -103,8 +109,8 @@ struct LeaderTimeline: Equatable {
         computeGaps()
     }
 
-    /// Adds what one peer remembers about a new leader to that leader's tenure, creating the tenure
-    /// if necessary.
+    /// Merges one peer's record of a new leader into the matching tenure, creating the tenure if
+    /// necessary.
     private mutating func mergeChange(
         _ change: RememberedChanges.Change, from history: RememberedChanges
     ) {
@@ -132,11 +138,10 @@ struct LeaderTimeline: Equatable {
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier
     }
 
-    /// Records when tenures ended according to one peer, and the gaps between leaders that this
-    /// peer has measured.
+    /// Records the ends of the tenures in one peer's history, and how long that peer was without a
+    /// leader after each.
     ///
-    /// A change to no leader ends the preceding tenure, unless the same leader comes back next in
-    /// the same term.
+    /// A tenure ends when the peer loses its leader, unless that leader returns in the same term.
     private mutating func recordTenureEnds(in history: RememberedChanges) {
         var last: LeaderAndTerm?
         var end: RememberedChanges.Change?
@@ -164,8 +169,8 @@ struct LeaderTimeline: Equatable {
     /// Records one peer's view of when a tenure ended, keeping the earliest end that any peer
     /// remembers.
     ///
-    /// If the leader's own end is the earliest and a follower's comes later, the leader was not
-    /// frozen, so its time is exact.
+    /// If the leader noticed the end before a follower did, the leader cannot have been frozen, so
+    /// its time is exact.
     private mutating func recordTenureEnd(
         of leadership: LeaderAndTerm?, _ end: RememberedChanges.Change?, by peer: NodeID
     ) {
@@ -198,7 +203,7 @@ struct LeaderTimeline: Equatable {
     /// It is `nil` if the length is exact.
     private(set) var serviceBound: Bound?
 
-    /// Computes how long there was no leader and no service between consecutive tenures.
+    /// Computes the leaderless time and the service's downtime between consecutive tenures.
     ///
     /// A tenure ends at the latest when the next one begins, even if the old leader learned of its
     /// successor later.
@@ -239,12 +244,12 @@ struct LeaderTimeline: Equatable {
     /// If none does, the cluster may have no service at all.
     var hasService: Bool { tenures.contains { $0.serviceStartTime != nil } }
 
-    /// Determines the final outage of a tenure, and moves the timeline's `serviceEnd` to its
-    /// beginning.
+    /// Determines when the service stopped for the last time in a tenure, and stores that in
+    /// `lastOutage` and `serviceEnd`.
     ///
-    /// The service is assumed to end with the tenure, and no later than `limit`, unless the leader
-    /// remembers an earlier end. If the leader never started the service, `serviceEnd` stays as it
-    /// is.
+    /// Unless the leader remembers an earlier stop, the service is assumed to stop when the tenure
+    /// ends, but no later than `limit`. If the leader never started the service, `serviceEnd` stays
+    /// as it is.
     private mutating func recordServiceEnd(after tenure: inout Tenure, noLaterThan limit: Instant?)
     {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
@@ -263,12 +268,11 @@ struct LeaderTimeline: Equatable {
 }
 
 extension LeaderTimeline.Tenure {
-    /// Corrects the end of this tenure, using the best gap that a single follower has measured
-    /// before the next tenure.
+    /// Corrects the end time of this tenure, using one follower's measurement of how long it had no
+    /// leader.
     ///
-    /// The times of two peers can only be compared to within the delays of their replies. A gap
-    /// from one peer's loss of the leader to another peer's election would therefore differ from
-    /// query to query.
+    /// The clocks of two peers can be compared only to within the delays of their replies. A gap
+    /// computed from two peers' times would therefore differ from query to query.
     fileprivate mutating func correctEnd(before next: Self) {
         guard let gap = next.measuredGaps.bestMeasurement(from: leadership, to: next) else {
             // A follower that was frozen dates the old leader's last heartbeat too late.
@@ -281,11 +285,13 @@ extension LeaderTimeline.Tenure {
         endBound = gap.bound
     }
 
-    /// The outage after which this leader has not restarted the service, or `nil` if there is none.
+    /// The last service outage if this leader has not restarted the service since, and `nil`
+    /// otherwise.
     fileprivate var openOutage: Outage? { outages.last { $0.until == nil } }
 
-    /// The outages after which this leader has restarted the service, or may still do so because it
-    /// still leads.
+    /// The service outages that began and ended during this tenure.
+    ///
+    /// If the leader still leads, an ongoing outage is included too.
     var outagesWithinTenure: [Outage] { outages.filter { $0.until != nil || until == nil } }
 
     /// Whether it is certain that this leader never started the service.
@@ -295,10 +301,10 @@ extension LeaderTimeline.Tenure {
         serviceStartTime == nil && reportingPeers.contains(leadership.leader)
     }
 
-    /// Returns how long the service was down before this leader started it, or has been down if the
-    /// leader has yet to start it.
+    /// Returns how long the service was down before this leader started it.
     ///
-    /// The result is `nil` if the beginning or the end of that time is unknown.
+    /// If the leader has yet to start it, the time counts up to `now`. The result is `nil` if the
+    /// beginning or the end of the downtime is unknown.
     func serviceGap(at now: Instant) -> Duration? {
         let isStartPending = until == nil && hadNoService
         let pendingEnd = isStartPending ? now : nil
@@ -308,10 +314,11 @@ extension LeaderTimeline.Tenure {
 }
 
 extension LeaderTimeline.Bound {
-    /// Determines the bound for a gap that begins when a peer records the loss of a leader, and
-    /// returns `nil` if the gap is exact.
+    /// Determines whether a peer's record of losing its leader gives an upper or a lower bound on
+    /// the leaderless time.
     ///
-    /// `isOwn` says whether that peer is the lost leader itself.
+    /// The result is `nil` if the record is exact. `isOwn` says whether that peer is the lost
+    /// leader itself.
     fileprivate init?(
         after change: RememberedChanges.Change, of leadership: LeaderAndTerm, isOwn: Bool
     ) {

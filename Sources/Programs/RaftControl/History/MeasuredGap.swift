@@ -1,11 +1,12 @@
 internal import Raft
 internal import RaftClient
 
-/// The time that one follower spent without a leader, from losing the old leader to learning of the
-/// next, measured by its own clock.
+/// The time that one follower spent without a leader, measured by its own clock.
+///
+/// It lasts from losing the old leader to learning of the next one.
 struct MeasuredGap: Equatable {
-    /// How soon after an election a follower must learn of the new leader for its measurement to be
-    /// used.
+    /// A follower's measurement is used only if it learned of the new leader within this time after
+    /// the election.
     ///
     /// A follower that takes longer was frozen or cut off, and has measured its own absence.
     fileprivate static let longestDelay = Duration.milliseconds(100)

@@ -17,12 +17,12 @@ struct RememberedChanges: Equatable {
         ///
         /// It is `nil` unless the reporting peer is that leader and has started the service.
         var serviceStartTime: Instant?
-        /// Whether the leader was already leading when the reporting peer started, so that it was
-        /// elected before `at`.
+        /// Whether the leader was elected before `at`, because it was already leading when the
+        /// reporting peer started.
         var beganEarlier = false
         var gaps: [ServiceGap] = []
 
-        /// The gaps in the service under this leader, converted from offsets to instants.
+        /// The service outages under this leader, with absolute start and end times.
         var outages: [Outage] {
             gaps.map {
                 Outage(since: at + $0.from, until: $0.until.map { at + $0 }, cause: $0.cause)
@@ -35,11 +35,12 @@ struct RememberedChanges: Equatable {
 }
 
 extension RememberedChanges {
-    /// Reads the leader changes from the pages of a peer's reply, counting the age of each change
-    /// back from the arrival of its page.
+    /// Reads the leader changes from a peer's paginated reply.
     ///
-    /// If the last page is missing, it is unknown whether the leader that was lost last came back.
-    /// Any trailing changes to no leader are then left out.
+    /// Each change is dated by subtracting its age from the arrival time of its page.
+    ///
+    /// If the last page is missing, any losses of the leader at the end of the list are left out,
+    /// because the leader may have come back.
     init(of peer: NodeID, _ pages: [PeerQuery.ReceivedReply]) {
         var changes = pages.flatMap { received -> [Change] in
             guard case .leaderChanges(let page) = received.reply else { return [] }

@@ -87,7 +87,7 @@ struct PrometheusExposition {
         }
     }
 
-    /// Adds the gauge `raft_peer_outage`, which reports the outages that individual peers know of.
+    /// Adds the gauge `raft_peer_outage`, which shows the service outages that each peer reports.
     mutating func add(peerOutages: [Finding], of cluster: String) {
         for finding in peerOutages {
             for peer in finding.peers {

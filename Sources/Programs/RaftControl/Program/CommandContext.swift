@@ -55,8 +55,7 @@ struct CommandContext {
         return context
     }
 
-    /// Returns a copy of this context for a command that may have to wait for `count` election
-    /// timeouts.
+    /// Returns a copy of this context whose default timeout allows for `count` election timeouts.
     ///
     /// A command's default timeout is chosen for the default timing. If the cluster's election
     /// timeout is longer, the default grows by `count` times the difference. An explicit
@@ -98,18 +97,18 @@ struct CommandContext {
         return try ClusterClient(configuration, keys: loadKeys(for: configuration))
     }
 
-    /// Loads the keys from the file that `--key-file` names, or else from the key file that the
-    /// cluster file names.
+    /// Loads the authentication keys from `--key-file`, or by default from the path in the cluster
+    /// file.
     ///
-    /// Returns `nil` if the cluster file names no key file, or one that cannot be read. `raftctl`
-    /// then continues without keys, which is enough to read the peers' state.
+    /// Returns `nil` if the cluster file has no such path, or if the file at that path cannot be
+    /// read. `raftctl` then continues without keys, which is enough to read the peers' state.
     func loadKeys(for configuration: ClusterConfiguration) throws -> KeyRing? {
         if let path = arguments.value(.keyFile) { return try KeyFile.load(path) }
         return try configuration.keyFile.flatMap { try KeyFile.loadIfReadable($0) }
     }
 
-    /// Returns the id of the peer that a flag's value names, or `nil` if the flag is absent or has
-    /// no value.
+    /// Returns the id of the peer given as a flag's value, or `nil` if the flag is absent or has no
+    /// value.
     ///
     /// It is a usage error to name an unknown peer.
     func peerID(from flag: Flag, _ client: ClusterClient) throws -> NodeID? {
@@ -117,8 +116,7 @@ struct CommandContext {
         return try peerID(named: word, client)
     }
 
-    /// Returns the id of the peer that a command-line argument names, either by its id or by its
-    /// host.
+    /// Resolves a command-line argument, which is a peer id or a host, to a peer id.
     ///
     /// It is a usage error to name an unknown peer, or a host that has several peers.
     func peerID(named argument: String, _ client: ClusterClient) throws -> NodeID {
@@ -173,7 +171,8 @@ struct CommandContext {
         return ids
     }
 
-    /// Searches this machine for members that the cluster file omits or lists at another address.
+    /// Looks for peers on this machine that are missing from the cluster file, or are listed there
+    /// with another address.
     ///
     /// Most commands search only if the cluster file lists no peer on this machine. `drain` and
     /// `undrain` always search, because a user who drains is about to stop every peer on this
@@ -192,10 +191,10 @@ struct CommandContext {
         addingMessageDetails(to: view).verdict.description
     }
 
-    /// Returns a copy of the view with the details that its messages need.
+    /// Returns a copy of the view that knows the command's timeout and the path of
+    /// `run-cluster.sh`, for use in diagnostics.
     ///
-    /// These are the command's timeout, and the path of `run-cluster.sh` if that script started the
-    /// cluster.
+    /// The path is added only if that script started the cluster.
     func addingMessageDetails(to view: ClusterView) -> ClusterView {
         var view = view
         view.replyTimeout = timeout

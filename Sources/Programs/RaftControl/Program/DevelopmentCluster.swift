@@ -18,16 +18,17 @@ struct DevelopmentCluster {
     /// How long to wait for the local peers to report which cluster file they have loaded.
     private static let queryTimeout = Duration.milliseconds(500)
 
-    /// The relative path of the checkout as a prefix, such as `../`.
+    /// The relative path from the working directory to the checkout, such as `../`, for prefixing
+    /// to file names.
     ///
     /// It is empty if the checkout is the working directory.
     private let checkoutPrefix: String
 
-    /// Finds the running cluster of the checkout that contains the working directory, or returns
-    /// `nil` if there is none.
+    /// Finds the development cluster that is running in the current checkout, or returns `nil` if
+    /// there is none.
     ///
-    /// The search goes up through the parent directories, and ends at the nearest `cluster.json`.
-    /// In a parent directory, `.run` must belong to the current user, because anybody can create
+    /// The search goes up from the working directory, and ends at the nearest `cluster.json`. In a
+    /// parent directory, `.run` must belong to the current user, because anybody can create
     /// `/tmp/.run`.
     static func find() -> DevelopmentCluster? {
         let depth = FileUtilities.realPath(".").split(separator: "/").count

@@ -36,8 +36,10 @@ struct ExtendableDeadline {
     /// The progress messages that have been printed, so that none is printed twice.
     private var printedMessages: Set<String> = []
 
-    /// The extra time for noticing that a stop or start is still in progress, however short the
-    /// timeout is.
+    /// The extra time that a command waits beyond the duration of the service's stop or start.
+    ///
+    /// It lets even a command with a very short timeout notice that the stop or start is still in
+    /// progress.
     private static let margin = Duration.seconds(2)
 
     /// Starts with the context's deadline, which is extended while the service is in one of the

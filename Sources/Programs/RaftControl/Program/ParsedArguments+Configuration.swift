@@ -18,11 +18,11 @@ extension ParsedArguments {
             ?? ClusterConfiguration.localPath
     }
 
-    /// Returns the path of the cluster file by the usual order of preference, or `nil` if none
-    /// applies.
+    /// Chooses the path of the cluster file from the first source that provides one, or returns
+    /// `nil`.
     ///
-    /// The given path comes first, followed by `RAFT_CONFIG`, the file of a cluster that
-    /// `run-cluster.sh` is running, and finally the file that `raftd` would use.
+    /// The sources are the given path, `RAFT_CONFIG`, a cluster started by `run-cluster.sh`, and
+    /// finally the file that `raftd` would use.
     static func preferredConfigurationPath(given path: String?) -> String? {
         let isNamed = path != nil || Environment.inherited["RAFT_CONFIG"]?.isEmpty == false
         if !isNamed, let running = DevelopmentCluster.find()?.configurationPath { return running }

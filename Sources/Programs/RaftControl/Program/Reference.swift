@@ -2,8 +2,8 @@ internal import RaftCommandLine
 internal import RaftVerdict
 
 extension Raftctl {
-    /// The sections of the manual page that document the JSON fields, finding codes and events that
-    /// other programs read.
+    /// The sections of the manual page that document the machine-readable output: JSON fields,
+    /// finding codes and events.
     static let referenceSections: [ProgramSyntax.Section] = [
         .init(
             "JSON of state",

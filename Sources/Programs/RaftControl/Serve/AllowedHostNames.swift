@@ -34,7 +34,7 @@ struct AllowedHostNames {
 }
 
 extension Response {
-    /// Returns the response to a request for a host name that the server does not know as its own.
+    /// Returns the HTTP 421 response that rejects a request for an unknown host name.
     ///
     /// "An origin server sends 421 to reject a target URI that does not match an origin for which
     /// the server has been configured" (RFC 9110, §15.5.20).

@@ -12,10 +12,11 @@ extension ClusterRequestHandler {
     /// A reply is out of date after one heartbeat interval.
     var maximumResultAge: Duration { configuration.timing.heartbeatInterval }
 
-    /// Answers all requests for `/leader` and `/health` from a query of this machine's peers.
+    /// Answers all requests for `/leader` and `/health`, using the replies of this machine's peers.
     ///
-    /// The responses omit the lease's remaining time. A lease that a client relies on delays the
-    /// failover after a crash, and load balancers poll constantly.
+    /// The responses omit the lease's remaining time, so that no client relies on it. After a
+    /// crash, the failover would have to wait for such a client, and load balancers poll
+    /// constantly.
     mutating func answerHealthChecks(from query: PeerQuery, at now: Instant) {
         let leader = localLeader(query, at: now)
         let text = healthCheckBody(
@@ -27,8 +28,9 @@ extension ClusterRequestHandler {
         respond(Response(.serviceUnavailable, .json, text), to: "/health", at: now)
     }
 
-    /// Answers `/health` with status 200 as soon as one peer on this machine hears a leader,
-    /// without waiting for its other peers.
+    /// Answers `/health` with status 200 as soon as any local peer is in contact with a leader.
+    ///
+    /// It does not wait for the replies of the other local peers.
     mutating func answerIfHealthy(_ query: PeerQuery, at now: Instant) {
         let leader = localLeader(query, at: now)
         guard let report = leader ?? localReports(query, at: now).first(where: \.hearsLeader)
@@ -37,8 +39,10 @@ extension ClusterRequestHandler {
         respond(Response(.ok, .json, text), to: "/health", at: now)
     }
 
-    /// Answers `/ready`, which tells a rolling restart whether this machine's peer is fully back,
-    /// so that the next peer may be stopped.
+    /// Answers `/ready`, which reports whether this machine's peer has fully recovered from a
+    /// restart.
+    ///
+    /// A rolling restart waits for this before it stops the next peer.
     mutating func answerReady(_ view: ClusterView, at now: Instant) {
         let blockers = localPeerIndices.map { view.notReadyMessage(for: view.peers[$0]) }
         let isReady = blockers.contains(nil)
@@ -53,8 +57,9 @@ extension ClusterRequestHandler {
 
     private static let noLocalPeerReason = "no peer has an address of this machine"
 
-    /// Returns whether the responses to `/leader` and `/health` are decided, so that further
-    /// replies from this machine's peers cannot change them.
+    /// Returns whether enough local peers have replied to answer `/leader` and `/health`.
+    ///
+    /// Further replies then cannot change the responses.
     func canAnswerHealthChecks(from query: PeerQuery, at now: Instant) -> Bool {
         localLeader(query, at: now) != nil
             || localPeerIndices.allSatisfy { index in
@@ -62,8 +67,8 @@ extension ClusterRequestHandler {
             }
     }
 
-    /// Returns a fresh report of the peer on this machine that leads and holds the lease, or `nil`
-    /// if there is no such peer.
+    /// Returns the state of the local peer that leads and holds the lease, or `nil` if no recent
+    /// reply shows such a peer.
     private func localLeader(_ query: PeerQuery, at now: Instant) -> StateReport? {
         localReports(query, at: now, notOlderThan: maximumResultAge).first {
             $0.isLeader && $0.holdsLease

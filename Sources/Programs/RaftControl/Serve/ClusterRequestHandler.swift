@@ -14,8 +14,9 @@ internal import RaftVerdict
 /// server-sent events: `settings` once, `headline`, `verdict`, `state` and `history` when they
 /// change, and `timers` and `answers` about once per heartbeat interval.
 struct ClusterRequestHandler {
-    /// The HTTP connections, which `ClusterSite` swaps in for the duration of each call because all
-    /// clusters share them.
+    /// The HTTP server that all clusters share.
+    ///
+    /// `ClusterWebsite` swaps it into this property for the duration of each call.
     var server = HTTPServer()
 
     /// The indices in `configuration.peers` of the peers that run on this machine.
@@ -32,16 +33,17 @@ struct ClusterRequestHandler {
     /// It is `nil` if the server has only this cluster.
     private let name: String?
     private let hosts: AllowedHostNames
-    /// The numbers of the connections that have requested this cluster's event stream, including
-    /// some that may have closed since.
+    /// The ids of the connections that have requested this cluster's event stream.
+    ///
+    /// Some of them may have closed since.
     private var streams: [Int] = []
     private let page: Response
     private var lastView: ClusterView?
     private var lastVerdict: String?
     private var timersSentAt: Instant?
-    /// For each peer, the send time of the latest request whose reply matched `lastView`.
+    /// For each peer, the latest time at which it was certainly in the state that `lastView` shows.
     ///
-    /// The peer was certainly still in the displayed state at that time.
+    /// This is the send time of the last request whose reply matched that view.
     private var confirmationTimes: [Instant?] = []
     /// Builds the page's headline, which says where the service runs or how long it has been down.
     var headlineBuilder: HeadlineBuilder
@@ -61,7 +63,7 @@ struct ClusterRequestHandler {
             contentSecurityPolicy: Page.live.contentSecurityPolicy + "; frame-ancestors 'none'")
     }
 
-    /// The numbers of the open connections that receive this cluster's event stream.
+    /// The ids of the open connections that receive this cluster's event stream.
     var watchers: [Int] { server.streamingConnections.filter(streams.contains) }
 
     /// Returns the path of a request relative to this cluster, or `nil` if the request is not about
@@ -76,8 +78,8 @@ struct ClusterRequestHandler {
         return ["/leader", "/health", "/ready"].first { request.path == "\($0)/\(name)" }
     }
 
-    /// The requests about this cluster that have not been answered yet, each with its connection
-    /// number and relative path.
+    /// The unanswered HTTP requests for this cluster, each with its connection number and relative
+    /// path.
     var waitingRequests: [(number: Int, path: String)] {
         server.waitingRequests.compactMap { number, request in
             guard hosts.allows(request.host), let path = relativePath(of: request) else {
@@ -95,8 +97,8 @@ struct ClusterRequestHandler {
         return QueryScheduler.Kind.allCases.filter(needs.contains)
     }
 
-    /// Returns the kind of query that a request for this path has to wait for, or `nil` if it can
-    /// be answered immediately.
+    /// Returns the kind of peer query that is needed to serve a URL path, or `nil` if none is
+    /// needed.
     private func queryKind(for path: String) -> QueryScheduler.Kind? {
         switch path {
         case "/leader", "/health": .localState
@@ -156,14 +158,12 @@ struct ClusterRequestHandler {
 // MARK: The cluster
 
 extension ClusterRequestHandler {
-    /// Answers the requests for `/state` and `/ready`, and sends any changes to the clients that
-    /// watch the event stream.
+    /// Answers the requests for `/state` and `/ready`, and publishes any changes on the event
+    /// stream.
     ///
-    /// `asked` has an element for each peer, which is the time of the request that its last reply
-    /// belongs to.
-    ///
-    /// - Returns: Whether the peers' leader history may have changed, which new log entries alone
-    ///   cannot cause.
+    /// For each peer, `asked` holds the send time of the last request that it has answered.
+    /// - Returns: Whether the peers' leader history may have changed. New log entries alone do not
+    ///   change it.
     mutating func answer(view: ClusterView, asked: [Instant?] = [], at now: Instant) -> Bool {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
         answerReady(view, at: now)
@@ -188,8 +188,9 @@ extension ClusterRequestHandler {
         return mayHaveNewHistory
     }
 
-    /// Sends the headline to all watching clients if it has changed, and otherwise only to the new
-    /// ones.
+    /// Sends the status headline to the clients of the event stream.
+    ///
+    /// If the headline is unchanged, only new clients receive it.
     private mutating func publishHeadline(of view: ClusterView, at now: Instant) {
         let headline = headlineBuilder.headline(for: view, at: now).ignoringJitter(
             from: lastHeadline)
@@ -230,12 +231,12 @@ extension ClusterRequestHandler {
         publish("verdict", verdict, at: now)
     }
 
-    /// Sends the `answers` event, which says how many milliseconds ago each peer was certainly in
-    /// the state that the last `state` event shows.
+    /// Sends the `answers` event, which gives the age in milliseconds of each peer's displayed
+    /// state.
     ///
-    /// A frozen leader does not report the end of its lease, so the page has to compute it. The age
-    /// counts from the request rather than from the reply, so the lease that the page shows never
-    /// ends later than the first reply of a successor.
+    /// The page needs the ages to compute when a lease ends, because a frozen leader does not
+    /// report that. An age counts from the request rather than from the reply. That way the
+    /// displayed lease never outlasts the first reply of a successor.
     private mutating func publishReplyAges(_ asked: [Instant?], at now: Instant) {
         guard !asked.isEmpty else { return }
         let ages = asked.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
@@ -250,11 +251,10 @@ extension ClusterRequestHandler {
             to: "/metrics", at: now)
     }
 
-    /// Sends the leader history to the watching clients, together with this machine's time because
-    /// their clocks may differ.
+    /// Sends the leader history to the clients of the event stream.
     ///
-    /// `changes` is the array that `raftctl history --json` prints, and `time` is in milliseconds
-    /// since 1970.
+    /// The event includes this machine's time, because a client's clock may differ. `changes` is
+    /// the array that `raftctl history --json` prints, and `time` is in milliseconds since 1970.
     mutating func publish(history changes: String, outages: String, time: UInt64, at now: Instant) {
         publish(
             "history", #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages)}"#, at: now)

@@ -8,18 +8,21 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-/// The part of `raftctl serve` that is responsible for one cluster.
+/// Serves one cluster's web page and HTTP endpoints for `raftctl serve`.
 ///
 /// It connects three parts. `ClusterRequestHandler` knows the HTTP requests that are waiting and
 /// formats their responses, `QueryScheduler` decides when the peers have to be queried, and
 /// `ClusterClient` exchanges the datagrams with the peers.
 ///
-/// In every iteration of its loop, `WebServer` calls `startQueries`, then `advance` to wait for
-/// replies, and then `answer`. While there are HTTP clients, the site also follows changes to the
-/// cluster file, the keys and the membership, so the server does not have to be restarted for them.
+/// In every iteration of its loop, `WebServer` calls `startQueries`, then
+/// `sendQueriesAndAwaitReply`, and then `answerHTTPRequests`. While there are HTTP clients, the
+/// site also follows changes to the cluster file, the keys and the membership, so the server does
+/// not have to be restarted for them.
 final class ClusterSite {
-    /// The query results that are available in one iteration of the server's loop, from which the
-    /// start page of `serve --all` is built.
+    /// The cluster's state and metrics, if they are available in the current iteration of the
+    /// server's loop.
+    ///
+    /// The start page of `serve --all` is built from them.
     struct QueryResults {
         var view: ClusterView?
         var metrics: String?
@@ -34,15 +37,16 @@ final class ClusterSite {
     private var scheduler: QueryScheduler
     private var lastLocalPeerSearch: Instant?
     private var nextMemberLookup = Instant.zero
-    /// The earliest time at which all peers may be queried again in order to find a local peer that
-    /// the cluster file omits.
+    /// The earliest time for the next search for a local peer that is missing from the cluster
+    /// file.
+    ///
+    /// The search queries all peers.
     private var nextDiscoveryQuery = Instant.zero
     private var nextFileReload = Instant.zero
 
-    /// The command context that locates the cluster file and the keys, so that they can be reloaded
-    /// while there are HTTP clients.
+    /// The context from which the cluster file and the keys are reloaded.
     ///
-    /// If it is `nil`, the files are never reloaded.
+    /// They are reloaded only while there are HTTP clients, and never if this is `nil`.
     var context: CommandContext?
 
     /// The result of the most recent state query, and the time at which it became available.
@@ -61,8 +65,7 @@ final class ClusterSite {
         scheduler = QueryScheduler(maximumResultAge: handler.maximumResultAge, timeout: timeout)
     }
 
-    /// Lends the HTTP connections, which all sites share, to this site's request handler while
-    /// `body` runs.
+    /// Lends the shared HTTP server to this cluster's request handler while `body` runs.
     private func withServer<Value>(_ server: inout HTTPServer, _ body: () -> Value) -> Value {
         swap(&server, &handler.server)
         defer { swap(&server, &handler.server) }
@@ -79,8 +82,9 @@ final class ClusterSite {
         return (requests + [scheduler.deadline]).compactMap(\.self).min()
     }
 
-    /// Starts the queries that this site's HTTP clients need and those in `others`, unless they are
-    /// in progress or have a fresh result.
+    /// Starts the peer queries that this cluster's HTTP clients need, plus those in `others`.
+    ///
+    /// A query is skipped if it is already in progress or has a fresh result.
     func startQueries(
         for server: inout HTTPServer, and others: [QueryScheduler.Kind], at now: Instant
     ) {
@@ -156,8 +160,8 @@ final class ClusterSite {
 
     // MARK: Answers
 
-    /// Answers the HTTP requests about this cluster whose queries have finished, and returns the
-    /// results of those queries.
+    /// Answers this cluster's waiting HTTP requests from the peer queries that have finished, and
+    /// returns the query results.
     func answer(_ server: inout HTTPServer, at now: Instant) -> QueryResults {
         withServer(&server) { answerWaitingRequests(at: now) }
     }
@@ -205,8 +209,9 @@ final class ClusterSite {
         }
     }
 
-    /// Makes the client query the members that the cluster file omits, and forget them once they
-    /// are no longer members.
+    /// Updates the set of peers to query when the membership differs from the cluster file.
+    ///
+    /// Members that the file omits are added, and are dropped again once they leave the cluster.
     private func followMembers(in view: ClusterView, at now: Instant) {
         guard !client.dropFormerMembers(in: view) else { return resetQueries() }
         guard view.hasUnknownMembers, now >= nextMemberLookup else { return }
@@ -224,8 +229,8 @@ final class ClusterSite {
         needsHistoryRefresh = true
     }
 
-    /// Answers the requests for `/leader` and `/health` if the query of this machine's peers has
-    /// got far enough.
+    /// Answers the requests for `/leader` and `/health` once enough of this machine's peers have
+    /// replied.
     private func answerHealthChecks(at now: Instant) {
         guard let round = scheduler.queriesByKind[.localState] else { return }
         let isKnown = handler.canAnswerHealthChecks(from: round.query, at: now)
@@ -236,8 +241,9 @@ final class ClusterSite {
         }
     }
 
-    /// Sends the leader history to the watching clients when its query has finished, and starts a
-    /// new query if the history is out of date.
+    /// Publishes the leader history on the event stream once the peers have reported it.
+    ///
+    /// If the history is out of date, this starts a new query.
     private func updateHistory(at now: Instant) {
         if let query = scheduler.deliverResult(of: .history, at: now) {
             scheduler.end(.history)
@@ -268,8 +274,8 @@ final class ClusterSite {
 
     /// Answers the requests for `/metrics`, and returns the merged metrics.
     ///
-    /// The result is `nil` while the metrics, or the state from which the health verdict is
-    /// computed, are still awaited.
+    /// The result is `nil` until both the metrics and the cluster's state have arrived. The state
+    /// is needed for the health verdict.
     private func answerMetrics(at now: Instant) -> String? {
         guard let round = scheduler.queriesByKind[.metrics] else { return nil }
         let view = lastView.flatMap {

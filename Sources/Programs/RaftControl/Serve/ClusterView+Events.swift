@@ -23,8 +23,11 @@ extension ClusterConfiguration {
 }
 
 extension ClusterView {
-    /// A JSON object for the live page with the summary line of `raftctl check`, its colour, the
-    /// leader and its term, and whether the leader holds the lease.
+    /// The JSON data of the `verdict` event, which summarizes the cluster's health for the live
+    /// page.
+    ///
+    /// It contains the summary line of `raftctl check` and its colour, the leader and its term, and
+    /// whether the leader holds the lease.
     var verdictEventJSON: String {
         JSONWriter.line { json in
             let agreedLeader = agreement.agreedLeader

@@ -4,8 +4,7 @@ internal import Raft
 /// The summary at the top of the live page, which says where the service runs or why it is down,
 /// and what the operator should do.
 struct Headline: Equatable {
-    /// A finding of the health verdict as the page shows it, with its cause and the operator's next
-    /// step.
+    /// A result of the cluster's health check as the web page shows it, with a cause and a remedy.
     struct DisplayedFinding: Equatable {
         let cause: String
         let remedy: String
@@ -14,7 +13,7 @@ struct Headline: Equatable {
         var text: String { "\(cause): \(remedy)" }
     }
 
-    /// A word or two on what one machine is doing for the service, such as "running" or "witness".
+    /// A short label for one machine's role in the service, such as "running" or "witness".
     struct MachineStatus: Equatable {
         let machine, text: String
         let tone: Tone
@@ -63,11 +62,12 @@ struct Headline: Equatable {
             + #""places":\#(statuses.dropLast())}"#
     }
 
-    /// Returns this headline with the start time of the previous one, if their texts are equal and
-    /// their times differ by less than a second.
+    /// Returns this headline with the previous headline's `since` time if the two are practically
+    /// the same.
     ///
-    /// Such a small difference only reflects the delay of a peer's reply, and is not worth an
-    /// update of the page.
+    /// That is the case if their texts are equal and their times differ by less than a second. Such
+    /// a small difference only reflects the delay of a peer's reply, and is not worth an update of
+    /// the page.
     func ignoringJitter(from last: Headline?) -> Headline {
         guard let since, let before = last?.since, last?.text == text else { return self }
         var headline = self

@@ -21,14 +21,16 @@ struct HeadlineBuilder {
     /// It is `nil` if the history shows neither, or has not been queried yet.
     var reportedOutageStart: Instant?
 
-    /// The name of the service, which is remembered while no peer answers.
+    /// The last reported name of the service, which is kept even when no peer answers.
     ///
     /// It is `nil` if no peer has reported a service.
     private var serviceName: String?
     /// When the service was last seen running, or when a leader was last seen if the cluster has no
     /// service.
     private var lastSeen: Instant?
-    /// When the first headline was built, which dates an outage if nothing better is known.
+    /// When the first headline was built.
+    ///
+    /// It serves as the start time of an outage if nothing better is known.
     private var firstObservationTime: Instant?
 
     init(_ machines: MachineNames) { self.machines = machines }
@@ -132,8 +134,9 @@ struct HeadlineBuilder {
             facts: ["the service is down, unless a majority is only out of this machine's reach"])
     }
 
-    /// Returns a headline that says that the service is down or the cluster has no leader, and for
-    /// how long if that is known.
+    /// Returns the headline for a service that is down or a cluster that has no leader.
+    ///
+    /// It includes the duration of the outage if that is known.
     private func outageHeadline(_ verdict: Verdict, _ remedy: String) -> Headline {
         let since = lastSeen ?? reportedOutageStart
         let what =

@@ -71,8 +71,8 @@ struct QueryScheduler {
 
     mutating func end(_ kind: Kind) { queriesByKind[kind] = nil }
 
-    /// Prepares for a client that starts to watch the event stream, by discarding a one-time state
-    /// query so that a repeating one replaces it.
+    /// Discards any one-time state query when a client opens the event stream, so that a repeating
+    /// query replaces it.
     ///
     /// If a repeating query is already in progress, it serves the new client too.
     mutating func beginWatching() {

@@ -62,10 +62,9 @@ extension Command {
         return try run(&server, at: address, context)
     }
 
-    /// Runs `raftctl serve --all`, which serves all of this machine's clusters that it can connect
-    /// to.
+    /// Runs `raftctl serve --all`, which serves every cluster on this machine.
     ///
-    /// The start page lists the remaining clusters as problems.
+    /// A cluster that the server cannot connect to is listed as a problem on the start page.
     static func serveAll(_ services: ClusterDirectory, _ context: CommandContext) throws
         -> ExitStatus
     {
@@ -97,8 +96,8 @@ extension Command {
         return try run(&server, at: address, context)
     }
 
-    /// Tells the client which peer runs on this machine, either from `--here` or by searching for
-    /// it.
+    /// Identifies this machine's peer from `--here` or by searching, and records it in the
+    /// `ClusterClient`.
     private static func findLocalPeer(_ client: ClusterClient, _ context: CommandContext) throws {
         if let id = try context.peerID(from: .here, client) {
             client.designateLocalPeer(id)

@@ -26,13 +26,13 @@ struct ClusterFileEditor {
     /// The JSON key that lists the removed peers, so that their ids are not given to other
     /// machines.
     ///
-    /// A key that begins with an underscore is a comment, so version 0.3.0 accepts it and passes it
-    /// on.
+    /// Version 0.3.0 treats a key with a leading underscore as a comment, so it accepts and
+    /// preserves this key.
     private static let formerPeersKey = "_former"
 
-    /// The JSON key that saves the priority that a peer had before `--prefer` changed it.
+    /// The JSON key that stores a peer's original priority when `--prefer` changes it.
     ///
-    /// Like `formerPeersKey`, it is a comment to version 0.3.0.
+    /// Version 0.3.0 treats this key as a comment, like `formerPeersKey`.
     private static let originalPriorityKey = "_priority"
 
     init(_ text: String) { json = (try? JSONParser.parseValue(text.systemBytes)) ?? .null }
@@ -53,7 +53,7 @@ struct ClusterFileEditor {
     /// Applies the arguments of `init` or `update`, and returns the new text of the cluster file.
     ///
     /// The result is `nil` if the arguments change nothing. `record` is this machine's membership
-    /// record, whose ids are not given to new machines.
+    /// record. A new machine never gets an id that appears in it.
     func text(applying arguments: ParsedArguments, _ record: MembershipRecord? = nil)
         throws(UsageError) -> String?
     {
@@ -73,8 +73,10 @@ struct ClusterFileEditor {
         return "{\n\(lines.joined(separator: ",\n"))\n}\n"
     }
 
-    /// Applies `--election-timeout`, or sets the recommended timeout if the cluster file is new or
-    /// the flag is being removed.
+    /// Sets the election timeout from `--election-timeout`.
+    ///
+    /// Without that flag, a new cluster file gets the recommended timeout. `--without
+    /// election-timeout` also restores the recommended timeout.
     private mutating func setTiming(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Timing().heartbeatInterval * 2...Timing.longestMinimumTimeout
         let given = try arguments.duration(.electionTimeout, in: range, unit: .milliseconds)
@@ -87,7 +89,7 @@ struct ClusterFileEditor {
 
     /// Applies the MACHINE operands, `--witness` and `--port` to the list of peers.
     ///
-    /// A witness that is not among the other machines is added after them.
+    /// A witness that is not listed as a MACHINE is added at the end.
     private mutating func setMachines(_ arguments: ParsedArguments, _ record: MembershipRecord?)
         throws(UsageError)
     {
@@ -133,8 +135,9 @@ struct ClusterFileEditor {
             .filter { ids.insert($0.id).inserted }
     }
 
-    /// Finds a machine in a list of peers, preferring an entry with the same host to one that
-    /// `isSameMachine` matches.
+    /// Returns the index of a machine in a list of peers.
+    ///
+    /// An exact match of the host takes precedence over a match by `isSameMachine`.
     private func index(of machine: PeerAddress, in list: [JSONValue]) -> Int? {
         list.firstIndex { $0.address?.withPort(machine.port) == machine }
             ?? list.firstIndex { $0.address.map { isSameMachine($0, machine) } == true }

@@ -7,8 +7,9 @@ struct CompletedProcess {
     let hasSucceeded: Bool
     let output: String
 
-    /// The environment that a systemd unit gets, so that a setup command finds the same programs as
-    /// the peer's unit will.
+    /// The environment variables that systemd gives to a unit.
+    ///
+    /// With them, a setup command finds the same programs as the peer's unit will.
     private static let environment = Environment([
         "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8",
     ])

@@ -19,8 +19,9 @@ struct ExecStartLine: Equatable {
         let text: String?
     }
 
-    /// The program and its machine-specific flags, which are all those that are not about the
-    /// service, such as `--data-dir`.
+    /// The program and the flags that are specific to this machine, such as `--data-dir`.
+    ///
+    /// Every flag that does not define the service counts as machine-specific.
     private(set) var machineArguments: [Word] = []
 
     /// The flags that define the service, followed by the service's command.
@@ -191,10 +192,10 @@ extension ArraySlice<UInt8> {
 }
 
 extension [UInt8] {
-    /// Returns this argument with every pair of `scalar`, that is `%%` or `$$`, reduced to a single
-    /// character.
+    /// Returns this argument with systemd's `%%` or `$$` escapes reduced to a single character.
     ///
-    /// The result is `nil` if the argument has a single `%` or `$` that systemd would expand.
+    /// `scalar` selects which of the two. The result is `nil` if the argument has a single `%` or
+    /// `$` that systemd would expand.
     fileprivate func unescapingDoubled(_ scalar: Unicode.Scalar) -> [UInt8]? {
         let sign = UInt8(ascii: scalar)
         var word: [UInt8] = []

@@ -47,8 +47,8 @@ struct HealthCheckTrial {
     /// lengths.
     var presentAddresses: [String] = []
 
-    /// Whether the health check is certain to get the real `RAFT_` environment variables and a
-    /// local peer that answers `raftctl`.
+    /// Whether the health check would run with the real `RAFT_` environment variables and could
+    /// reach a local peer through `raftctl`.
     var hasPeerEnvironment = false
 
     var decision: Decision {
@@ -64,20 +64,21 @@ struct HealthCheckTrial {
         return .run
     }
 
-    /// Returns the error that rejects a new health check because it has failed its trial.
+    /// Returns the error for a new health check that has failed its trial run.
     ///
-    /// `failure` continues the words "the new health check", for example with "fails: connection
-    /// refused".
+    /// `failure` completes a sentence that begins with "the new health check", such as "fails:
+    /// connection refused".
     static func failureError(_ failure: String, remedy: String) -> CommandError {
         CommandError(
             "nothing was changed, because the new health check \(failure). \(remedy). If it cannot "
                 + "pass yet, as a check for the next version, add \(Flag.untriedCheck.name)")
     }
 
-    /// Returns the advice that `update` prints when it cannot try a new health check, and leaves
-    /// the trial to `join` on the leader.
+    /// Returns the advice that `update` prints if it cannot test a new health check on this
+    /// machine.
     ///
-    /// The advice explains how to correct or revert the check if the leader rejects it.
+    /// The test is then left to `join` on the leader. The advice explains how to correct or revert
+    /// the check if it fails there.
     static func adviceForDeferredTrial(cluster: String, oldCheck: String?) -> String {
         let revert =
             oldCheck.map { "--check-command \($0.shellQuoted)" } ?? "--without check-command"

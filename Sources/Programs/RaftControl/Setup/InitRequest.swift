@@ -35,10 +35,10 @@ struct InitRequest {
         try requireSufficientTimeout(arguments)
     }
 
-    /// Rejects a `--timeout` that is so short that `init` would stop the running service and then
-    /// certainly fail.
+    /// Rejects a `--timeout` that is too short for `init` to succeed.
     ///
-    /// The usual cause is `--timeout 120`, which means milliseconds, unlike `--grace 120`.
+    /// Otherwise `init` would stop the running service and then fail. The usual cause is `--timeout
+    /// 120`, which means milliseconds, unlike `--grace 120`.
     private func requireSufficientTimeout(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Duration.milliseconds(1)...Duration.seconds(86_400)
         guard let timeout = try arguments.duration(.timeout, in: range, unit: .milliseconds)
@@ -72,10 +72,10 @@ struct InitRequest {
         }
     }
 
-    /// Returns an error message if the other machines' responses to a query suggest that the
-    /// cluster already exists.
+    /// Returns an error message if a probe of the other machines suggests that the cluster already
+    /// exists.
     ///
-    /// The result is `nil` if every machine refused the query (ICMP "port unreachable"), which
+    /// The result is `nil` if every machine refused the probe (ICMP "port unreachable"), which
     /// shows that no peer runs there. With `isForced`, machines that do not respond are accepted
     /// too.
     static func existingClusterError(among others: [PeerView], isForced: Bool) -> String? {
@@ -96,8 +96,10 @@ struct InitRequest {
             + "and ICMP pass, and that the port is free. If you are sure, add --force"
     }
 
-    /// A sentence that tells the operator how long a machine may freeze without the service
-    /// restarting, and how long a failover takes after a power cut.
+    /// A sentence that explains the effect of the election timeout to the operator.
+    ///
+    /// It says how long a freeze the service survives without a restart, and how long a failover
+    /// takes after a power cut.
     var timingSummary: String {
         let pause =
             timing.survivableOutage > .zero
@@ -120,7 +122,9 @@ struct InitRequest {
 /// The progress of the service's first start, which `raftctl init` waits for.
 enum FirstStartStatus: Equatable {
     case pending, done
-    /// The start has failed, and the text completes a sentence that begins with "the service".
+    /// The service has failed to start.
+    ///
+    /// The text completes a sentence that begins with "the service".
     case failed(String)
 
     /// How long the service must have been running for its start to count as successful.

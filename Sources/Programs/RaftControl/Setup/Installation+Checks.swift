@@ -120,10 +120,11 @@ extension Installation {
         return sentences("warnings")
     }
 
-    /// Returns the name of another cluster on this machine that already controls the unit through a
-    /// gate.
+    /// Returns the name of another cluster on this machine that already controls the given systemd
+    /// unit, or `nil` if there is none.
     ///
-    /// The result is `nil` if there is no such cluster.
+    /// A cluster controls a unit through a gate, a drop-in that keeps the unit from starting
+    /// without the lease.
     private func clusterControlling(_ unit: UnitName, otherThan cluster: String) -> String? {
         FileUtilities.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
             .compactMap { try? ClusterConfiguration.load($0).cluster }

@@ -5,7 +5,8 @@ internal import RaftResources
 
 // These methods gather the facts that a plan is computed from. They do not change the machine.
 extension Installation {
-    /// Reads the facts about this machine that are needed to plan the installation of `setup`.
+    /// Reads the state of this machine's files, units and processes, in order to plan the
+    /// installation of `setup`.
     func facts(for setup: ValidatedSetup) throws -> MachineFacts {
         var facts = try facts(cluster: setup.configuration.cluster, units: setup.units)
         if let path = setup.configuration.keyFile { facts.files[path] = try readFile(at: path) }
@@ -26,10 +27,10 @@ extension Installation {
         [paths.dataDirectory, "\(paths.dataDirectory)/*"].flatMap(FileUtilities.paths)
     }
 
-    /// Reads the facts about this machine for a cluster whose service consists of the given systemd
-    /// units.
+    /// Reads the state of this machine's files, units and processes for one cluster.
     ///
-    /// If `units` is `nil`, they are the units that already have a gate of this cluster.
+    /// `units` are the systemd units of its service. If it is `nil`, they are the units that
+    /// already have a gate drop-in of this cluster.
     func facts(cluster: String, units: [UnitName]? = nil) throws -> MachineFacts {
         var facts = MachineFacts(installedState: installedState, cluster: cluster)
         facts.gatedUnits = gatedUnits(of: cluster)
@@ -113,8 +114,9 @@ extension Installation {
             }
     }
 
-    /// Returns the units that are running, out of the given units and all units that systemd would
-    /// stop together with them.
+    /// Returns the running units among the given units and their dependents.
+    ///
+    /// A dependent is a unit that systemd would stop together with one of the given units.
     private func runningUnitsAndDependents(of units: [String]) throws -> [String] {
         var all = units
         var index = 0

@@ -9,8 +9,8 @@ internal import RaftWire
 // These methods run a new health check in advance, in nearly the same environment as the peer
 // would.
 extension Installation {
-    /// Gathers the facts that decide whether the service's health check is tried before it is
-    /// installed.
+    /// Gathers the inputs for deciding whether to test the service's health check before installing
+    /// it.
     ///
     /// `report` is the state of this machine's peer, or `nil` if the peer has not answered.
     func healthCheckTrial(
@@ -39,8 +39,10 @@ extension Installation {
         return trial
     }
 
-    /// Returns the process of this machine's peer if that peer runs the same program and systemd
-    /// units as the given service, and `nil` otherwise.
+    /// Returns the process id of this machine's peer if it is running the given service, and `nil`
+    /// otherwise.
+    ///
+    /// Two services match if they have the same program and the same systemd units.
     func peerProcess(running service: ServiceOptions) throws -> ProcessID? {
         guard let process = try peerProcessID(), let running = ServiceDefinition(process)?.options,
             running.command.first == service.command.first, running.units == service.units

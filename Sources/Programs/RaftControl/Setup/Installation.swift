@@ -26,10 +26,10 @@ internal import RaftWire
 final class Installation {
     let paths: SetupPaths
 
-    /// The directory for temporary files, such as those that are not installed yet.
+    /// The directory for temporary files, such as new configuration files that are being validated.
     ///
-    /// Only root may enter it. The lock that keeps setup commands from running concurrently is
-    /// taken on this directory.
+    /// Only root may enter it. Setup commands also lock this directory, so that only one runs at a
+    /// time.
     static let scratchDirectory = "/run/raftctl"
 
     /// Whether the command runs with `--dry-run`, and so must leave nothing behind, not even
@@ -114,10 +114,9 @@ final class Installation {
         return String(shown.split(separator: "\n").last ?? "")
     }
 
-    /// Returns the systemd units that have a gate of the given cluster.
+    /// Returns the systemd units that have a gate drop-in for the given cluster.
     ///
-    /// A gate is a drop-in that keeps a unit from starting unless this machine's peer holds the
-    /// lease.
+    /// A gate keeps a unit from starting unless this machine's peer holds the lease.
     func gatedUnits(of cluster: String) -> [UnitName] {
         ((try? FileUtilities.names(in: "/etc/systemd/system")) ?? []).sorted()
             .filter { $0.hasSuffix(".service.d") }.compactMap { UnitName(String($0.dropLast(2))) }

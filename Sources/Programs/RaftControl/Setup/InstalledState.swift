@@ -13,7 +13,8 @@ struct SetupPaths {
     ///
     /// A cluster file that was written by hand may name a different key file.
     var defaultKeyFile: String { "\(ClusterConfiguration.systemDirectory)/\(name).key" }
-    /// The file that holds the `SetupNote`.
+    /// The path of the file in which the setup commands save their state between runs (see
+    /// `SetupNote`).
     var note: String { "\(ClusterConfiguration.systemDirectory)/\(name).setup" }
     var dataDirectory: String { "/var/lib/raft/\(name)" }
     var peerUnit: String { "raftd@\(name).service" }
@@ -24,15 +25,15 @@ struct SetupPaths {
     /// precedence.
     var dropIn: String { "/etc/systemd/system/\(peerUnit).d/50-raftctl.conf" }
 
-    /// The temporary drop-in that keeps the running peer's unit under its current user until it is
-    /// restarted.
+    /// The path of a temporary systemd drop-in that keeps the peer's `User=` unchanged until the
+    /// peer restarts.
     var dropInUntilRestart: String { "/run/systemd/system/\(peerUnit).d/60-until-restart.conf" }
 }
 
-/// The files and data of a cluster that exist on this machine.
+/// The files and data that one cluster has on this machine.
 ///
-/// From this state, `raftctl init`, `invite`, `join` and `leave` decide whether they may run, and
-/// what advice to print.
+/// `raftctl init`, `invite`, `join` and `leave` use this to decide whether they may run, and what
+/// advice to print.
 struct InstalledState {
     let paths: SetupPaths
     var note: SetupNote?
@@ -54,8 +55,7 @@ struct InstalledState {
 
     var hasUnfinishedInit: Bool { note?.unfinishedCommand == .founding }
 
-    /// The ids of the earlier clusters that this machine's cluster continues, followed by its
-    /// current cluster id.
+    /// The cluster's current id, preceded by any earlier ids that it has had.
     ///
     /// They come from the membership record, or else from the invitation that the machine has
     /// joined with. The list is empty if the machine belongs to no cluster yet.
@@ -108,11 +108,11 @@ struct InstalledState {
     /// During a membership change, they include both the old and the new members.
     var voters: [NodeID] { record?.members.filter(\.isVoting).map(\.id) ?? [] }
 
-    /// Returns the cluster's members, according to the saved membership record or a newer one that
-    /// a peer in `view` reports.
+    /// Returns the cluster's members according to the newest known membership record.
     ///
-    /// A peer that has missed its own removal still finds itself in its saved record, so the other
-    /// peers may know better.
+    /// That is the saved record, unless a peer in `view` reports a newer one. A peer that has
+    /// missed its own removal still finds itself in its saved record, so the other peers may know
+    /// better.
     func currentMembers(consulting view: ClusterView?) -> [NodeID] {
         if let report = view?.newestMembershipReport,
             let version = report.configuration?.membershipHeader?.version
@@ -147,8 +147,9 @@ struct InstalledState {
             + "and add --force if each has left or was wiped"
     }
 
-    /// Returns the advice that `raftctl leave` prints about what to do on the other machines, now
-    /// that this peer has stopped for good.
+    /// Returns the advice that `raftctl leave` prints after it has stopped this peer for good.
+    ///
+    /// It says what to do on the other machines.
     func adviceAfterLeaving(_ view: ClusterView?) -> String {
         let members = currentMembers(consulting: view)
         guard let owner, members.contains(owner) else {

@@ -21,8 +21,8 @@ struct SharedFiles: Equatable {
     /// changed.
     var digest: String { SHA256.digest(of: Array(JSONWriter.line(write).utf8)).description }
 
-    /// The arguments after NAME with which `raftctl init` would create this configuration, quoted
-    /// for a shell.
+    /// The arguments that would recreate this configuration when passed to `raftctl init NAME`,
+    /// quoted for a shell.
     ///
     /// Each element is a machine, a flag with its value, or the service's command.
     var shellArguments: [String] {
@@ -58,7 +58,8 @@ struct Invitation: Equatable {
     /// down with files from 9:00. An invitation that peer 3 prints at 11:00 was issued later, but
     /// its files are older, so peer 2 rejects it.
     struct Version: Comparable {
-        /// When `invite` first saw these files on any machine, in milliseconds since 1970.
+        /// When the current version of the shared files was first put into an invitation, in
+        /// milliseconds since 1970.
         var changedAt: UInt64 = 0
 
         /// When `invite` printed the invitation, in milliseconds since 1970.
@@ -74,8 +75,7 @@ struct Invitation: Equatable {
 
     var files: SharedFiles
 
-    /// The ids of the earlier clusters that this cluster continues, followed by its current cluster
-    /// id.
+    /// The cluster's current id, preceded by any earlier ids that it has had.
     ///
     /// The list is empty if the inviting machine knows no cluster id.
     var clusterIDs: [UInt64]

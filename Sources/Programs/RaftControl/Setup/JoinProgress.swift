@@ -18,8 +18,8 @@ struct JoinProgress {
 
     /// How long `join` keeps polling while some machines do not have the new cluster file yet.
     ///
-    /// It polls for longer if something seems to block the change, because the leader also reports
-    /// a peer that it has simply not heard from yet.
+    /// It polls for longer if the leader reports a blocker. The blocker may just be a peer that the
+    /// leader has not heard from yet.
     var gracePeriod: Duration { blockers.isEmpty ? .milliseconds(500) : .seconds(5) }
 
     /// The lines to print while the cluster's members still differ from the peers in the cluster
@@ -68,8 +68,9 @@ struct JoinProgress {
         "The cluster waits: \(reason)."
     }
 
-    /// A line that names the machines that still need an invitation and the command for the next
-    /// one, or no line if there are none.
+    /// A reminder to invite the remaining machines, with the command for the next one.
+    ///
+    /// The array has one line, or is empty if all machines have been invited.
     private var invitationReminder: [String] {
         let uninvited = members.uninvitedPeers(excluding: ownID)
         let ids = (uninvited.new + uninvited.outdated).sorted()
@@ -85,8 +86,8 @@ struct JoinProgress {
 }
 
 extension Finding {
-    /// Returns whether this finding is normal just after a machine has joined, and will go away
-    /// without the operator.
+    /// Returns whether this finding is normal just after a machine has joined, and will go away by
+    /// itself.
     fileprivate func isTransient(in view: ClusterView) -> Bool {
         switch code {
         case .membersChanging, .unchecked, .pathsUntried, .catchingUp, .noVote, .leaderWarming,

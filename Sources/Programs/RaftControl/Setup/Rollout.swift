@@ -42,11 +42,10 @@ struct Rollout {
     private var listedPeers: [NodeID] { file.peers.map(\.id) }
     private var answeringPeers: [NodeID] { view.reports.map(\.id) }
 
-    /// The members that `raftctl recover` has to declare gone, because they neither answer nor
-    /// appear in the new cluster file.
+    /// The members to pass to `raftctl recover --gone` if the cluster has lost its majority.
     ///
-    /// The list is empty if a majority of the members answers, or if this machine's peer does not
-    /// answer.
+    /// These members neither answer nor appear in the new cluster file. The list is empty if a
+    /// majority of the members answers, or if this machine's peer does not answer.
     var lostMembers: [NodeID] {
         guard view.members.count(where: answeringPeers.contains) < view.quorum,
             answeringPeers.contains(ownID)
@@ -54,10 +53,9 @@ struct Rollout {
         return view.members.filter { !(listedPeers + answeringPeers).contains($0) }
     }
 
-    /// The hosts of the other members that stay in the cluster but do not answer.
+    /// The hosts of the other members that do not answer but remain in the cluster.
     ///
-    /// The cluster cannot become ready without these members, so the commands then wait only for a
-    /// leader.
+    /// The cluster cannot become ready without them, so the rollout then waits only for a leader.
     var silentHosts: [String] {
         view.members.filter {
             $0 != ownID && listedPeers.contains($0) && !answeringPeers.contains($0)
@@ -113,11 +111,10 @@ struct Rollout {
                 successors, during: ["\(restartCommand(for: leader)) && \(raftctl) wait"])
     }
 
-    /// Returns the peers that could take over while a preferred leader restarts, only to hand
-    /// leadership back soon afterwards.
+    /// Returns the peers that could lead briefly while the preferred leader restarts.
     ///
-    /// That would restart the service twice, so these peers are drained (kept from leading) during
-    /// the leader's restart.
+    /// Such a peer would soon hand leadership back, which would restart the service twice. These
+    /// peers are therefore drained (kept from leading) during the leader's restart.
     private func temporarySuccessors(of leader: NodeID) -> [NodeID] {
         guard file.isPreempting, mayLead(leader), let priority = file.peer(leader)?.priority else {
             return []

@@ -72,8 +72,9 @@ struct ServiceDefinition: Equatable {
         }
     }
 
-    /// The service's arguments, quoted for a shell, with one element for each flag and its value
-    /// and one for the command.
+    /// The service's arguments, quoted for a shell.
+    ///
+    /// Each element is a flag with its value, or the service's whole command.
     var shellArguments: [String] {
         let flags = raftdArguments.prefix { $0 != "--" }
         let starts = raftdArguments.indices.filter {
@@ -138,8 +139,8 @@ struct ServiceDefinition: Equatable {
 
     /// A sentence that tells the operator which machines run the health check.
     ///
-    /// It is `nil` unless the service consists only of floating addresses and has a health check,
-    /// because only then is there a choice.
+    /// It is `nil` unless the service consists only of floating addresses and has a health check.
+    /// Only such a service can be checked on machines other than the leader.
     var healthCheckScopeNotice: String? {
         guard let check = options.addressOnlyHealthCheck else { return nil }
         guard options.checkScope == .leader else {
@@ -173,8 +174,8 @@ struct ServiceDefinition: Equatable {
         return (lines + timeoutSettings).map { $0 + "\n" }.joined()
     }
 
-    /// The settings that extend systemd's timeouts for the peer's unit if the service has more than
-    /// 10 s to stop.
+    /// The systemd settings that extend the timeouts of the peer's unit if the service's grace
+    /// period exceeds 10 s.
     ///
     /// The unit normally allows 60 s for a stop: a grace period of 10 s, and 50 s for a cleanup and
     /// for hooks that hang.

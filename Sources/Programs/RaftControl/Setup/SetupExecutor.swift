@@ -208,8 +208,7 @@ struct SetupExecutor {
 }
 
 extension SetupStep {
-    /// Whether this step helps to turn the service back into an ordinary one that runs without the
-    /// cluster.
+    /// Whether this step is part of turning the service back into a standalone systemd service.
     ///
     /// The executor continues with the plan if such a step fails.
     fileprivate var restoresStandaloneService: Bool {

@@ -18,16 +18,16 @@ struct SetupNote: Equatable {
     /// finished.
     var unfinishedCommand: UnfinishedCommand?
 
-    /// The cluster ids from the last invitation.
+    /// The cluster ids from the last accepted invitation.
     ///
     /// They identify this machine's cluster until the peer has heard from the cluster and saved a
     /// membership record.
     var clusterIDs: [UInt64] = []
 
-    /// When this machine's shared files were last changed, and when the last invitation that it
-    /// accepted was issued.
+    /// The version of this machine's configuration, which lets `join` reject an older invitation.
     ///
-    /// `join` rejects an invitation with an older version.
+    /// It holds the time when the shared files last changed, and the issue time of the last
+    /// accepted invitation.
     var version = Invitation.Version()
 
     /// The digest of the `SharedFiles` that `version` refers to.
@@ -55,11 +55,11 @@ struct SetupNote: Equatable {
         }
     }
 
-    /// Records this machine's current files, and returns the version for a new invitation that
-    /// contains them.
+    /// Returns the version for a new invitation, and records whether the given files have changed
+    /// since the last one.
     ///
-    /// The version is never older than that of an invitation that this machine has accepted, even
-    /// if its clock is behind.
+    /// The version is never older than that of an accepted invitation, even if this machine's clock
+    /// is behind.
     mutating func issueVersion(for files: SharedFiles, at now: UInt64) -> Invitation.Version {
         if files.digest != digest {
             version.changedAt = max(now, version.changedAt + 1)

@@ -16,24 +16,24 @@ struct SetupOutcome {
 
     /// Whether the peer was already running, in which case the command reloads it.
     ///
-    /// A peer that was not running is started by `join`, but not by `update`.
+    /// Otherwise `join` starts the peer, whereas `update` leaves it stopped.
     var wasPeerRunning = false
 
-    /// The changed keys of the cluster file that take effect only when the peer is restarted.
+    /// The changed settings in the cluster file that take effect only after the peer restarts.
     var restartKeys: [String] = []
 
-    /// Whether the running peer was started with different service flags or a different command
-    /// than its systemd unit now has.
+    /// Whether the service's definition in the systemd unit has changed since the running peer was
+    /// started.
     var isServiceOutdated = false
 
     /// Whether another drop-in overrides the `ExecStart=` line that `raftctl` writes, and runs a
     /// different service.
     var isOverridden = false
 
-    /// The paths of the gates (drop-ins that block a unit's start) of units that are no longer part
-    /// of the service.
+    /// The paths of the gate drop-ins for units that are no longer part of the service.
     ///
-    /// These gates stay in place, because the running peer may still need them.
+    /// A gate keeps a unit from starting without the leader's lease. These gates stay in place,
+    /// because the running peer may still need them.
     var formerGates: [String] = []
 
     /// The service's systemd units that are installed on this machine but must not run, because the

@@ -22,13 +22,14 @@ struct ValidatedSetup {
     /// The service as this machine runs it, which is empty on a witness (a peer that only votes).
     let service: ServiceDefinition
 
-    /// A gate for each systemd unit of the service.
+    /// The drop-ins that keep each of the service's systemd units from starting without the lease.
     ///
-    /// A witness runs no service, but gets gates for those of the service's units that happen to be
+    /// A witness runs no service, but gets these drop-ins for any of the units that happen to be
     /// installed on it.
     let gates: [Gate]
-    /// The current `ExecStart=` line of the peer's unit, whose machine-specific flags the new
-    /// drop-in keeps.
+    /// The current `ExecStart=` line of the peer's unit.
+    ///
+    /// The new drop-in keeps its machine-specific flags.
     let execStart: ExecStartLine
 
     /// The warnings of `raftd --check`, with one sentence per element.

@@ -163,7 +163,10 @@ extension CatchUpProgress {
 }
 
 extension ConfigurationDigest {
-    /// The digests of the two parts of a `cluster.json`, each of which is `nil` if it is unknown.
+    /// The digests of the safety-critical settings and of the remaining settings in a
+    /// `cluster.json`.
+    ///
+    /// Each is `nil` if it is unknown.
     typealias Parts = (safety: String?, layout: String?)
 
     /// A part of `cluster.json` that has its own digest.
@@ -176,9 +179,10 @@ extension ConfigurationDigest {
         case layout
     }
 
-    /// Returns the first part in which this cluster file differs from another one.
+    /// Returns the first group of settings whose digest differs between this cluster file and
+    /// another one.
     ///
-    /// The result is `nil` if all parts that are known in `other` are equal.
+    /// The result is `nil` if all digests that are known in `other` are equal.
     func difference(from other: Parts) -> Part? {
         if let other = other.safety, other != safety { return .safety }
         if let other = other.layout, other != layout { return .layout }

@@ -59,10 +59,10 @@ extension ClusterView {
 private struct StateColumn: Sendable {
     let title: String
     var isNumber = false
-    /// Decides whether a peer's report has a value for this column, which is hidden if no report
-    /// has one.
+    /// A closure that tests whether a peer's report has a value for this column.
     ///
-    /// It is `nil` for a column that is always shown.
+    /// The column is hidden if no report has one. The closure is `nil` for a column that is always
+    /// shown.
     var hasValue: (@Sendable (StateReport) -> Bool)?
     let cell: @Sendable (StateReport) -> Table.Cell
 
@@ -114,8 +114,9 @@ extension PeerView {
 }
 
 extension Verdict {
-    /// Returns a peer's text for the `COMMAND` column, without the details that a finding below the
-    /// table already gives.
+    /// Returns a peer's text for the `COMMAND` column.
+    ///
+    /// It omits details that are already explained below the table.
     fileprivate func commandText(of peer: StateReport) -> String {
         guard var command = peer.command else { return "-" }
         let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)

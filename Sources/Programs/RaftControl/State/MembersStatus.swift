@@ -25,8 +25,8 @@ struct MembersStatus {
     /// It is `nil` if no peer answers, or if the members are fixed by the cluster file.
     let record: MembershipRecord?
 
-    /// The state reports of the peers, which show who leads and at which addresses the members are
-    /// heard.
+    /// The peers' state reports, which show the leader and the address from which each member's
+    /// messages arrive.
     var states: [StateReport] = []
 
     /// The peers that have answered from a different address than the one in the cluster file.
@@ -52,16 +52,17 @@ struct MembersStatus {
     /// If the peers answer but have no membership record, the cluster file defines the members.
     private var members: [NodeID] { record?.ids ?? (reports.isEmpty ? [] : desiredMembers) }
 
-    /// Whether peers answer but none has a membership record, so that the cluster file alone
-    /// defines the members.
+    /// Whether the cluster file alone defines the members, because none of the answering peers has
+    /// a membership record.
     private var isFixed: Bool { record == nil && !reports.isEmpty }
 
     var answeringPeers: [NodeID] { reports.map(\.id) }
 
     var hasSilentPeer: Bool { desiredMembers.contains { report(of: $0) == nil } }
 
-    /// Whether every peer in the cluster file answers and all peers list the same ids, so that a
-    /// membership change can finish without the operator.
+    /// Whether every peer in the cluster file answers and lists the same peer ids.
+    ///
+    /// A membership change can then finish without the operator.
     var allPeersAgreeOnIDs: Bool { !hasSilentPeer && reports.allSatisfy(hasSameIDs) }
 
     private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
@@ -77,8 +78,9 @@ struct MembersStatus {
 
     /// The reasons why the membership is not settled yet, as phrases for the operator.
     ///
-    /// The list is empty once the committed members match the cluster file, each has its recorded
-    /// disk, and no other cluster with the same name is heard.
+    /// The membership is settled once the committed members match the cluster file and each member
+    /// still has its recorded disk. In addition, no peer may be hearing from another cluster with
+    /// the same name.
     var waitingFor: [String] { reasons(ignoring: []) }
 
     /// Returns the other machines that have not accepted their invitation yet.
@@ -91,8 +93,10 @@ struct MembersStatus {
         return (new, reports.filter { !hasSameIDs($0) }.map(\.id))
     }
 
-    /// Returns the same reasons as `waitingFor`, except for those that are normal while the given
-    /// peers await their invitation.
+    /// Returns the reasons why the membership is not settled yet.
+    ///
+    /// Unlike `waitingFor`, it omits reasons that are normal while the given peers await their
+    /// invitation.
     func reasons(ignoring uninvited: [NodeID]) -> [String] {
         // A peer with a new disk reports its old disk as a foreign peer. While there is a leader,
         // that does not hold up the recovery, so such a report is ignored.
@@ -182,15 +186,16 @@ struct MembersStatus {
             }
     }
 
-    /// Whether the caller should query the peers for `states`, because those reports could change
-    /// the result of `waitingFor`.
+    /// Whether the caller should fetch the peers' state reports into `states`, because they could
+    /// change the result of `waitingFor`.
     var needsStates: Bool {
         guard record != nil else { return false }
         return !hasMajority || reports.contains(where: hasNewDisk)
     }
 
-    /// Whether a majority of the members answers this machine, counting only those that have the
-    /// disk named in the membership record.
+    /// Whether a majority of the members answers this machine.
+    ///
+    /// A member does not count if its disk differs from the one in the membership record.
     private var hasMajority: Bool {
         guard let record else { return false }
         return record.membership().isQuorum {
@@ -198,8 +203,8 @@ struct MembersStatus {
         }
     }
 
-    /// Returns whether a voting member answers with a different disk than the membership record
-    /// names, as it does after its disk was replaced.
+    /// Returns whether a voting member's disk has been replaced, judging by the disk id in the
+    /// membership record.
     private func hasNewDisk(_ report: MembersReport) -> Bool {
         record?[report.id].map { $0.isVoting && $0.disk != report.digest.membershipHeader?.disk }
             ?? false
@@ -207,8 +212,9 @@ struct MembersStatus {
 
     /// Whether the peers' reports show that the cluster has a leader.
     ///
-    /// A reason for waiting normally comes only from a leader. However, any peer reports one if it
-    /// has refused to reload its cluster file, so such reports do not count.
+    /// A report that gives a reason for waiting counts as evidence, because normally only a leader
+    /// gives one. The exception is a peer that has refused to reload its cluster file, which gives
+    /// a reason even as a follower.
     private var isLeaderHeard: Bool {
         reports.contains { $0.waitingFor != nil && !hasRefusedReload($0) }
             || states.contains { $0.leader.map($0.silentMembers.contains) == false }
@@ -218,10 +224,10 @@ struct MembersStatus {
         states.contains { $0.id == report.id && $0.reloadError != nil }
     }
 
-    /// Returns a message that asks the operator to stop a member's old disk, which still runs
-    /// although a new disk answers under the same id.
+    /// Returns a message asking the operator to stop the old instance of a replaced member.
     ///
-    /// The result is `nil` if no peer hears the old disk.
+    /// That instance still runs on the old disk, although a peer with a new disk answers under the
+    /// same id. The result is `nil` if no peer hears from the old instance.
     private func oldDiskMessage(for id: NodeID) -> String? {
         states.flatMap(\.moved).first { $0.id == id }.map {
             "the old disk of \(name(id)) still runs at \($0.address); stop it, and the new one gets "

@@ -10,7 +10,7 @@ internal import RaftWire
 /// The raw values appear in the JSON that the page receives.
 enum Tone: String {
     case good, warning, bad
-    /// There is nothing to judge, or the status is about to change.
+    /// The neutral colour, for a status that is neither good nor bad, or is about to change.
     case unknown
 }
 
@@ -44,7 +44,7 @@ extension Finding.Severity {
 extension Verdict {
     var colour: Colour { severity == .advice ? .good : severity.colour }
 
-    /// The findings that are more severe than advice.
+    /// The findings that are warnings or worse, as opposed to mere advice.
     var problems: [Finding] { findings.filter { $0.severity > .advice } }
 
     /// Returns one coloured line for each problem, followed by a line with the summary.
@@ -79,7 +79,7 @@ extension Verdict {
 
 // These methods turn the findings about one peer into cells for its row in a table.
 extension Verdict {
-    /// The short labels of the findings about a peer itself, such as a full disk.
+    /// The short table labels for problems with a peer itself, such as a full disk.
     private static let conditionLabels: [Finding.Code: String] = [
         .unreachable: "unreachable", .logDamaged: "log damaged", .diskReadOnly: "disk read-only",
         .diskUnwritable: "cannot write", .diskHung: "disk hung", .diskFull: "disk full",
@@ -88,25 +88,25 @@ extension Verdict {
         .stateMachineBlocked: "blocked", .stateMachineWarming: "warming",
     ]
 
-    /// The short labels of the findings about a service that fails on a peer.
+    /// The short table labels for the ways in which the service can fail on a peer.
     private static let failureLabels: [Finding.Code: String] = [
         .serviceFails: "failing", .cleanupFailed: "clean-up failed", .failedBefore: "failed",
         .checkFails: "failing", .stillStopping: "stopping",
         .cannotStart: "cannot start", .networkUnfit: "cannot start",
     ]
 
-    /// Returns a cell for the first finding about a peer that has a label in `labels`, or `nil` if
-    /// there is no such finding.
+    /// Returns a table cell with the label of a peer's most severe finding.
+    ///
+    /// Only findings that have an entry in `labels` count. The result is `nil` if there is none.
     private func cell(_ labels: [Finding.Code: String], about id: NodeID) -> Table.Cell? {
         worstFinding(among: Array(labels.keys), about: id).map {
             .init(labels[$0.code] ?? "", $0.severity.colour)
         }
     }
 
-    /// Returns a table cell that names what keeps a peer from being a fully working member, such as
-    /// "disk full".
+    /// Returns a table cell that names a peer's problem, such as "disk full".
     ///
-    /// The result is `nil` if nothing does.
+    /// The result is `nil` if the peer is a fully working member.
     func condition(of id: NodeID) -> Table.Cell? {
         let isNonMember = view.report(of: id) != nil && !view.members.contains(id)
         return isNonMember ? .init("no member", .doubtful) : cell(Self.conditionLabels, about: id)
@@ -127,8 +127,8 @@ extension Verdict {
         return .init(isIdle ? idleText : command.state.rawValue, colour)
     }
 
-    /// Returns one table cell that combines a peer's activity and its condition, such as "running,
-    /// disk full".
+    /// Returns a table cell that combines a peer's activity with any problem that it has, such as
+    /// "running, disk full".
     func cell(of peer: PeerView) -> Table.Cell {
         let activity = peer.report.map(activity)
         let condition = condition(of: peer.id)

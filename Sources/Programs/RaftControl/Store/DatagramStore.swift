@@ -15,8 +15,8 @@ final class DatagramStore: StoreAccess {
     /// The only term in which changes may take effect, or `nil` to allow any term.
     private let term: Term?
 
-    /// Whether changes are refused because the caller was started as a standby and has not named a
-    /// term.
+    /// Whether writes are refused, because the caller is a standby instance of the service and has
+    /// given no fencing term.
     ///
     /// Without a term, nothing would stop a standby from writing while another peer leads.
     var isReadOnly = false

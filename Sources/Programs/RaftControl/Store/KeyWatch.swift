@@ -5,8 +5,8 @@ internal import RaftStore
 
 /// Decides what `raftctl get --watch` prints after each attempt to read the watched key.
 ///
-/// It reports new values, the deletion of the key, and when the store stops and resumes responding.
-/// It does no I/O itself.
+/// It reports new values and the deletion of the key. It also reports when the store stops
+/// responding and when it recovers. It does no I/O itself.
 struct KeyWatch {
     /// Something that `get --watch` reports to the user.
     enum Event: Hashable {

@@ -57,8 +57,10 @@ struct SocketStore: StoreAccess {
         return LogIndex(number)
     }
 
-    /// Tells `raftd` that the service is ready to lead, waits without a time limit until this peer
-    /// holds the lease, and returns the term.
+    /// Waits until this peer holds the leader's lease, and returns the term.
+    ///
+    /// The request also tells `raftd` that the service is ready to lead. The wait has no time
+    /// limit.
     func waitForLease() throws -> Term {
         let closed = StoreProblem(.fenced, "raftd has closed its socket, so this run cannot lead")
         guard let response = try? sendOnce(.post, "/lead", [], until: nil) else { throw closed }
@@ -128,7 +130,9 @@ struct SocketStore: StoreAccess {
         }
     }
 
-    /// Connects to the socket, and treats a missing or closed socket as the end of this leadership.
+    /// Connects to the socket.
+    ///
+    /// If the socket is missing or closed, the error says that this peer's leadership has ended.
     private func connect() throws -> FileDescriptor {
         try awaitDirectory()
         do throws(SystemError) {

@@ -119,8 +119,8 @@ extension CommandContext {
 }
 
 extension Environment {
-    /// Whether the service has changed `RAFT_CONFIG`, so that it no longer names the cluster that
-    /// `RAFT_SOCKET` belongs to.
+    /// Whether the service has pointed `RAFT_CONFIG` at a different cluster than the one behind
+    /// `RAFT_SOCKET`.
     fileprivate var namesOtherConfiguration: Bool {
         guard let named = self["RAFT_CONFIG"], let passed = self["RAFT_SOCKET_CONFIG"] else {
             return false

@@ -73,8 +73,9 @@ extension LeaderTimeline.Tenure {
     /// Returns how long this leader has led, counting up to `now` if it still leads.
     fileprivate func length(at now: Instant) -> Duration { (until ?? now) - since }
 
-    /// Returns a message that the service failed on the previous leader, or `nil` if that was not
-    /// the reason for the hand-over.
+    /// Returns a message saying that the service failed on the previous leader.
+    ///
+    /// The result is `nil` if that was not the reason for the hand-over.
     fileprivate func previousFailureMessage(_ machines: MachineNames) -> String? {
         failedLeader.map { "the service failed on \(machines.name(of: $0))" }
     }
@@ -124,8 +125,7 @@ extension Table.Cell {
 }
 
 extension String {
-    /// The human-readable form of this string, which is a peer's one-word code for why an election
-    /// or a step-down happened.
+    /// A readable description of this one-word code for the cause of an election or a step-down.
     ///
     /// An unknown code is returned unchanged.
     var leaderChangeCauseDescription: String {

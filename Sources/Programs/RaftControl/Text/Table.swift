@@ -56,9 +56,9 @@ struct Table {
         return lines + [""] + rest.lines(paint, width: width)
     }
 
-    /// The minimum width for wrapping the column at the terminal's edge.
+    /// The minimum width to which a column is wrapped when it crosses the terminal's right edge.
     ///
-    /// With less room, the whole column moves to the second table.
+    /// With less room, the whole column moves to a second table below.
     private static let narrowestWrappedColumn = 20
 
     /// Renders one row, padding each cell to the width of its column.
@@ -129,8 +129,8 @@ struct TerminalStatusArea {
     /// Whether the area currently shows any lines.
     var isInUse: Bool { !shown.isEmpty }
 
-    /// Returns the terminal output that prints `others` permanently, and redraws the area with
-    /// `lines` below them.
+    /// Returns the terminal output that redraws the status area with `lines`, after printing
+    /// `others` as ordinary lines above it.
     ///
     /// The result is empty if nothing would change. A line of the area that is wider than the
     /// terminal is cut off. If it wrapped, the next update would move the cursor up by too few

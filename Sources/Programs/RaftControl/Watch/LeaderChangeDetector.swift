@@ -18,7 +18,8 @@ struct LeaderChangeDetector {
     /// short time.
     private static let leaderLossDelay = Duration.milliseconds(50)
 
-    /// The shortest time without a leader that is mentioned in the report of a new leader.
+    /// The notice of a new leader mentions the preceding leaderless time only if it is at least
+    /// this long.
     ///
     /// A shorter gap may be an artefact of polling.
     private static let shortestReportedGap = Duration.milliseconds(10)

@@ -6,8 +6,7 @@ internal import RaftResources
 /// `Installation` reads the facts. A `SetupPlan` is computed from them without any further access
 /// to the machine, so plans can be tested without root or systemd.
 struct MachineFacts {
-    /// The content and metadata of a file before the command changes it, from which the file can be
-    /// restored.
+    /// A file's content and metadata, saved so that a failed setup command can restore the file.
     struct File: Equatable {
         var text: String
         var permissions: UInt32 = 0o644
@@ -58,9 +57,9 @@ struct MachineFacts {
 
     var installedState: InstalledState
 
-    /// The cluster's name inside the cluster file, after which the gates are named.
+    /// The cluster's name as given in the cluster file.
     ///
-    /// It can differ from the NAME in `/etc/raft/NAME.json`.
+    /// The gate drop-ins are named after it. It can differ from the NAME in `/etc/raft/NAME.json`.
     var cluster: String
 
     /// The files that a plan may overwrite or remove, keyed by path.
@@ -75,7 +74,8 @@ struct MachineFacts {
     var gatedUnits: [UnitName] = []
     var unitFileKinds: [UnitName: UnitFileKind] = [:]
 
-    /// The boot links of the peer's unit and of the service's units, keyed by unit name.
+    /// The symbolic links that start the peer's unit and the service's units at boot, keyed by unit
+    /// name.
     var bootLinks: [String: [BootLink]] = [:]
 
     /// The service's units that are running, and the running units that systemd would stop together
@@ -107,27 +107,31 @@ struct MachineFacts {
     /// The list is empty if the directory does not exist.
     var dataPaths: [String] = []
 
-    /// Whether another cluster on this machine uses this cluster's key file, which then must not be
-    /// removed.
+    /// Whether another cluster on this machine uses the same key file.
+    ///
+    /// If so, the file must not be removed.
     var isKeyShared = false
 
     var paths: SetupPaths { installedState.paths }
 
-    /// The path of a copy of the cluster file that the running peer was started with.
+    /// The path of a saved copy of the cluster file as it was when the peer started.
     ///
     /// The copy is made when the cluster file is first replaced. Later commands compare with it to
     /// find the changes that need a restart.
     var startingConfigurationPath: String { "\(Installation.scratchDirectory)/\(invocationID)" }
 
-    /// The path of the marker file that tells the running peer that its service has changed and
-    /// needs a restart.
+    /// The path of a marker file that tells the running peer that it needs a restart because the
+    /// service's definition has changed.
     var restartMarkPath: String { ServiceOptions.restartMarkerPath(of: invocationID) }
 
     func gatePath(of unit: UnitName) -> String { UnitGate(unit, cluster: cluster).dropInPath }
 
     func allBootLinks(of units: [String]) -> [BootLink] { units.flatMap { bootLinks[$0] ?? [] } }
 
-    /// Returns the paths of the existing gates whose units are not part of the service in `setup`.
+    /// Returns the paths of the gate drop-ins for units that `setup` no longer includes in the
+    /// service.
+    ///
+    /// A gate keeps a unit from starting without the leader's lease.
     func formerGates(after setup: ValidatedSetup) -> [String] {
         gatedUnits.filter { !setup.units.contains($0) }.map(gatePath)
     }

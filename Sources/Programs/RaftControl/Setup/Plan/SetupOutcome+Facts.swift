@@ -9,10 +9,11 @@ internal import RaftWire
 // The outcome is computed before any change is made, so `--dry-run` reports exactly what a real run
 // does.
 extension SetupOutcome {
-    /// Describes how the running peer differs from the files that are installed now.
+    /// Creates an outcome by comparing the running peer with the files that are currently
+    /// installed.
     ///
-    /// `view` supplies the peer's own report, which is the only way to learn that an edit by hand
-    /// needs a restart.
+    /// `view` supplies the peer's own report. Only that report reveals whether a manual edit needs
+    /// a restart.
     init(of id: NodeID, in file: ClusterConfiguration, on facts: MachineFacts, _ view: ClusterView?)
     {
         self.init(

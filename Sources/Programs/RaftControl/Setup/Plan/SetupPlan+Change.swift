@@ -27,8 +27,8 @@ extension SetupPlan {
             steps: installationSteps(for: setup, note, on: facts), setup.units, on: facts)
     }
 
-    /// Returns the plan of `raftctl update` without options, which only rewrites the given outdated
-    /// gates.
+    /// Returns the plan for `raftctl update` without options, which only rewrites the given systemd
+    /// drop-ins.
     static func renewingGates(_ gates: [ValidatedSetup.Gate], on facts: MachineFacts) -> SetupPlan {
         guard !gates.isEmpty else { return SetupPlan(steps: []) }
         let writes = gates.map { SetupStep.write(facts.gatePath(of: $0.unit), text: $0.text) }
@@ -76,13 +76,13 @@ extension SetupPlan {
         return steps + [.reloadPeer]
     }
 
-    /// Returns a step that writes a temporary drop-in, which keeps the running peer's unit under
-    /// its current user until it stops.
+    /// Returns a step that keeps the peer's systemd unit under its current user until the peer
+    /// stops.
     ///
-    /// Without the drop-in, systemd would give the peer's directories to the new user when it runs
-    /// `ExecStop=`, and the peer could no longer shut a gate or save a vote. The drop-in removes
-    /// itself after the stop, and makes any start fail until then, so the new service never starts
-    /// as the old user.
+    /// The step writes a temporary drop-in. Without it, systemd would give the peer's directories
+    /// to the new user when it runs `ExecStop=`, and the peer could no longer shut a gate or save a
+    /// vote. The drop-in removes itself after the stop, and makes any start fail until then, so the
+    /// new service never starts as the old user.
     private static func keepUserUntilRestart(_ user: String, _ paths: SetupPaths) -> SetupStep {
         let text = """
             [Service]
@@ -94,11 +94,11 @@ extension SetupPlan {
         return .write(paths.dropInUntilRestart, text: text)
     }
 
-    /// Returns a plan that runs `steps`, and after a failure restores the files that they change,
-    /// in reverse order.
+    /// Returns a plan that runs `steps`, and restores the changed files in reverse order if a step
+    /// fails.
     ///
     /// The undo leaves the new gates of `units` in place and does not restore boot links, because
-    /// the service may be running on another machine. See `SetupPlan.Undo` for an example.
+    /// the service may be running on another machine. See `SetupPlan.UndoStrategy` for an example.
     private static func planWithFileRollback(
         steps: [SetupStep], _ units: [UnitName], on facts: MachineFacts
     )
@@ -130,7 +130,8 @@ extension MachineFacts {
         overridingDropIn == nil ? setup.service : configuredService
     }
 
-    /// Returns the service's systemd units that must be stopped because this machine is a witness.
+    /// Returns the service's systemd units that must be stopped because this machine is a witness,
+    /// which only votes.
     ///
     /// A witness's peer manages no units, so it would leave a copy of the service running.
     func unitsToBlock(for setup: ValidatedSetup) -> [String] {

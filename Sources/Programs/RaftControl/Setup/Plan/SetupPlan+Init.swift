@@ -5,8 +5,9 @@ internal import RaftResources
 extension SetupPlan {
     /// What happens to the data directory when `init` is undone.
     enum DataDisposal {
-        /// Moves the data to a backup directory, because an earlier command created it and it may
-        /// have been in use since.
+        /// Moves the data to a backup directory instead of deleting it.
+        ///
+        /// The data comes from an earlier command, and may have been in use since.
         case setAside
 
         /// Deletes the data of an `init` that has just failed, except for the given paths, which
@@ -79,14 +80,17 @@ extension SetupPlan {
         return SetupPlan(steps: steps + [.remove(paths.note)])
     }
 
-    /// Returns a shell command that starts a unit, even if the peer's attempts have used up
-    /// systemd's start limit for it.
+    /// Returns a shell command that starts a systemd unit, even if the unit has hit its start rate
+    /// limit.
+    ///
+    /// The peer's attempts to start the unit may have used up that limit.
     static func startCommand(for unit: String) -> String {
         "systemctl reset-failed \(unit.shellQuoted) 2>/dev/null; systemctl start \(unit.shellQuoted)"
     }
 
-    /// Returns the shell commands that restore the drop-ins, boot links, addresses and running
-    /// units that `init` is about to replace, remove or stop.
+    /// Returns the shell commands that would undo `init` on this machine.
+    ///
+    /// They restore the current drop-ins, boot links, floating addresses and running units.
     private static func undoCommands(before setup: ValidatedSetup, on facts: MachineFacts)
         -> [String]
     {

@@ -45,8 +45,9 @@ extension SetupPlan {
         return steps + [.removeDropIn(facts.paths.dropIn), .reloadSystemd]
     }
 
-    /// Returns the steps that stop a unit and disable it if possible, without losing the link to a
-    /// linked unit file.
+    /// Returns the steps that stop a systemd unit and, if possible, disable it.
+    ///
+    /// If the unit file is a symbolic link, that link is preserved.
     private static func disableSteps(for unit: UnitName, on facts: MachineFacts) -> [SetupStep] {
         let name = unit.description
         return switch facts.unitFileKinds[unit] ?? .ordinary {
@@ -57,11 +58,11 @@ extension SetupPlan {
         }
     }
 
-    /// Returns the step that saves the service's arguments in the `SetupNote`, or no step if there
-    /// is no service.
+    /// Returns a step that saves the service's arguments for a later `leave --undo`, or no step if
+    /// there is no service.
     ///
-    /// Once the drop-ins are gone, a later `leave --undo` can only learn from the note what the
-    /// service was.
+    /// They are saved in the `SetupNote`, because nothing else records the service once the
+    /// drop-ins are gone.
     private static func saveServiceSteps(on facts: MachineFacts) -> [SetupStep] {
         guard let service = facts.configuredService, !service.raftdArguments.isEmpty else {
             return []

@@ -12,8 +12,8 @@ internal import RaftResources
 ///    `ClusterFileEditor` and `ServiceDefinition` apply the arguments to them in memory.
 /// 2. **Validate.** `Installation.validate` runs `raftd --check` on temporary copies of the new
 ///    files, and returns a `ValidatedSetup`.
-/// 3. **Read the facts.** `Installation.facts` records the relevant files, units and processes in
-///    `MachineFacts`.
+/// 3. **Read the facts.** `Installation.readMachineFacts` records the relevant files, units and
+///    processes in `MachineFacts`.
 /// 4. **Try the health check.** If the check is new and `HealthCheckTrial` decides that a trial is
 ///    meaningful here, the check must pass. An error up to this point leaves the machine unchanged.
 /// 5. **Plan.** `updating(to:on:)` is a pure function from the setup and the facts to a list of
@@ -21,7 +21,7 @@ internal import RaftResources
 /// 6. **Execute.** `SetupExecutor` performs the steps, which write the files and reload the peer.
 ///    With `--dry-run`, the steps are only printed.
 /// 7. **Undo.** If a step fails, the executor restores the files from their copies in the facts.
-///    `Undo` explains why it must do no more than that.
+///    `UndoStrategy` explains why it must do no more than that.
 /// 8. **Roll out.** `update` changes only this machine, and restarts nothing. It prints the
 ///    commands from `Rollout`, with which the operator sends an `Invitation` to every other machine
 ///    and restarts the peers in a safe order. On each of those machines, `join` goes through stages
@@ -49,8 +49,8 @@ struct SetupPlan: Equatable {
         /// The given steps restore the files that the plan has changed.
         case restoreFiles([SetupStep])
 
-        /// The machine returns to its state before `init`, and the given paths in the data
-        /// directory are kept.
+        /// Returns the machine to its state before `init`, keeping only the given paths in the data
+        /// directory.
         ///
         /// The necessary steps depend on how far `init` got, so they are planned after the failure.
         case undoInit(keepingData: [String])
@@ -77,8 +77,8 @@ extension SetupPlan {
             group: isForRoot ? nil : "raft")
     }
 
-    /// Returns the steps that write the cluster file, the gates of the service's units, and the
-    /// drop-in of the peer's unit.
+    /// Returns the steps that write the cluster file and the systemd drop-ins for the peer's unit
+    /// and the service's units.
     static func writeFileSteps(for setup: ValidatedSetup, on facts: MachineFacts) -> [SetupStep] {
         var steps: [SetupStep] = [
             .write(facts.paths.clusterFile, text: setup.files.configuration)
@@ -100,8 +100,9 @@ extension SetupPlan {
         return [.enablePeer] + links.map { .remove($0.path) } + [.reloadSystemd]
     }
 
-    /// Returns the steps that start the peer, after telling the operator which running units it
-    /// will stop first.
+    /// Returns the steps that start the peer.
+    ///
+    /// They first tell the operator which running units the peer is going to stop.
     static func startPeerSteps(on facts: MachineFacts) -> [SetupStep] {
         facts.runningUnits.isEmpty
             ? [.restartPeer] : [.announceStop(of: facts.runningUnits), .restartPeer]

@@ -10,19 +10,20 @@ enum SetupStep: Equatable {
 
     /// Restores the file at a path to its earlier content, permissions and owner.
     ///
-    /// If the earlier file is `nil`, the path did not exist before, and is removed.
+    /// A `nil` snapshot means that the file did not exist before, so it is removed.
     case restore(String, MachineFacts.File?)
 
     /// Removes a systemd drop-in, and also its directory if that becomes empty.
     case removeDropIn(String)
     case writeNote(SetupNote)
 
-    /// Writes the setup note like `writeNote`, but ignores a failure, so that a machine with a full
-    /// disk can still leave the cluster.
+    /// Saves the `SetupNote` like `writeNote`, but ignores a failure.
+    ///
+    /// This lets a machine with a full disk leave the cluster.
     case writeNoteIfPossible(SetupNote)
 
-    /// Marks `init` as finished, by writing a setup note with the service's arguments and the new
-    /// cluster's id.
+    /// Records that `init` has finished, and saves the service's arguments and the new cluster's id
+    /// in the `SetupNote`.
     case finishInit(service: [String])
 
     // The peer.
@@ -32,11 +33,12 @@ enum SetupStep: Equatable {
     case reloadSystemd
     case stop(String), start(String), enable(String), disable(String), link(String)
 
-    /// Tells the operator that the peer will first stop these running units when it starts.
+    /// Tells the operator that starting the peer will stop these running units.
     case announceStop(of: [String])
 
-    /// Runs one of the shell commands that `init` has saved in the setup note in order to undo its
-    /// changes.
+    /// Runs a shell command that reverts one of the changes made by `init`.
+    ///
+    /// `init` saves these commands in the `SetupNote`.
     case runUndoCommand(String)
 
     // The data directory.
