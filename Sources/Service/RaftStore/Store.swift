@@ -141,7 +141,8 @@ struct RecentOutcomes: Hashable, Sendable {
     /// arrive.
     static let capacity = 4_096
 
-    /// The token number and the log index of a transaction that was applied.
+    /// An applied transaction, identified by the number in its idempotency token and by its log
+    /// index.
     struct AppliedTransaction: Hashable {
         let number: UInt64
         let index: LogIndex
@@ -159,10 +160,10 @@ struct RecentOutcomes: Hashable, Sendable {
 
     init(lastForgotten: LogIndex = .zero) { self.lastForgotten = lastForgotten }
 
-    /// Returns the outcome for a transaction that must not be applied, because it is a repeat or is
-    /// too old to tell.
+    /// Returns the outcome to report for a retried transaction, or `nil` if the transaction is new.
     ///
-    /// Returns `nil` if the transaction is new.
+    /// The outcome is `forgotten` if the token is too old to tell. Only a new transaction may be
+    /// applied.
     func outcome(of token: StoreTransaction.IdempotencyToken) -> StoreOutcome? {
         if let outcome = outcomes[token.number] { return outcome }
         return token.since < lastForgotten ? .forgotten : nil

@@ -65,7 +65,7 @@ package enum StoreLimits {
     /// second.
     package static let storeBytes = 4 << 20
 
-    /// The number of bytes that each entry counts in addition to its key and value.
+    /// The number of bytes added to the size of each entry, on top of its key and value.
     ///
     /// This approximates the memory that an entry needs.
     package static let overhead = 64

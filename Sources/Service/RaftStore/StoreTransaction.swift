@@ -52,10 +52,10 @@ package struct StoreTransaction: Hashable, Sendable {
         /// A random number that is the same in every copy of the transaction.
         package let number: UInt64
 
-        /// The ``Store/position`` that the client read before it created the transaction.
+        /// The store's log position, which the client read before it created the transaction.
         ///
-        /// Every copy of the transaction is therefore in a later log entry, which lets the store
-        /// tell whether it may have forgotten an earlier copy.
+        /// Every copy of the transaction lands in a later log entry. This lets the store tell
+        /// whether it may have forgotten an earlier copy. See ``Store/position``.
         package let since: LogIndex
 
         package init(number: UInt64, since: LogIndex) {
@@ -96,8 +96,7 @@ package struct StoreTransaction: Hashable, Sendable {
         self.changes = changes
     }
 
-    /// The value of the limit in ``StoreLimits`` that this transaction exceeds, or `nil` if it is
-    /// within all limits.
+    /// The size limit that this transaction exceeds, or `nil` if it is within all ``StoreLimits``.
     package var exceededLimit: Int? {
         var bytes = conditions.reduce(0) { $0 + $1.key.bytes.count }
         for change in changes {
@@ -130,7 +129,9 @@ package enum StoreOutcome: Hashable, Sendable {
     /// The key's actual revision is given, and is zero if the key does not exist.
     case conflict(StoreKey, LogIndex)
 
-    /// The transaction was restricted to a term other than the leader's, which is given here.
+    /// The transaction was rejected, because it was restricted to another term.
+    ///
+    /// The associated value is the leader's term.
     case fenced(Term)
 
     /// The changes would make the store exceed its size limit.

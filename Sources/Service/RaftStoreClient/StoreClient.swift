@@ -25,8 +25,8 @@ package struct StoreClient {
     /// It is `nil` if the leader is not known.
     private var leader: Int?
 
-    /// The congestion window of the last exchange, which is reused because an export consists of
-    /// many exchanges.
+    /// The congestion window, which is carried over from one request to the next because an export
+    /// makes many requests.
     private var window = CongestionWindow.initialForClient
 
     private var generator = SystemGenerator()
@@ -81,13 +81,14 @@ package struct StoreClient {
             at: .now, using: &generator)
     }
 
-    /// Updates the list of peers if a reply suggests that the cluster file is out of date, and
-    /// returns whether the list has changed.
+    /// Updates the list of peers if a reply suggests that the cluster file is out of date.
     ///
-    /// If a peer names a leader that the cluster file omits, the client fetches the members from
-    /// that peer. Once `searchTime` has passed, the client also makes one attempt to find a leader
-    /// whose address differs from the cluster file, or to fetch the members from a peer that knows
-    /// no leader.
+    /// Returns whether the list has changed. If a peer names a leader that the cluster file omits,
+    /// the client fetches the members from that peer.
+    ///
+    /// Once `searchTime` has passed, the client also searches once for a leader that has moved to
+    /// another address. If that fails and the replying peer knows no leader, the client fetches the
+    /// members from that peer.
     private func discoverMembers(
         _ event: PeerQuery.Event, searchingAfter searchTime: inout Instant?
     )

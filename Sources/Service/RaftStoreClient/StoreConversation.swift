@@ -35,16 +35,19 @@ struct StoreConversation: Sendable {
     /// buffer.
     private static let maximumInFlight = 32
 
-    /// The upper limit for the round-trip time that is added to the retry interval, so that a retry
-    /// comes before the client gives up.
+    /// The cap on the measured round-trip time.
+    ///
+    /// The round-trip time is added to the retry interval. The cap makes sure that a retry comes
+    /// before the client gives up.
     private static let longestRoundTrip = Duration.milliseconds(200)
 
-    /// How long to wait before asking a peer again that has replied that it is not the leader.
+    /// How long to wait before asking a peer again after it has replied "not the leader".
     private static let searchBackoff = Duration.milliseconds(25)
 
-    /// The timing from which the congestion window derives how much delay the client may cause.
+    /// The Raft timing that the client assumes for congestion control.
     ///
-    /// It reserves 100 ms of a default lease for the service and for the followers' data.
+    /// The congestion window uses it to limit the queueing delay that the client causes. Of a
+    /// default lease, 100 ms are set aside for the service and for the followers' data.
     private static let timing = {
         var timing = Timing()
         timing.leaseNotice = .milliseconds(100)

@@ -43,8 +43,10 @@ package struct StoreExchange: Sendable {
 
     private let operation: Operation
     private let peerCount: Int
-    /// The time at which the exchange gives up, unless pieces of a long request or response are
-    /// still getting through.
+    /// The time at which the exchange gives up.
+    ///
+    /// It keeps going past this time while pieces of a long request or response are still getting
+    /// through.
     private let limit: Instant
     private let silenceTimeout: Duration
     private var generator: SplitMix64
@@ -53,10 +55,12 @@ package struct StoreExchange: Sendable {
     ///
     /// It is `nil` for a read, and until the log position for its idempotency token is known.
     private var transaction: StoreTransaction?
-    /// Whether the transaction was sent without a response, so that it may have taken effect.
+    /// Whether the transaction may have taken effect, because it was sent but no response came.
     private var isUndecided = false
 
-    /// The request of the current conversation, which may serve only to find the leader.
+    /// The request that the current attempt sends.
+    ///
+    /// It may be a preliminary request that only finds the leader.
     private var currentRequest: StoreRequest
     private var conversation: StoreConversation
 
@@ -104,8 +108,9 @@ package struct StoreExchange: Sendable {
         min(conversation.deadline ?? conversationDeadline, conversationDeadline)
     }
 
-    /// The time at which the current conversation is abandoned, which moves forward while the peer
-    /// makes progress.
+    /// The time at which the current attempt is abandoned.
+    ///
+    /// The deadline is extended while the peer makes progress.
     private var conversationDeadline: Instant {
         max(
             silenceDeadline, min(limit, conversation.lastPendingReplyTime + silenceTimeout),
@@ -179,8 +184,9 @@ package struct StoreExchange: Sendable {
             for: operation, transaction, leader, peerCount, using: &generator)
     }
 
-    /// Ends the exchange if this is the response to its operation, or creates the transaction if
-    /// the response is the log position that a change was waiting for.
+    /// Handles the leader's response, which normally ends the exchange.
+    ///
+    /// A change first asks for the log position. That response creates the transaction instead.
     private mutating func handleResponse(_ answer: StoreResponse) {
         switch operation {
         case .read(currentRequest): result = .success(answer)

@@ -19,10 +19,10 @@ extension HTTPStoreRequest {
 
         let target: Target
 
-        /// The revision that the client already knows, so that the response waits until the data
-        /// has changed.
+        /// The revision that the client already knows, in a long poll.
         ///
-        /// It is `nil` if the client wants a response at once.
+        /// The response waits until the data has changed from that revision. The value is `nil` if
+        /// the client wants a response at once.
         var after: LogIndex?
 
         /// The longest time to wait for a change after the revision `after`.
@@ -74,10 +74,10 @@ extension HTTPStoreRequest {
         /// It is `nil` for a POST, whose conditions are in its body.
         var preconditions: Preconditions?
 
-        /// Returns the write to propose next if the outcome is a conflict with a revision that the
-        /// request's headers also allow.
+        /// Returns the write to retry after a revision conflict, or `nil` if the outcome is final.
         ///
-        /// Returns `nil` if the outcome is final.
+        /// The write is retried if the request's `If-Match` and `If-None-Match` headers also allow
+        /// the key's actual revision.
         func nextAttempt(after outcome: StoreOutcome) -> HTTPStoreRequest.Write? {
             guard case .conflict(let key, let found) = outcome, let preconditions,
                 preconditions.allows(found)

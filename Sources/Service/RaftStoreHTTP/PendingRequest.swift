@@ -29,8 +29,9 @@ enum PendingRequest {
         }
     }
 
-    /// Whether this is a read that has waited for a change, and must now be confirmed by the leader
-    /// again.
+    /// Whether this is a waiting read that needs a new confirmation from the leader.
+    ///
+    /// That is the case, for example, when a long poll times out.
     var needsReadTicket: Bool {
         if case .read(_, nil, _) = self { true } else { false }
     }

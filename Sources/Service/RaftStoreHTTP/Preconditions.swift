@@ -19,9 +19,10 @@ struct Preconditions: Hashable, Sendable {
     /// Creates preconditions that allow every request.
     init() {}
 
-    /// Parses the preconditions of a read, in which an invalid header matches nothing.
+    /// Parses the `If-Match` and `If-None-Match` headers of a read request.
     ///
-    /// A server "MUST ignore" the preconditions of an OPTIONS request (§13.2.1).
+    /// An invalid header matches nothing. A server "MUST ignore" the preconditions of an OPTIONS
+    /// request (§13.2.1).
     init(reading request: Request) {
         guard request.method != .options else { return }
         match = request.ifMatch.map { EntityTags($0, acceptsWeak: false) ?? .revisions([]) }
@@ -50,9 +51,10 @@ struct Preconditions: Hashable, Sendable {
     /// changed.
     func allows(_ revision: LogIndex) -> Bool { matches(revision) && !excludes(revision) }
 
-    /// The HTTP status to send instead of a key listing, which has no entity tag to match.
+    /// The HTTP status to send if the preconditions rule out a key listing, or `nil` if they allow
+    /// it.
     ///
-    /// It is `nil` if the preconditions allow the listing.
+    /// A listing has no entity tag to match.
     var statusInsteadOfListing: Status? {
         if case .revisions? = match { return .preconditionFailed }
         return noneMatch == .any ? .notModified : nil

@@ -53,8 +53,10 @@ extension Response {
         }
     }
 
-    /// Creates the response that carries a key's value, or an error or 304 if the key is missing or
-    /// a precondition fails (RFC 9110, §13.2.2).
+    /// Creates the HTTP response to a read of one key.
+    ///
+    /// The response normally carries the value. It is an error or 304 if the key is missing or a
+    /// precondition fails (RFC 9110, §13.2.2).
     init(_ key: StoreKey, in store: Store, for read: HTTPStoreRequest.Read) {
         guard let entry = store.entries[key] else {
             var problem = StoreProblem.missing(key)
@@ -115,8 +117,9 @@ extension Status {
             }
     }
 
-    /// Returns the store error that explains this status, with which the HTTP server has rejected
-    /// an invalid or incomplete request.
+    /// Converts this HTTP error status into a store error.
+    ///
+    /// The HTTP server uses such a status to reject an invalid or incomplete request.
     fileprivate func problem(of method: Request.Method?) -> StoreProblem {
         switch self {
         case .contentTooLarge:
@@ -155,8 +158,7 @@ extension StoreProblem {
     static let standby = StoreProblem(
         .standby, "a standby cannot change anything: run raftctl lead, or send POST /lead, first")
 
-    /// The error for a standby's read while this peer's copy of the store may still lack committed
-    /// changes.
+    /// The error for a standby that reads the store before this peer has caught up with a leader.
     static let catchingUp = StoreProblem(
         .busy, "this peer has not caught up with a leader since its start; try again")
 

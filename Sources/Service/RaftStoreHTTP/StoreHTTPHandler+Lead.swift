@@ -8,8 +8,8 @@ internal import RaftStore
 extension StoreHTTPHandler {
     static let leadPath = "/lead"
 
-    /// Whether `ServiceServer` has yet to learn that the standby has sent a request to lead, or no
-    /// longer has one waiting.
+    /// Whether the standby has sent or withdrawn a request to lead since `ServiceServer` was last
+    /// told.
     var hasLeadStateChanged: Bool {
         term == nil && hasReportedLeadRequest != requests.values.contains(where: \.isLead)
     }

@@ -30,19 +30,20 @@ package struct StoreHTTPHandler: Sendable {
     /// It is `nil` for a standby whose request to lead has not been granted yet.
     package internal(set) var term: Term?
 
-    /// The run number of the standby that this socket belongs to, or zero if the service was not
-    /// started as a standby.
+    /// The number that identifies the standby's run, or zero if the service was not started as a
+    /// standby.
     let run: UInt64
-    /// Whether `ServiceServer` currently believes that the standby has a request to lead waiting.
+    /// Whether `ServiceServer` has been told that the standby's request to lead is waiting.
     var hasReportedLeadRequest = false
 
-    /// Whether a request to lead has arrived since `ServiceServer` last supplied a response to such
-    /// requests.
+    /// Whether a `POST /lead` request has arrived since the last call of `respondToLeadRequests`.
     var hasNewLeadRequest = false
 
-    /// For each connection that has asked to lead, whether its client is a process of the service.
+    /// Whether the client on each connection is a process of the service, keyed by connection
+    /// number.
     ///
-    /// The result is cached because the lookup is slow.
+    /// Only connections that have asked to lead are looked up. The result is cached because the
+    /// lookup is slow.
     private var isFromCommandCache: [Int: Bool] = [:]
 
     /// The requests that have not been answered yet, keyed by connection number.
@@ -54,7 +55,8 @@ package struct StoreHTTPHandler: Sendable {
 
     private var lastTicket: UInt64 = 0
 
-    /// The store's revision when the reads that wait for a change were last checked.
+    /// The store's revision at the last check of the long polls, which are reads that wait for a
+    /// change.
     private var lastCheckedRevision = LogIndex.zero
 
     /// The connections that have been given a response since the last call of
@@ -188,8 +190,9 @@ package struct StoreHTTPHandler: Sendable {
         return .command(transaction(for: write).encoded, ticket: lastTicket)
     }
 
-    /// Gives this ticket to the reads that the leader must confirm again, and returns whether there
-    /// were any.
+    /// Assigns the ticket to every read that needs a new confirmation from the leader.
+    ///
+    /// Returns whether there were any such reads.
     private mutating func assignTicketToQueuedReads(_ ticket: UInt64) -> Bool {
         guard requests.values.contains(where: \.needsReadTicket) else { return false }
         let queued = pendingReads(withTicket: nil)
@@ -299,8 +302,9 @@ package struct StoreHTTPHandler: Sendable {
         }
     }
 
-    /// Sends finished key listings to their clients, or responds with "busy" if too many bytes are
-    /// still waiting for slow clients.
+    /// Sends finished key listings to their clients.
+    ///
+    /// A client gets "busy" instead if too many bytes are still queued for slow clients.
     package mutating func sendListings(_ listings: [FinishedListing], at now: Instant) {
         for listing in listings {
             for case (let number, .listing(listing.request)) in requests.sortedByConnection {

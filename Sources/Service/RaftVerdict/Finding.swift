@@ -57,11 +57,12 @@ package struct Finding: Hashable, Sendable {
         case badFile
         /// A peer has rejected a reload of its cluster file.
         case reloadRefused
-        /// A peer uses a different heartbeat interval or election timeout until it is restarted.
+        /// A peer uses a different heartbeat interval or election timeout, and needs a restart to
+        /// adopt the new values.
         case otherTiming
         /// A peer's cluster file lists different peer ids than the client's.
         case awaitsReload
-        /// The cluster's members are not the peers that the client's cluster file lists.
+        /// The cluster's actual members differ from the peers in the client's cluster file.
         case otherMembers
         /// A peer did not reply to the client.
         case unreachable
@@ -120,8 +121,9 @@ package struct Finding: Hashable, Sendable {
         case stateMachineWarming
         /// A unit's gate, the systemd drop-in that checks the leader lease, should be rewritten.
         case gateOutdated
-        /// A unit's gate, the systemd drop-in that checks the leader lease, runs as root and
-        /// depends on a path that another user can change.
+        /// Another user could gain root by changing a path that a unit's gate depends on.
+        ///
+        /// The gate is the systemd drop-in that checks the leader lease, and here it runs as root.
         case gateExposesRoot
         /// A follower's round trips are too long to keep the leader's lease alive.
         case tooFar
@@ -130,8 +132,10 @@ package struct Finding: Hashable, Sendable {
         /// A new peer does not bootstrap a cluster, because it has heard from an existing cluster
         /// with the same name.
         case clusterExists
-        /// A peer does not begin a recovery, because it has heard from a machine that has a missing
-        /// member's disk.
+        /// A peer does not begin a recovery, because a member that seemed lost is still running on
+        /// some machine.
+        ///
+        /// The peer has heard from a machine that has that member's disk.
         case memberHeard
         /// A new peer is waiting to be added to a cluster, because it may not bootstrap one.
         case waitsToJoin
@@ -146,8 +150,7 @@ package struct Finding: Hashable, Sendable {
         case noVote
         /// A follower is far behind the leader, and is receiving log entries or a snapshot.
         case catchingUp
-        /// A follower declines to lead, because its machine could not serve at the floating IP
-        /// addresses.
+        /// A follower declines to lead, because its machine cannot use the floating IP addresses.
         case networkUnfit
         /// The health check fails on a follower.
         case checkFails
@@ -171,26 +174,27 @@ package struct Finding: Hashable, Sendable {
         /// So many members run on one host that losing the host would leave no majority.
         case sharedHost
 
-        /// A peer could not make up for the loss of another peer yet.
+        /// A peer is not yet ready for a rolling restart to stop another peer.
         ///
         /// `NotReadyReason` lists the possible reasons.
         case notReady
         /// A peer is still probing whether it can reach all other members.
         case pathsUntried
-        /// Only one peer still runs a release without membership records, and there is no way back
-        /// once it is upgraded.
+        /// Only one peer still runs an old release without membership records.
+        ///
+        /// Once that peer is upgraded, the cluster cannot be downgraded.
         case lastUpgrade
         /// Only some of the cluster files have `"bootstrap": false`.
         case mixedBootstrap
         /// Only some of the peers run with `--standby`.
         case mixedStandbys
-        /// The service can start processes as another user, which the peer would not be permitted
-        /// to kill.
+        /// The service can start processes as another user, so `raftd` might not be permitted to
+        /// kill them.
         case mayEscape
         /// The cluster file has a setting about unsigned datagrams, but names no key file.
         case unsignedWithoutKeys
-        /// The cluster has an even number of peers, which tolerates no more failures than one peer
-        /// fewer would.
+        /// The cluster has an even number of peers, so it tolerates no more failures than a cluster
+        /// with one peer fewer.
         case evenNumber
         /// The cluster has only one peer, and cannot survive any failure.
         case singlePeer
@@ -200,7 +204,8 @@ package struct Finding: Hashable, Sendable {
     package enum Severity: Hashable, Sendable, Comparable, CaseIterable {
         /// Nothing is wrong yet.
         case advice
-        /// The service runs on exactly one machine, and can move as freely as the operator allows.
+        /// Something needs attention, but the service runs on exactly one machine and can still
+        /// move as far as the operator allows.
         case warning
         /// A part of the cluster has failed, or the service cannot move to another machine.
         case fault
@@ -235,7 +240,7 @@ package struct Finding: Hashable, Sendable {
         holdsRollout = code.defaultImpact.holdsRollout
     }
 
-    /// Returns a copy of this finding that is raised to a fault if the condition holds.
+    /// Returns a copy of this finding with its severity raised to `fault` if `isFault` is true.
     ///
     /// Callers use this for a warning that keeps the service from moving. The fault also holds up a
     /// rolling restart.

@@ -4,7 +4,9 @@ internal import Raft
 // the causes, but hiding a consequence never improves a command's exit status. See `rootCauses` for
 // an example.
 extension Finding.Code {
-    /// Maps the code of a consequence to the codes that explain it, whichever peers they are about.
+    /// For each finding code, the codes of its possible causes anywhere in the cluster.
+    ///
+    /// Such a cause may be about different peers than its consequence.
     static let clusterWideCauses: [Self: [Self]] = [
         .secondCluster: [.twoHistories],
         .otherMembers: [.awaitsReload],
@@ -21,8 +23,7 @@ extension Finding.Code {
         ],
     ]
 
-    /// Maps the code of a consequence to the codes that explain it only if they are about the same
-    /// peers.
+    /// For each finding code, the codes of its possible causes on the same peers.
     ///
     /// The cause must cover every peer that the consequence names.
     static let samePeerCauses: [Self: [Self]] = [

@@ -24,7 +24,7 @@ extension Verdict: CustomStringConvertible {
             serviceSummary, leader, agreementSummary, redundancySummary(unlessStatedIn: printed))
     }
 
-    /// The summary followed by the worst finding, for a line that must make sense on its own.
+    /// The summary followed by the worst finding, for use where the findings are not printed.
     ///
     /// The last line of `raftctl check` is an example.
     package var summaryWithCause: String {

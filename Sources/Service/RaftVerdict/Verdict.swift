@@ -78,8 +78,9 @@ package struct Verdict: Sendable {
     /// This decides the exit status of `raftctl wait --ready`.
     package var isReady: Bool { rolloutBlockers.isEmpty }
 
-    /// Whether a health check can stop polling the peers, because the cluster is healthy or a peer
-    /// is down.
+    /// Whether `raftctl` has learned enough to stop polling the peers.
+    ///
+    /// That is the case once the cluster is healthy, or a peer is found to be unreachable.
     package var isConclusive: Bool { passesCheck || worstFinding(among: [.unreachable]) != nil }
 
     /// Returns the worst finding that has one of the given codes, even if a cause hides it from the

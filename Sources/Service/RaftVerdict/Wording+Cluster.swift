@@ -9,7 +9,7 @@ internal import RaftWire
 extension ClusterView {
     /// A phrase that says how many more peers the cluster can lose.
     ///
-    /// It includes the reason if the limit is the number of peers that are willing to lead.
+    /// If too few peers are willing to lead, the phrase gives that as the reason.
     var sparePeersDescription: String {
         let phrase =
             sparePeerCount > 0
@@ -41,7 +41,7 @@ extension ClusterView {
         }.joined(separator: " ")
     }
 
-    /// The message for a cluster that has a majority, but no peer that is willing to lead.
+    /// The message for a cluster in which a majority replies, but no peer is willing to lead.
     var noEligiblePeerSentence: Verdict.Sentence {
         guard !reports.contains(where: { $0.isUnfit && $0.priority != 0 }) else {
             return ("no peer that may lead can have the floating address", "check their networks")
@@ -76,7 +76,9 @@ extension ClusterView {
 
     private var replyTimeoutPhrase: String { replyTimeout.map { " within \($0.inWords)" } ?? "" }
 
-    /// A phrase that says how few of the members replied, and why the other members did not.
+    /// A phrase that explains the lack of a majority, such as `only 1 of 3 peers answers`.
+    ///
+    /// It includes the reasons why the other members did not reply.
     var noMajorityCause: String {
         let count = members.count { report(of: $0) != nil }
         let reasons = peers.compactMap(\.unreachableReason).distinct

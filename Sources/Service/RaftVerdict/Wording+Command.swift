@@ -16,8 +16,7 @@ extension CommandReport {
         }
     }
 
-    /// The service's problem, worded to follow the service's name in a sentence, as in "nginx
-    /// exited with status 1".
+    /// The service's problem as a phrase that can follow its name, such as "exited with status 1".
     ///
     /// It is `nil` if there is no problem.
     package var problemPredicate: String? {

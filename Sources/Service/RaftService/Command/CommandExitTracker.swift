@@ -6,8 +6,9 @@ internal import RaftServer
 /// service, resigns or exits.
 ///
 /// `LeaderCommand` passes every exit and every failed start to this type. The result is a
-/// `Consequence`, which normally follows the `--on-exit` policy. Each failure also starts a backoff
-/// that doubles from 100 ms to 10 s, so that a broken service is not restarted in a tight loop.
+/// `FailureReaction`, which normally follows the `--on-exit` policy. Each failure also starts a
+/// backoff that doubles from 100 ms to 10 s, so that a broken service is not restarted in a tight
+/// loop.
 ///
 /// The counters and the last exit status appear in `raftctl state` and in the metrics.
 struct CommandExitTracker: Hashable, Sendable {
@@ -17,8 +18,8 @@ struct CommandExitTracker: Hashable, Sendable {
     /// its health check failed.
     private(set) var exits: UInt64 = 0
 
-    /// How many of the `exits` were those of a standby, which is a process that was started ahead
-    /// of time and had no lease yet.
+    /// How many of the `exits` happened while the service was a standby, running ahead of time
+    /// without a lease.
     private(set) var standbyExits: UInt64 = 0
     /// Whether the last run was still a standby, without a lease, when it ended.
     private(set) var wasLastRunStandby = false
@@ -40,7 +41,8 @@ struct CommandExitTracker: Hashable, Sendable {
     /// It is `nil` if there is nothing to add to the exit status.
     private(set) var advice: String?
 
-    /// The term of the last run, if that run was stopped because the lease was renewed too late.
+    /// The term in which a late lease renewal stopped the last run, or `nil` if the run ended for
+    /// another reason.
     ///
     /// The first late renewal in a term counts as an accident, and the service restarts at once. If
     /// the next run in that term ends in the same way, the restart is delayed.
@@ -98,7 +100,8 @@ struct CommandExitTracker: Hashable, Sendable {
         return next
     }
 
-    /// Returns the time since the run was ordered, or since one of its units last crashed.
+    /// Returns how long the service has been up, counted from its start order or from the last
+    /// crash of one of its units.
     func uptime(of run: CommandRun, at now: Instant) -> Duration {
         now - (lastCrashTime ?? run.startOrderTime)
     }
@@ -116,8 +119,9 @@ struct CommandExitTracker: Hashable, Sendable {
         step.log(.commandEnded(settings, end, then: nil))
     }
 
-    /// Decides how the peer reacts to an end that `raftd` did not order, and starts the backoff if
-    /// one is needed.
+    /// Decides how the peer reacts when the service ends without an order from `raftd`.
+    ///
+    /// Starts the backoff if one is needed.
     private mutating func consequence(
         of end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
     ) -> Consequence? {
@@ -152,8 +156,7 @@ struct CommandExitTracker: Hashable, Sendable {
         return wasStopping ? nil : next
     }
 
-    /// Starts the backoff after a failure, and returns the consequence that the exit policy calls
-    /// for.
+    /// Starts the backoff after a failure, and returns the reaction that the exit policy calls for.
     private mutating func beginBackoff(
         _ policy: CommandSettings.ExitPolicy, after failure: Fitness.Failure, status: UInt32,
         at now: Instant

@@ -6,8 +6,8 @@ internal import RaftWire
 struct CommandRun: Hashable, Sendable {
     /// The term in which the service runs.
     ///
-    /// It is zero for a standby, which has no lease until `raftd` orders the guard process to give
-    /// it one.
+    /// It is zero for a standby, which is a service that was started ahead of time and has no lease
+    /// yet.
     var term: Term
     /// When `raftd` ordered the guard process to start this run.
     let startOrderTime: Instant
@@ -29,13 +29,15 @@ struct CommandRun: Hashable, Sendable {
     var hasFailedCheck = false
     /// Whether the health check has passed at least once during this run.
     var hasPassedCheck = false
-    /// Whether the health check has passed since systemd last restarted a unit, and since
-    /// `raftctl pause` last began or ended.
+    /// Whether the health check has a passing result that is still valid.
+    ///
+    /// A pass becomes invalid when systemd restarts a unit, and when `raftctl pause` begins or
+    /// ends.
     var hasCurrentCheckPass = false
     /// The end of the lease that was last sent to the guard process.
     var leaseUntil: Instant
-    /// Whether this peer has learned that another leader replaced it, and so no longer trusts
-    /// `leaseUntil`.
+    /// Whether this peer has given up the rest of its lease, because it learned that another leader
+    /// replaced it.
     var isLeaseAbandoned = false
     var stage = Stage.starting
     /// The id of the service's main process, or `nil` if there is none at the moment.
@@ -62,7 +64,7 @@ struct CommandRun: Hashable, Sendable {
     private enum StopState: Hashable {
         /// `raftd` has set no deadline for the end of the run.
         case noDeadline
-        /// The run must have ended by this time, unless its processes cannot be killed.
+        /// The run must have ended by this time, or else it counts as stuck.
         case due(Instant)
         /// The service's processes cannot be killed.
         ///
@@ -119,8 +121,9 @@ struct CommandRun: Hashable, Sendable {
         return checkFailure
     }
 
-    /// Returns the phrase which says that a part of a killed service still exists, followed by the
-    /// reason unless that is empty.
+    /// Returns a phrase saying that some processes of a killed service still exist.
+    ///
+    /// The reason is appended unless it is empty.
     static func describeLeftovers(_ reason: String) -> String {
         "something of it is still there" + (reason.isEmpty ? "" : ": \(reason)")
     }
@@ -140,8 +143,9 @@ struct CommandRun: Hashable, Sendable {
         isCleaningUp = true
     }
 
-    /// Sets the deadline by which the run must have ended, unless an earlier deadline is already
-    /// set or the run is stuck.
+    /// Sets the deadline by which the run must have ended.
+    ///
+    /// Does nothing if an earlier deadline is already set, or if the run is stuck.
     mutating func expectEnd(by instant: Instant) {
         if !isStuck { stopState = .due(min(instant, endDeadline ?? instant)) }
     }

@@ -19,7 +19,8 @@ struct FailedCleanup: Hashable, Sendable {
     private var retryState: RetryState
     private var backoff = WorkFailureTracker.backoffRange.lowerBound
 
-    /// The last trigger for which an attempt was made, or `nil` if there has been no trigger yet.
+    /// The last event that forced an immediate attempt at the clean-up, or `nil` if there has been
+    /// none.
     private var lastTrigger: RetryTrigger?
 
     /// The state of the next or the current attempt to repeat the clean-up.
@@ -61,15 +62,15 @@ struct FailedCleanup: Hashable, Sendable {
         }
     }
 
-    /// Returns whether an attempt was made for this trigger, and has ended.
+    /// Returns whether the clean-up attempt that this event triggered has finished.
     func hasFinishedAttempt(for trigger: RetryTrigger) -> Bool {
         lastTrigger == trigger && !isUnderWay
     }
 
-    /// Begins an attempt if the backoff is over or the trigger is new, and returns whether the
-    /// caller must order the clean-up.
+    /// Begins another attempt at the clean-up if the backoff is over or the trigger is new.
     ///
-    /// If an attempt is already running, it counts as the attempt for the trigger.
+    /// Returns whether the caller must order the clean-up. If an attempt is already running, it
+    /// counts as the attempt for the trigger.
     mutating func beginAttemptIfDue(
         on trigger: RetryTrigger?, timeout longest: Duration, at now: Instant
     ) -> Bool {
@@ -100,17 +101,18 @@ struct FailedCleanup: Hashable, Sendable {
 
 // Retries of a failed clean-up. A retry never runs while the service holds a lease on this machine.
 extension LeaderCommand {
-    /// Whether the guard process is ready and runs nothing but a standby, so that it can repeat a
-    /// failed clean-up.
+    /// Whether the guard process is free to retry a failed clean-up.
     ///
-    /// It is always false once repeated signals have made `raftd` exit without waiting.
+    /// The guard must be ready, and must run nothing but a standby. The value is always false once
+    /// repeated signals have made `raftd` exit without waiting.
     var canRetryCleanup: Bool {
         let isFree = run.map { $0.isStandby && $0.state == .running } ?? true
         return isFree && guardState == .ready && exitUrgency != .hurried
     }
 
-    /// Whether `raftd` must wait before it exits, because its standby is still running or the last
-    /// attempt at a failed clean-up has not finished.
+    /// Whether `raftd` must wait before it exits.
+    ///
+    /// It waits for its standby to end, and for the last attempt at a failed clean-up.
     var delaysExit: Bool {
         if let run, run.isStandby, !run.isStuck { return true }
         guard let failedCleanup, canRetryCleanup else { return false }

@@ -37,7 +37,8 @@ struct LastWillWriter: Hashable, Sendable {
         /// The leader's term, or `nil` if the last will is empty.
         var term: Term?
         var successors: [NodeID] = []
-        /// The time from which neither an earlier leader nor a client relies on a lease.
+        /// The time at which all leases that an earlier leader or a client may rely on have
+        /// expired.
         var leaseFreeFrom = Instant.zero
         var roundTrip = Duration.zero
         var addresses: [SocketAddress?] = []
@@ -88,8 +89,8 @@ struct LastWillWriter: Hashable, Sendable {
 
     /// Collects the current values that the last will depends on.
     ///
-    /// The node is passed as an argument, because a local constant would copy it in every iteration
-    /// of the event loop.
+    /// `node` is passed separately from `peer` for speed. Reading it into a local constant would
+    /// copy it in every iteration of the event loop.
     private mutating func currentInputs<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
     ) -> Inputs {
@@ -110,9 +111,9 @@ struct LastWillWriter: Hashable, Sendable {
             signatures: recipients.map { peer.signingBasis(with: $0) })
     }
 
-    /// Returns the delays after the leader's death at which the order is sent to this successor.
+    /// Returns how long after the leader's death the takeover order is sent to this successor.
     ///
-    /// There are several, because datagrams can get lost.
+    /// The order is sent several times, because datagrams can get lost.
     ///
     /// The second-best successor gets its order only when the best one has either won the election
     /// or missed its order. If both started an election at the same time, they would split the
@@ -125,9 +126,10 @@ struct LastWillWriter: Hashable, Sendable {
         return start > Self.maximumDelay ? [] : [start, start + .milliseconds(10)]
     }
 
-    /// Signs and returns the versions of the order to take over, with the best version first.
+    /// Signs the alternative takeover orders for a successor, and returns them with the best one
+    /// first.
     ///
-    /// The best version says that no lease is in use. It is valid only when every earlier lease has
+    /// The best order says that no lease is in use. It is valid only when every earlier lease has
     /// expired, and no client can still rely on this leader's lease. The guard process checks by
     /// itself whether the service has ended.
     private func signVersions<Machine>(

@@ -12,17 +12,18 @@ extension LeaderCommand {
         let until: Instant
     }
 
-    /// How long the kernel may have a floating address that the guard process does not hold, before
-    /// the address is reported as stray.
+    /// How long a floating address may be present on this machine before it is reported as stray,
+    /// if the guard process does not hold it.
     ///
     /// The kernel and the guard report separately, so they can disagree briefly during a hand-over.
     private static let strayAddressDelay = Duration.seconds(1)
 
-    /// Records whether the network interfaces allow this machine to serve at the floating
-    /// addresses, and logs any change.
+    /// Records whether a network problem keeps this machine from using the floating IP addresses,
+    /// and logs any change.
     ///
-    /// `problem` is `nil` if they do. While this machine holds the addresses, a problem takes
-    /// effect only if it persists, because a link may lose its carrier for just a moment.
+    /// `problem` is `nil` if the network is usable. While this machine holds the addresses, a
+    /// problem takes effect only if it persists, because a link may lose its carrier for just a
+    /// moment.
     mutating func updateNetworkStatus(problem: String?, _ step: inout ServiceStep) {
         let until =
             pendingNetworkProblem.take()?.until ?? step.now + settings.plan.networkLossTimeout

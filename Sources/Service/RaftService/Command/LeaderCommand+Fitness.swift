@@ -39,10 +39,11 @@ extension LeaderCommand {
         return fitness
     }
 
-    /// The fitness of this peer if it knows, without having to start the service, that it cannot
-    /// serve.
+    /// The fitness (suitability as a leader) to report when this peer is known to be unable to run
+    /// the service.
     ///
-    /// It is `nil` if the peer knows of no such problem.
+    /// The cause is a network problem, a process that cannot be killed, or a failing health check.
+    /// The value is `nil` if none of these applies.
     private var fitnessIfUnable: Fitness? {
         guard networkProblem == nil else { return .unable(.network) }
         guard work != .stuck else { return .unable(.stuck) }
@@ -93,8 +94,8 @@ extension LeaderCommand {
 }
 
 extension ServiceServer {
-    /// Returns how much longer a leader should avoid handing over to this peer merely because of
-    /// its priority.
+    /// Returns how much longer this peer must wait before its higher priority lets it preempt the
+    /// leader.
     ///
     /// The result is zero unless the service has recently failed here.
     package func remainingPreemptionDelay(at now: Instant) -> Duration {

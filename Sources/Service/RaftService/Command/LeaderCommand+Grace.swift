@@ -29,8 +29,7 @@ extension LeaderCommand {
 }
 
 extension RaftNode {
-    /// Whether this peer is the leader, and one of its followers reports that the service has
-    /// failed on that follower.
+    /// Whether this peer leads, and has a follower on which the service has failed.
     ///
     /// A witness (a peer with priority 0) does not count. Neither does a failure in term zero,
     /// which stands for a missing program or unit that was never started.

@@ -196,12 +196,11 @@ extension LeaderCommand {
         return next
     }
 
-    /// Returns whether the current run had started its work and was then stopped because the lease
-    /// expired.
+    /// Returns whether the current run was stopped because the lease expired.
     ///
-    /// Usually the guard process reports that reason itself. But after the machine was frozen,
-    /// `raftd` may stop or kill the service before the guard wakes up, so such an end counts too if
-    /// it comes at the end of the lease.
+    /// A run that had not started its work does not count. Usually the guard process reports the
+    /// expiry itself. But after the machine was frozen, `raftd` may stop or kill the service before
+    /// the guard wakes up. Such an end counts too if it comes at the end of the lease.
     func isLeaseInterruption(_ end: CommandEnd, at now: Instant) -> Bool {
         guard let run, !run.isStandby else { return false }
         let hadStarted = run.isLeaseConfirmed || end.exit != nil

@@ -22,11 +22,11 @@ extension LeaderCommand {
     /// How long a standby may run without asking to lead before a warning is logged.
     static let slowWarmUpThreshold = Duration.seconds(60)
 
-    /// Starts or stops the standby (the service running without a lease), or promotes it when this
-    /// peer holds the lease.
+    /// Manages the standby, which is the service running ahead of time without a lease.
     ///
-    /// Returns `false`, and does nothing, if `--standby` is off or the service already has a lease.
-    /// The caller must then call `followLease` instead.
+    /// This starts or stops the standby, and promotes it when this peer holds the lease. Returns
+    /// `false`, and does nothing, if `--standby` is off or the service already has a lease. The
+    /// caller must then call `syncServiceWithLease` instead.
     mutating func manageStandby<Machine>(on peer: RaftServer<Machine>, _ step: inout ServiceStep)
         -> Bool
     {
@@ -61,10 +61,10 @@ extension LeaderCommand {
         }
     }
 
-    /// Sends the lease to the guard process if the standby has asked to lead and this peer holds a
-    /// long enough lease.
+    /// Promotes a standby that has asked to lead, by sending the lease to the guard process.
     ///
-    /// The standby gets its response only after the guard has confirmed the lease.
+    /// Does nothing unless this peer holds a long enough lease. The standby gets its response only
+    /// after the guard has confirmed the lease.
     private mutating func promoteStandby(
         _ run: CommandRun, _ node: RaftNode, _ step: inout ServiceStep
     ) {
@@ -88,8 +88,9 @@ extension LeaderCommand {
         step.log(.standbySlow(settings.name, Self.slowWarmUpThreshold))
     }
 
-    /// Records whether the standby with this run number has a request to lead that is waiting for
-    /// its response.
+    /// Records that a standby has sent or withdrawn its request to lead.
+    ///
+    /// `number` identifies the standby's run.
     mutating func updateLeadRequest(isPending: Bool, run number: UInt64, _ step: inout ServiceStep)
     {
         guard let run, run.number == number else { return }
@@ -107,10 +108,10 @@ extension LeaderCommand {
         step.log(.standbyReady(settings.name, after: step.now - run.startOrderTime))
     }
 
-    /// Turns the run back into a standby if the report shows that it ended before the guard process
-    /// read the order to promote it.
+    /// Undoes the promotion of a standby if the report shows that the standby ended first.
     ///
-    /// Such a report carries term zero, and would otherwise not match the run.
+    /// The guard process had not yet read the order to promote it, so the report carries term zero.
+    /// It would not match a run that has the new term.
     mutating func undoPromotionIfTooLate(after report: GuardReport) {
         guard run?.isLeaseConfirmed == false else { return }
         switch report {
@@ -187,9 +188,10 @@ extension CommandRun {
 }
 
 extension ServiceServer {
-    /// The number of the service's current run, which is used as the name of a standby's socket.
+    /// The number that identifies the service's current run, or `nil` if the service is not
+    /// running.
     ///
-    /// It is `nil` if the service is not running.
+    /// A standby's socket is named after this number.
     package var runNumber: UInt64? { command?.run?.number }
 
     /// Returns the response that the service gets if it asks to lead at this time.

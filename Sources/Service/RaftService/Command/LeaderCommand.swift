@@ -28,7 +28,7 @@ internal import RaftServer
 /// 2. After three failures in a row (the default), the guard stops the service without waiting for
 ///    an order. It runs the clean-up, and reports `.ended` with the reason `.check`.
 /// 3. `finishRun` passes that end to `CommandExitTracker.recordEnd`, which records a failure in
-///    term 5, starts a backoff, and returns the consequence `.resign`. With `--on-exit restart`, it
+///    term 5, starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
 ///    would return `.restart`, and the service would start again on peer 1 after the backoff.
 /// 4. `ServiceServer.applyConsequence` calls `RaftServer.resign()`. Then
 ///    `ServiceServer.syncPeerAndCommand` tells the peer that `work` has ended, and that its
@@ -50,7 +50,8 @@ struct LeaderCommand: Hashable, Sendable {
     var interruptions = LeaseInterruptions()
     /// When this peer last checked whether to start the service.
     ///
-    /// `deadline(of:)` ignores start times up to this one, or the event loop would spin.
+    /// `deadline(of:)` ignores a start that was already due at that time. Otherwise the event loop
+    /// would spin.
     var lastStartCheck: Instant
     /// A description of a process from an earlier run that could not be killed.
     ///
@@ -62,9 +63,7 @@ struct LeaderCommand: Hashable, Sendable {
     var failedCleanup: FailedCleanup?
     /// How urgently `raftd` is exiting, or `nil` if it is not exiting.
     var exitUrgency: ExitUrgency?
-    /// The reason why the socket through which the service reaches the store cannot be created.
-    ///
-    /// It is `nil` if the socket works.
+    /// Why the service's Unix socket for the store cannot be created, or `nil` if the socket works.
     var socketProblem: String?
     /// The reason why this machine cannot serve at the floating addresses.
     ///
@@ -78,10 +77,9 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// It is `nil` unless the guard process has been ordered to run that check.
     var machineCheck: MachineCheck?
-    /// When the kernel reported one of the floating addresses on this machine, or when the guard
-    /// process last added or removed them, whichever is later.
+    /// Since when a floating address has been present on this machine, or `nil` if none is present.
     ///
-    /// It is `nil` if the kernel has none of the addresses.
+    /// The time is reset whenever the guard process adds or removes the addresses.
     var addressPresentSince: Instant?
     /// The peers from which this leader has not heard for an election timeout.
     ///
@@ -96,11 +94,12 @@ struct LeaderCommand: Hashable, Sendable {
     /// Whether the current guard process has been ordered to let the health check's grace period
     /// last its full time.
     var doesGuardKeepGrace = false
-    /// The earliest time at which this peer may resign again because the store's socket is missing.
+    /// The earliest time at which a missing store socket may make this peer resign again.
     private var nextSocketResignation = Instant.zero
 
-    /// How long the service must be able to run without a renewal of the lease, for a start to be
-    /// worthwhile.
+    /// The shortest run that makes starting the service worthwhile.
+    ///
+    /// The service starts only if the current lease lets it run this long without a renewal.
     private static let minimumRunTime = Duration.milliseconds(40)
 
     /// The smallest extension of the lease that is sent to the guard process.
@@ -109,7 +108,8 @@ struct LeaderCommand: Hashable, Sendable {
     /// send an order.
     private static let minimumLeaseExtension = Duration.milliseconds(10)
 
-    /// The minimum time between two resignations because the store's socket is missing.
+    /// How long a peer that resigned over a missing store socket waits before it resigns for that
+    /// reason again.
     ///
     /// If the socket is missing on every peer, the service must not keep moving from peer to peer.
     private static let socketResignationInterval = Duration.seconds(600)
@@ -157,8 +157,8 @@ struct LeaderCommand: Hashable, Sendable {
     /// processes.
     var isStuck: Bool { run?.isStuck == true || failedCleanup?.isStuck == true }
 
-    /// The state of the service as far as it matters for a hand-over, which has to wait while the
-    /// service is running.
+    /// Whether the service is running, has ended or is stuck, which decides whether a hand-over
+    /// must wait.
     ///
     /// A standby has no lease, so it counts as ended.
     var work: WorkState {
@@ -216,11 +216,11 @@ struct LeaderCommand: Hashable, Sendable {
 
 // Orders to the guard process.
 extension LeaderCommand {
-    /// Starts the service when the lease begins, sends each extension of the lease to the guard
-    /// process, and stops the service when leadership is lost.
+    /// Starts, extends or stops the service so that it runs only while this peer holds the lease.
     ///
-    /// The service starts only if `isWanted` is true. The result says what the peer should do if
-    /// the service cannot be started, and is `nil` otherwise.
+    /// The service starts only if `isWanted` is true. Each extension of the lease is sent to the
+    /// guard process. The result says what the peer should do if the service cannot be started, and
+    /// is `nil` otherwise.
     mutating func followLease(
         of node: RaftNode, isWanted: Bool, _ step: inout ServiceStep
     ) -> CommandExitTracker.Consequence? {
@@ -450,8 +450,8 @@ package struct CommandSettings: Hashable, Sendable {
     /// up (`--standby`).
     package var isStandby: Bool
 
-    /// Whether the service may start processes as another user, which `raftd` has no permission to
-    /// kill.
+    /// Whether the service may start processes as another user, so that `raftd` would have no
+    /// permission to kill them.
     package var mayEscape = false
 
     /// Whether the health check runs only on the leader or on all peers (`--check-on`).

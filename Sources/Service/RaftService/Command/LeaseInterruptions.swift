@@ -33,8 +33,9 @@ struct LeaseInterruptions: Hashable, Sendable {
         records.append(Interruption(term: run.term, leaseUntil: run.leaseUntil))
     }
 
-    /// Measures how long the latest outage lasted, once this peer has its lease back or a later
-    /// term has a leader.
+    /// Records how long this peer was cut off from a majority, once that outage is over.
+    ///
+    /// The outage is over when this peer has its lease back, or when a later term has a leader.
     mutating func measureOutageIfOver(_ node: RaftNode, at now: Instant) {
         guard let last = records.last, last.outage == nil, node.leader != nil else { return }
         if node.durable.term <= last.term {
@@ -47,8 +48,8 @@ struct LeaseInterruptions: Hashable, Sendable {
         records[records.count - 1].outage = now - (last.leaseUntil - timeBeforeExpiry)
     }
 
-    /// Adds the number of recent interruptions to a report, along with an election timeout that
-    /// would have survived the longest outage.
+    /// Adds the number of recent lease expiries to a report, and suggests an election timeout that
+    /// would have prevented them.
     func addSummary(to report: inout CommandReport, _ timing: Timing, at now: Instant) {
         let recent = records.filter { now < $0.leaseUntil + Self.retention }
         guard let longest = recent.map({ $0.outage ?? Self.retention }).max() else { return }

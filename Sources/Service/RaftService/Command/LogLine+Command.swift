@@ -189,8 +189,8 @@ extension HealthCheckResult {
 }
 
 extension LogLine {
-    /// Returns the log line which says that the service has no socket through which to reach the
-    /// store.
+    /// Returns a log line saying that the service cannot use the store, because its socket cannot
+    /// be created.
     static func socketFailed(_ reason: String) -> LogLine {
         LogLine(
             .error, "socketFailed", [.detail(reason)],

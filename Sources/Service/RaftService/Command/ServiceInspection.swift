@@ -13,23 +13,27 @@ package struct ServiceInspection: Hashable, Sendable {
     /// It is `nil` if the inspection found no such reason.
     package var startBlocker: String?
 
-    /// Whether one of the service's systemd units has no gate, so that it could start without the
-    /// lease.
+    /// Whether one of the service's systemd units lacks its gate, the drop-in that keeps it from
+    /// starting without the lease.
     package var lacksGate = false
 
-    /// The name of a unit that has no gate but does the actual work for a gated unit, as
-    /// `postgresql@15-main` does for `postgresql`.
+    /// The name of a systemd unit that does the service's actual work, but could start without the
+    /// lease.
     ///
-    /// Such a unit could run without the lease. The value is `nil` if there is none.
+    /// For example, `postgresql` may have a gate (a drop-in that checks the lease), while
+    /// `postgresql@15-main` does the work and has none. The value is `nil` if there is no such
+    /// unit.
     package var ungatedUnit: String?
 
-    /// Whether a unit's gate (its check for the lease) runs as root unnecessarily, or may fail to
-    /// open inside the unit's sandbox.
+    /// Whether a unit's gate, the systemd drop-in that checks the lease, should be rewritten.
+    ///
+    /// An outdated gate either runs as root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
-    /// A path through which another user could control a gate that has to run as root.
+    /// A path that another user can modify to gain root, or `nil` if there is none.
     ///
-    /// It is `nil` if there is no such path.
+    /// The risk arises when a unit's gate (its check for the lease) has to run as root and depends
+    /// on that path.
     package var pathThatExposesRoot: String?
 
     /// The total time that systemd allows for stopping the service's units one after the other.
@@ -46,8 +50,8 @@ extension LeaderCommand {
     /// It is `nil` if there is no known reason, or if the service is running here anyway.
     var startBlocker: String? { run == nil ? inspection.startBlocker : nil }
 
-    /// Stores the findings of a new inspection, and logs when a reason that blocks the service's
-    /// start appears or disappears.
+    /// Stores the findings of a new inspection, and logs when the service's start becomes blocked
+    /// or unblocked.
     mutating func updateInspection(_ new: ServiceInspection, _ step: inout ServiceStep) {
         let hasChanged = new.startBlocker != inspection.startBlocker
         inspection = new

@@ -5,7 +5,7 @@ package import RaftServer
 /// The actions that `raftd` must carry out after a step of its server, in the order in which the
 /// properties are declared.
 package struct ServiceActions: DeferrableActions {
-    /// The orders for the guard process.
+    /// The orders for the guard, which is the separate process that runs the service.
     ///
     /// They come first, because the guard must know about a lease before anybody relies on that
     /// lease.
@@ -64,8 +64,8 @@ package enum ServiceNotification: Hashable, Sendable {
     case ready
     case status(String)
     case stopping
-    /// Asks systemd to extend the start or stop timeout of `raftd`, which has to wait this long for
-    /// the service's units.
+    /// Asks systemd to extend the start or stop timeout of `raftd` by this long, while `raftd`
+    /// waits for the service's units.
     case extendTimeout(Duration)
 
     /// The message in the format of `sd_notify`.

@@ -19,9 +19,9 @@ package enum ServiceInput: Hashable, Sendable {
     /// The outcome appears in ``ServiceActions/responses`` with the same ticket.
     case command([UInt8], ticket: UInt64)
 
-    /// A client of the store's socket wants to read.
+    /// A client of the store's socket wants to read the store.
     ///
-    /// It may do so when its ticket appears as readable in ``ServiceActions/responses``.
+    /// The read may proceed once ``ServiceActions/responses`` reports this ticket as readable.
     case read(ticket: UInt64)
 
     /// A standby (a service without a lease) wants to read this peer's possibly stale copy of the
@@ -30,13 +30,14 @@ package enum ServiceInput: Hashable, Sendable {
     /// The result is `busy` until the peer has caught up with a leader.
     case readStale(ticket: UInt64)
 
-    /// The standby with this run number has sent a request to lead (`true`), or no longer has such
-    /// a request waiting (`false`).
+    /// A standby has sent (`true`) or withdrawn (`false`) its request to lead.
+    ///
+    /// `run` identifies the standby's run.
     case asksToLead(Bool, run: UInt64)
 
-    /// A client of the store's socket, whose read has already been allowed, wants a key listing.
+    /// A client of the store's socket wants a list of keys.
     ///
-    /// The result appears in ``ServiceActions/listings``.
+    /// The leader has already allowed this read. The result appears in ``ServiceActions/listings``.
     case list(SocketListingRequest)
 
     /// A client of the store's socket has disconnected, and no longer needs its key listing.
@@ -55,10 +56,9 @@ package enum ServiceInput: Hashable, Sendable {
     /// `raftd` will try again.
     case guardFailed(String)
 
-    /// The socket through which the service reaches the store cannot be created, for the given
-    /// reason.
+    /// The service's Unix socket for the store cannot be created, for the given reason.
     case socketFailed(String)
-    /// The socket through which the service reaches the store has been created again.
+    /// The service's Unix socket for the store has been created again.
     case socketRestored
 
     /// The network of the floating addresses has changed.

@@ -37,7 +37,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     var shutdown: Shutdown?
     var systemState = SystemState.running
 
-    /// The time from which this peer may preempt the leader even if its machine is still booting.
+    /// The time at which a slow boot of this machine no longer keeps the peer from taking over
+    /// leadership.
     private let bootDeadline: Instant
 
     /// Creates the server from the state that the peer saved before its last exit.

@@ -8,10 +8,9 @@ struct Shutdown: Hashable, Sendable {
     let status: Int32
     var stage = Stage.handingOver
 
-    /// A follower's wait for the leader to stop its service, which takes place during the
-    /// `finalTasks` stage.
+    /// The delay that keeps this follower running until the leader has stopped its service.
     ///
-    /// It is `nil` if this peer is not waiting.
+    /// It applies during the `finalTasks` stage, and is `nil` if this peer is not waiting.
     var wait: ShutdownWait?
 
     /// The stages of a shutdown, in the order in which `raftd` goes through them.
@@ -64,8 +63,9 @@ extension ServiceServer {
         command?.exitUrgency = .orderly
     }
 
-    /// Moves the shutdown on to its next stages once the peer has handed over, and sets the exit
-    /// status when nothing is left to wait for.
+    /// Advances the shutdown once the peer has handed over leadership.
+    ///
+    /// Sets the exit status when nothing is left to wait for.
     mutating func advanceShutdown(_ step: inout ServiceStep) {
         guard peer.isReadyToExit else { return }
         if shutdown?.stage == .handingOver {

@@ -14,14 +14,15 @@ struct ShutdownWait: Hashable, Sendable {
     private var term: Term
     /// The time until which the follower waits for the leader to begin stopping its service.
     private var initialWaitEnd: Instant
-    /// The time until which the leader's last report that it is stopping the service remains valid.
+    /// When the leader's latest "service is stopping" report expires.
     ///
     /// It is `nil` until the first such report arrives.
     private var stopReportExpiry: Instant?
     private var nextQuery: Instant
 
-    /// How long to wait for the leader to begin stopping its service, because the machines do not
-    /// get their signals at the same moment.
+    /// How long a follower waits for the leader to begin stopping its service.
+    ///
+    /// The machines do not get their shutdown signals at the same moment.
     static let initialWait = Duration.seconds(4)
 
     /// The interval between queries to the leader.

@@ -11,7 +11,7 @@ package enum SystemState: String, Hashable, Sendable {
     case running
     case stopping
 
-    /// The longest time for which a booting machine keeps its peer from preempting the leader.
+    /// The longest time for which a peer holds off taking over leadership while its machine boots.
     ///
     /// The limit exists because a boot job may hang forever. The leader then waits another 30 s, so
     /// the service returns to this machine after 3 min at the latest.

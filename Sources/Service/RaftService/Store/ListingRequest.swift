@@ -11,7 +11,8 @@ enum ListingRequest: Hashable, Sendable {
 
 /// A request for a list of the store's keys from a client of the Unix socket.
 package struct SocketListingRequest: Hashable, Sendable {
-    /// The term that the client's socket belongs to, or zero for the socket of a standby.
+    /// The term in which the client's service runs, or zero if the client is a standby without a
+    /// lease.
     let term: Term
     /// The number that identifies this request among those on the same socket.
     let ticket: UInt64
@@ -70,7 +71,7 @@ package struct ListingJob: Hashable, Sendable {
     }
 }
 
-/// A completed list of keys in JSON, together with the socket client's request for it.
+/// A finished list of keys in JSON, together with the request that it answers.
 package struct FinishedListing: Hashable, Sendable {
     package let request: SocketListingRequest
     package let json: [UInt8]

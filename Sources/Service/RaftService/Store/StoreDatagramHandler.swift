@@ -8,7 +8,8 @@ internal import RaftWire
 ///
 /// Clients such as `raftctl` split a long request into pieces, and fetch a long response piece by
 /// piece. When a request is complete, `handleDatagram` gives it a ticket and returns it to
-/// `StoreRequestHandler`, which later hands in the result with `complete` or `fail`.
+/// `StoreRequestHandler`, which later hands in the result with `completeRequest` or
+/// `failRequest`.
 ///
 /// Every datagram carries the number of its request, so a repeated datagram does not execute the
 /// request again. A request is forgotten 5 s after its last datagram, or earlier if its space is
@@ -23,8 +24,10 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// How long a request is remembered after its last datagram.
     static let retention = Duration.seconds(5)
 
-    /// How long a response with several pieces is kept for a silent client when other requests need
-    /// the space.
+    /// The minimum time for which a response of several datagrams is kept after its client falls
+    /// silent.
+    ///
+    /// After that time, the response may be evicted to make space for other requests.
     fileprivate static let minimumRetention = Duration.seconds(1)
 
     /// What the caller must do after a datagram has been handled.
@@ -55,8 +58,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         }
     }
 
-    /// The tracked requests, ordered so that the one whose client has been silent longest comes
-    /// first.
+    /// The tracked requests, ordered by the time of their last datagram, with the oldest first.
     private var requests: [TrackedRequest] = []
     private var lastTicket: UInt64 = 0
 
@@ -154,8 +156,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         return requests[index].client.map { ($0, .response(Piece(of: bytes, at: 0))) }
     }
 
-    /// Ends a request that has no response, and returns the reply that tells the waiting client
-    /// why.
+    /// Marks a request as failed, and returns the error reply to send to its client.
     ///
     /// Returns `nil` if the request has been forgotten.
     mutating func fail(

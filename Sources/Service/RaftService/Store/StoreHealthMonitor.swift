@@ -2,8 +2,9 @@ internal import Raft
 internal import RaftServer
 internal import RaftStore
 
-/// Detects when the store is full or cannot commit, so that the leader's log explains why clients
-/// fail although the cluster looks healthy.
+/// Detects when the store is full or cannot commit, so that the leader can log it.
+///
+/// Without those log lines, clients would fail while the cluster looks healthy.
 struct StoreHealthMonitor: Hashable, Sendable {
     /// The leader's current wait for entries to commit, or `nil` if no entry is waiting.
     private var waiting: CommitWait?
@@ -28,8 +29,10 @@ struct StoreHealthMonitor: Hashable, Sendable {
     /// in a tight loop.
     static let fullStoreLogInterval = Duration.seconds(60)
 
-    /// Returns whether to log that the store is full, because one of these answers says so and the
-    /// last such log line is old enough.
+    /// Returns whether to log that the store is full.
+    ///
+    /// That is the case if one of these answers reports a full store, and the problem has not been
+    /// logged recently.
     mutating func shouldLogFullStore(given answers: [ClientResponse], at now: Instant) -> Bool {
         guard now >= silentUntil, answers.contains(where: \.reportsFullStore) else { return false }
         silentUntil = now + Self.fullStoreLogInterval

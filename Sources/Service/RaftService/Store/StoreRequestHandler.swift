@@ -122,7 +122,7 @@ struct StoreRequestHandler: Hashable, Sendable {
         }
     }
 
-    /// Returns the reply to a datagram client whose proposal or read has this outcome.
+    /// Turns the outcome of a proposal or read into the reply for a client that uses datagrams.
     ///
     /// Returns `nil` if the client has to wait for a key listing, or if its request has been
     /// forgotten.

@@ -35,8 +35,9 @@ struct WaitingClients: Hashable, Sendable {
     /// Only one is produced at a time, because each holds a copy of the store.
     private var activeListing: ListingRequest?
 
-    /// How many of the changes that clients sent to this peer ended with each outcome, for the
-    /// metrics.
+    /// The number of changes to the store with each outcome, for the metrics.
+    ///
+    /// Only changes that clients sent to this peer are counted.
     private(set) var outcomes: [ChangeOutcome: UInt64] = [:]
 
     /// Registers a client that wants to change the store, and returns the ticket to use for the
@@ -79,8 +80,9 @@ struct WaitingClients: Hashable, Sendable {
     /// Whether a key listing is queued and no other listing is being produced.
     var canBeginListing: Bool { !queuedListings.isEmpty && activeListing == nil }
 
-    /// Makes the next queued key listing the active one and returns it, skipping those whose
-    /// clients are no longer waiting.
+    /// Takes the next request for a key listing from the queue, marks it as active, and returns it.
+    ///
+    /// Requests whose clients are no longer waiting are skipped.
     mutating func beginListing(isAwaited: (ListingRequest) -> Bool) -> ListingRequest? {
         while canBeginListing, case let next = queuedListings.removeFirst() {
             if isAwaited(next) { activeListing = next }

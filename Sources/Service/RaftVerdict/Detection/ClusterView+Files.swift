@@ -35,7 +35,8 @@ extension ClusterView {
             }
     }
 
-    /// A finding if some cluster files have `"bootstrap": false` and some do not.
+    /// The finding that only some cluster files have `"bootstrap": false`, or an empty list if they
+    /// all agree.
     ///
     /// The setting prevents a second cluster only if every file has it.
     private var mixedBootstrapFindings: [Finding] {
@@ -48,10 +49,10 @@ extension ClusterView {
         return [Finding(.mixedBootstrap, lacking, detail: owners.joined(separator: " and of "))]
     }
 
-    /// A finding for each host that runs so many members that losing the host would leave no
-    /// majority.
+    /// The findings about hosts that are a single point of failure.
     ///
-    /// Loopback addresses are exempt, because such a cluster is only an experiment.
+    /// Such a host runs so many members that losing it would leave no majority. Loopback addresses
+    /// are exempt, because such a cluster is only an experiment.
     private var sharedHostFindings: [Finding] {
         let hosts = members.map { id in
             address(of: id).flatMap { $0.isLoopback ? nil : $0.host.lowercased() }

@@ -26,10 +26,11 @@ extension ClusterView {
         }
     }
 
-    /// A finding if no election can succeed until the operator intervenes.
+    /// The finding that blocks every election until the operator intervenes, or `nil` if there is
+    /// none.
     ///
-    /// That happens when `"bootstrap": false` keeps peers with empty disks from creating or
-    /// recovering a cluster. The value is `nil` otherwise.
+    /// Such a finding arises when `"bootstrap": false` keeps peers with empty disks from creating
+    /// or recovering a cluster.
     private var electionBlocker: Finding? {
         let empty = ids(where: \.isWaitingToJoin)
         if !empty.isEmpty, reports.allSatisfy(\.hasEmptyDisk) {
@@ -64,7 +65,8 @@ extension ClusterView {
         return found
     }
 
-    /// A finding if the peers have split into two clusters with different cluster ids.
+    /// The finding that the peers have split into two clusters with different cluster ids, or an
+    /// empty list.
     private var splitClusterFindings: [Finding] {
         guard let reporter = reports.first(where: { !$0.peersWithOtherClusterID.isEmpty }) else {
             return []

@@ -3,10 +3,10 @@ package import RaftClient
 internal import RaftWire
 
 extension ClusterView {
-    /// The outages that can be detected from a single peer's report, even if no other peer has
-    /// replied.
+    /// The outages that a single peer's report can reveal, even if no other peer has replied.
     ///
-    /// Such a view has no agreed leader, so any peer that claims to lead is treated as the leader.
+    /// A single reply cannot establish an agreed leader, so any peer that claims to lead is treated
+    /// as the leader.
     package var outagesKnownToSinglePeers: [Finding] {
         let anywhere = (membershipFindings + serviceFindings + addressFindings).filter {
             $0.severity == .outage

@@ -62,8 +62,9 @@ extension ClusterView {
         return stalled + [Finding(code, detail: usage)]
     }
 
-    /// The peers whose release is too old to use membership records, in a cluster that already has
-    /// such a record.
+    /// The peers whose release is too old to understand the cluster's membership record.
+    ///
+    /// The list is empty if the cluster has no such record yet.
     var outdatedPeers: [NodeID] {
         let hasRecord = reports.contains { $0.configuration?.membershipHeader?.clusterID != nil }
         return hasRecord ? ids(where: \.predatesMembershipRecords) : []
@@ -79,7 +80,7 @@ extension ClusterView {
         reasonNotReady(peer)?.sentence
     }
 
-    /// Returns the first reason why a peer could not make up for the loss of another peer.
+    /// Returns the first reason why a peer is not ready for another peer to be stopped.
     ///
     /// The result is `nil` if the peer votes, has the whole log, and has no standby that is still
     /// warming up. A failed start of the service does not count, because it stays in the peer's

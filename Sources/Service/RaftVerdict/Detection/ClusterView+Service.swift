@@ -137,8 +137,9 @@ extension ClusterView {
         return command.isUnchecked ? [Finding(.unchecked, [leader.id])] : []
     }
 
-    /// A finding about the members that may lead but have no service configured, although other
-    /// members have one.
+    /// The finding about members that could become the leader but have no service configured.
+    ///
+    /// The list is empty unless other members do have a service.
     private var missingCommandFindings: [Finding] {
         guard reports.contains(where: { $0.command != nil && $0.priority != 0 }) else { return [] }
         func isMissingCommand(_ peer: StateReport) -> Bool { peer.lacksCommand && mayLead(peer) }
@@ -147,8 +148,8 @@ extension ClusterView {
             isMissingOnLeader ? .leaderLacksCommand : .commandMissing, where: isMissingCommand)
     }
 
-    /// A finding if some followers could be elected, but none of them could take over the service
-    /// immediately.
+    /// The finding that no electable follower could take over the service immediately, or an empty
+    /// list.
     private var noSuccessorFindings: [Finding] {
         let hasService = leaderReport?.command != nil
         let successors = successors
@@ -219,8 +220,9 @@ extension ClusterView {
 extension StateReport {
     /// Whether the report proves that the peer has no service configured.
     ///
-    /// A shortened reply proves nothing. Release 0.3.0 does not mark its replies as shortened, but
-    /// it drops the version before it drops the service's state, so the version must be present.
+    /// A reply that was shortened to fit into a datagram proves nothing. Release 0.3.0 does not
+    /// mark such replies, but it drops the version before it drops the service's state. So a reply
+    /// without a version proves nothing either.
     var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
     fileprivate var failsHealthCheck: Bool { command?.failing == .check }
@@ -228,14 +230,12 @@ extension StateReport {
     /// Whether the peer's state machine is blocked, or still has a backlog of commands to apply.
     var hasSlowStateMachine: Bool { stateMachineFault == .warming || stateMachineFault == .blocked }
 
-    /// Whether the peer declines to lead because its machine could not serve at the floating IP
-    /// addresses.
+    /// Whether the peer declines to lead because its machine cannot use the floating IP addresses.
     var isUnfit: Bool { command?.isUnfit == true }
 }
 
 extension CommandReport {
-    /// The period after a failure of the service during which a follower is assumed unable to take
-    /// the service over.
+    /// How long a follower is assumed unable to take over after the service has failed on it.
     package static let cooldownAfterFailure = Duration.seconds(10)
 
     /// The state of a standby that is still waiting to take over, which is either `warming` or
@@ -262,7 +262,7 @@ extension CommandReport {
         return failedCheck || exitedWithError
     }
 
-    /// Whether the service could not take over right now if its peer became the leader.
+    /// Whether this peer would be unable to run the service if it became the leader now.
     fileprivate var cannotTakeOver: Bool {
         let hasFailedRecently = hasFailed && timeInState < Self.cooldownAfterFailure
         return waitingStandby == .warming || state == .cannotStart || failing == .check

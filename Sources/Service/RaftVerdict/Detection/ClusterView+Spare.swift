@@ -25,8 +25,9 @@ extension ClusterView {
     /// Returns the members that follow the agreed leader, are able to vote, and can all reach each
     /// other.
     ///
-    /// If the path between two peers is cut, one of the two is left out, but never the leader. The
-    /// peer with more cut paths goes first. In a tie, a peer that is unwilling to lead goes first.
+    /// If two peers cannot reach each other, one of them is left out, but never the leader. The one
+    /// that is cut off from more peers is left out. In a tie, it is the one that is unwilling to
+    /// lead.
     private func workingVoters(without lost: [NodeID] = []) -> [StateReport] {
         guard let agreedLeader = agreement.agreedLeader else { return [] }
         let members = members
@@ -46,8 +47,9 @@ extension ClusterView {
         return voters
     }
 
-    /// A finding if losing a single peer would stop the service, in a cluster that is meant to
-    /// survive such a loss.
+    /// The finding that losing one more peer would stop the service, or an empty list.
+    ///
+    /// It applies only to a cluster that is meant to survive such a loss.
     var redundancyFindings: [Finding] {
         guard let leader = leaderReport, members.count >= 3, sparePeerCount == 0 else { return [] }
         let others = reports.filter { $0.id != leader.id && members.contains($0.id) }
@@ -72,11 +74,11 @@ extension ClusterView {
         return cutPaths(among: all) + detect(.pathsUntried, where: trying.contains)
     }
 
-    /// Returns a finding about a cut path that would leave no working majority if the given peers
-    /// were lost.
+    /// Returns a finding if a broken network path would prevent a majority once the given peers are
+    /// gone.
     ///
-    /// The result is `nil` if a majority would remain, or if no path between the remaining members
-    /// is cut.
+    /// The result is `nil` if a majority would remain, or if the remaining members can all reach
+    /// each other.
     func cutPath(afterLossOf lost: [NodeID]) -> Finding? {
         guard workingVoters(without: lost).count < quorum else { return nil }
         return cutPaths(among: communicatingMembers.filter { !lost.contains($0.id) }).first

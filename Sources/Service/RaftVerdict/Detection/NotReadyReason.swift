@@ -1,5 +1,4 @@
-/// The reason why a peer could not make up for the loss of another peer, so that a rolling restart
-/// has to wait.
+/// The reason why a peer is not ready for a rolling restart to stop another peer.
 ///
 /// The reason appears in the finding `notReady`, in the response to `/ready`, and in the errors of
 /// `raftctl drain`. The cases are in the order in which they are checked, and only the first that
@@ -36,11 +35,12 @@ enum NotReadyReason {
     /// The peer's standby, which is a copy of the service that is started ahead of time, cannot
     /// take over yet.
     case standbyWarming
-    /// The peer's standby, which is a copy of the service that is started ahead of time, fails
-    /// before it is ready to take over.
+    /// The peer's standby keeps failing before it is ready to take over.
+    ///
+    /// A standby is a copy of the service that is started ahead of time.
     case standbyFailing
 
-    /// The reason in words, as a clause in which "it" is the peer.
+    /// A short clause that states the reason, such as "it may not vote yet".
     var sentence: String {
         switch self {
         case .unreachable: "it does not answer"

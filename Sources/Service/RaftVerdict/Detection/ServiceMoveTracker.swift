@@ -83,9 +83,10 @@ package struct ServiceMoveTracker {
         return isStuckHere ? .failed : .undecided
     }
 
-    /// Returns whether the leader is running the service again after at most one exit.
+    /// Returns whether the service is running on the leader, and has exited there at most once
+    /// since the drain.
     ///
-    /// A second attempt may well succeed, unlike a third.
+    /// After one exit, a second attempt may well succeed. A third attempt is unlikely to.
     private func isRecovering(_ leader: StateReport) -> Bool {
         leader.command?.state == .running && exitsSinceDrain(on: leader) < 2
     }
