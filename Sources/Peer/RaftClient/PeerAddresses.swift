@@ -157,12 +157,12 @@ struct PeerAddresses {
     }
 
     /// Records that a peer has replied from the given address.
-    mutating func recordReply(_ index: Int, from lastReplyAddress: SocketAddress, at now: Instant) {
+    mutating func recordReply(_ index: Int, from source: SocketAddress, at now: Instant) {
         entries[index].lastContact = now
-        entries[index].lastReplyAddress = lastReplyAddress
+        entries[index].lastReplyAddress = source
         entries[index].failedAddresses = [:]
         entries[index].awaitedSince = nil
-        if entries[index].addresses.contains(lastReplyAddress) { clearAlternateAddress(index) }
+        if entries[index].addresses.contains(source) { clearAlternateAddress(index) }
     }
 
     /// Records that a request did not reach a peer at one of its addresses.

@@ -62,13 +62,13 @@ extension Preflight {
         setpriv $who test "$3" "$1"
         """#
 
-    private mutating func checkAccess(_ verb: String, _ test: String, _ configurationPath: String) {
-        guard FileUtilities.exists(configurationPath),
-            !runScript(Self.accessTestScript, configurationPath, runOptions.configurationPath, test)
+    private mutating func checkAccess(_ verb: String, _ test: String, _ path: String) {
+        guard FileUtilities.exists(path),
+            !runScript(Self.accessTestScript, path, runOptions.configurationPath, test)
         else { return }
         report.add(
             runOptions.isBeforeSetup ? .bad : .doubtful,
-            "\(configurationPath.printable): the unit cannot \(verb) it. It runs as user raft, unless a drop-in "
+            "\(path.printable): the unit cannot \(verb) it. It runs as user raft, unless a drop-in "
                 + "names another one, and has its own /tmp")
     }
 

@@ -88,23 +88,22 @@ extension RaftNode {
 
     /// Compares the membership record of `peer` with this peer's own record, and returns which one
     /// should prevail.
-    package func precedence(of adoptTheirs: MembershipRecord, at peer: NodeID) -> RecordPrecedence {
+    package func precedence(of theirs: MembershipRecord, at peer: NodeID) -> RecordPrecedence {
         guard let own = record else {
             // A peer with log entries never joins a cluster whose record does not list its disk.
-            return adoptTheirs[id]?.disk == disk || !hasEntries ? .adoptTheirs : .differentClusters
+            return theirs[id]?.disk == disk || !hasEntries ? .adoptTheirs : .differentClusters
         }
-        if own.clusterID == adoptTheirs.clusterID, isLeader, adoptTheirs.version.term < durable.term
-        {
-            guard adoptTheirs.version > own.version else { return .neither }
+        if own.clusterID == theirs.clusterID, isLeader, theirs.version.term < durable.term {
+            guard theirs.version > own.version else { return .neither }
             // A leader's own record prevails, just as its log does. The exception is a leader that
             // has missed a committed record, which is possible only if its disk was rolled back.
-            return adoptTheirs.version.number > own.version.number + 1 ? .adoptTheirs : .rewriteOwn
+            return theirs.version.number > own.version.number + 1 ? .adoptTheirs : .rewriteOwn
         }
-        if adoptTheirs.supersedes(own, at: id, disk: disk) { return .adoptTheirs }
-        if own.supersedes(adoptTheirs, at: peer, disk: roster?.sender(peer)?.disk) {
+        if theirs.supersedes(own, at: id, disk: disk) { return .adoptTheirs }
+        if own.supersedes(theirs, at: peer, disk: roster?.sender(peer)?.disk) {
             return .sendOwn
         }
-        return own.clusterID == adoptTheirs.clusterID ? .neither : .differentClusters
+        return own.clusterID == theirs.clusterID ? .neither : .differentClusters
     }
 
     /// Whether this peer's log has entries, or may have had some before it was damaged.

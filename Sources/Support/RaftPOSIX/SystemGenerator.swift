@@ -2,7 +2,7 @@ import CRaftSystem
 
 /// A random number generator that gets its numbers from the kernel.
 ///
-/// It replaces the standard library's `SystemRandomNumberGenerator`, which is an empty value and
+/// It replaces the standard library's system generator, which is an empty value and
 /// therefore has no address as a local variable. The thread sanitizer occasionally crashes when
 /// generic code passes such a value on.
 package struct SystemGenerator: RandomNumberGenerator, Sendable {

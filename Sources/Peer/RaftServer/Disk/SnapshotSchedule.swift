@@ -154,14 +154,14 @@ extension RaftServer {
     /// Compacts the log with a snapshot that the state machine has finished taking.
     ///
     /// The log is not compacted if the snapshot is too large to send, or if the state machine
-    /// cannot restore it (`isLastSnapshotUnrestorable`). No other peer could use such a snapshot.
+    /// cannot restore it (`isRefused`). No other peer could use such a snapshot.
     /// The log is also kept if the snapshot was a trial that failed.
     mutating func handleTakenSnapshot(
-        _ snapshot: Snapshot, isRefused isLastSnapshotUnrestorable: Bool = false,
+        _ snapshot: Snapshot, isRefused: Bool = false,
         _ step: inout ServerStep
     ) {
-        snapshotSchedule.isLastSnapshotUnrestorable = isLastSnapshotUnrestorable
-        if isLastSnapshotUnrestorable { step.log(.snapshotEmpty) }
+        snapshotSchedule.isLastSnapshotUnrestorable = isRefused
+        if isRefused { step.log(.snapshotEmpty) }
         if applyState?.queue?.endSnapshot(with: snapshot.data) == .fullSnapshot { return }
         if var cursor = applyState?.cursor {
             let isKept = snapshotSchedule.decideWhetherToSave(
@@ -172,6 +172,6 @@ extension RaftServer {
         let bytes = snapshot.data.count
         snapshotSchedule.oversizedSnapshotBytes = bytes > Limits.snapshotBytes ? bytes : 0
         guard !isSnapshotTooLarge else { return step.log(.snapshotTooLarge(bytes)) }
-        if !isLastSnapshotUnrestorable { stepNode(.snapshotTaken(snapshot), &step) }
+        if !isRefused { stepNode(.snapshotTaken(snapshot), &step) }
     }
 }

@@ -196,16 +196,16 @@ extension RaftServer {
     /// Compares another peer's membership record with this peer's record, and adopts or spreads the
     /// one that takes precedence.
     private mutating func reconcileRecord(
-        _ adoptTheirs: MembershipRecord, of peer: NodeID, _ step: inout ServerStep
+        _ theirs: MembershipRecord, of peer: NodeID, _ step: inout ServerStep
     ) {
-        switch node.precedence(of: adoptTheirs, at: peer) {
-        case .adoptTheirs: reconfigure(.adopt(adoptTheirs), &step)
+        switch node.precedence(of: theirs, at: peer) {
+        case .adoptTheirs: reconfigure(.adopt(theirs), &step)
         case .sendOwn: offerRecord(to: peer, &step)
         case .rewriteOwn: if let own = node.record { applyPolicyDecision(.write(own), &step) }
         case .neither: break
         case .differentClusters:
             step.log(
-                membersPolicy.recordClusterConflict(adoptTheirs, of: peer, node, step.now).map(
+                membersPolicy.recordClusterConflict(theirs, of: peer, node, step.now).map(
                     LogLine.init))
         }
     }

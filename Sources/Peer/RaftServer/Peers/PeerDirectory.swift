@@ -195,8 +195,8 @@ struct PeerDirectory: Hashable, Sendable {
         }
         entry.outdatedFileEntry = moved.map { _ in peer }
         entry.isFormerMember = false
-        if let alternateEndpoints = entry.outdatedFileEntry?.endpoint {
-            entry.alternateEndpoints = [alternateEndpoints]
+        if let endpoint = entry.outdatedFileEntry?.endpoint {
+            entry.alternateEndpoints = [endpoint]
         }
         return entry
     }

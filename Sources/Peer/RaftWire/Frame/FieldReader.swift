@@ -63,12 +63,12 @@ extension FieldReader {
 
     private func wholeNumber(_ field: String) throws(WireError) -> UInt64? {
         guard let location = self[field], !document.isNull(location) else { return nil }
-        guard let maximumNumber = document.number(at: location),
-            maximumNumber <= Limits.maximumNumber
+        guard let number = document.number(at: location),
+            number <= Limits.maximumNumber
         else {
             throw malformed(field)
         }
-        return maximumNumber
+        return number
     }
 
     /// Reads an integer, or returns `nil` if the field is null.
@@ -86,10 +86,10 @@ extension FieldReader {
         guard let text = try textIfPresent(field) else { return [] }
         var numbers: [Number] = []
         for word in text.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let maximumNumber = UInt64(word), maximumNumber <= Limits.maximumNumber else {
+            guard let number = UInt64(word), number <= Limits.maximumNumber else {
                 throw malformed(field)
             }
-            numbers.append(Number(maximumNumber))
+            numbers.append(Number(number))
         }
         return numbers
     }

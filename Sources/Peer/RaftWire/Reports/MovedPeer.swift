@@ -26,12 +26,12 @@ extension FieldReader {
         var peers: [MovedPeer] = []
         for entry in entries.prefix(MovedPeer.maximumPerReport) {
             let words = entry.split(separator: "@")
-            guard words.count == 2, let maximumNumber = UInt64(words[0]),
-                maximumNumber <= Limits.maximumNumber
+            guard words.count == 2, let number = UInt64(words[0]),
+                number <= Limits.maximumNumber
             else {
                 throw malformed("moved")
             }
-            peers.append(MovedPeer(NodeID(maximumNumber), at: String(words[1])))
+            peers.append(MovedPeer(NodeID(number), at: String(words[1])))
         }
         return peers
     }

@@ -37,8 +37,8 @@ extension Installation {
         let units = units ?? facts.gatedUnits
         let allUnits = Array(Set(units + facts.gatedUnits))
         for unit in allUnits { facts.unitFileKinds[unit] = try unitFileKind(of: unit) }
-        for peerUnit in [paths.peerUnit] + allUnits.map(\.description) {
-            facts.bootLinks[peerUnit] = try bootLinks(of: peerUnit)
+        for unit in [paths.peerUnit] + allUnits.map(\.description) {
+            facts.bootLinks[unit] = try bootLinks(of: unit)
         }
         facts.runningUnits = try runningUnitsAndDependents(of: units.map(\.description))
         if let process = try peerProcessID() {

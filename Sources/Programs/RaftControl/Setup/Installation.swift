@@ -107,10 +107,10 @@ final class Installation {
 
     /// Returns a property of a systemd unit, as `systemctl show` reports it.
     ///
-    /// If `peerUnit` is `nil`, the property is read from the peer's unit.
-    func unitProperty(_ name: String, of peerUnit: String? = nil) throws -> String {
+    /// If `unit` is `nil`, the property is read from the peer's unit.
+    func unitProperty(_ name: String, of unit: String? = nil) throws -> String {
         let shown = try systemctl(
-            "show", "--value", "--property=\(name)", "--", peerUnit ?? paths.peerUnit)
+            "show", "--value", "--property=\(name)", "--", unit ?? paths.peerUnit)
         return String(shown.split(separator: "\n").last ?? "")
     }
 

@@ -145,8 +145,8 @@ package struct Simulation: Hashable, Sendable {
     package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
         guard hasViolation else { return self }
         var best = self
-        while let simplerVariants = best.simplerVariants.first(where: \.hasViolation) {
-            best = simplerVariants
+        while let simpler = best.simplerVariants.first(where: \.hasViolation) {
+            best = simpler
             report(best)
         }
         return best
