@@ -36,7 +36,7 @@ struct AbstentionTests {
     }
 
     @Test(
-        "a peer that abstains because of its disk ignores a vote request and does not adopt its term",
+        "a peer with a disk problem ignores a vote request and does not adopt the request's term",
         arguments: [Abstention.damagedLog, .unwritableDisk, .unsavedMembershipRecord])
     func savesNothing(_ reason: Abstention) {
         var peer = peer(that: reason)

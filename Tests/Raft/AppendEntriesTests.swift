@@ -96,7 +96,7 @@ struct AppendEntriesTests {
     }
 
     @Test(
-        "a rejection tells the leader to back up a whole term and at least 256 entries, but not past the commit index",
+        "a follower's rejection lets the leader skip back over many conflicting entries at once",
         arguments: [(10, 0, 344), (300, 0, 301), (10, 500, 501), (300, 599, 600)]
             as [(Int, UInt64, UInt64)])
     func hint(lastTermEntries: Int, committed: UInt64, conflict: UInt64) {

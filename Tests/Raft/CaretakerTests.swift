@@ -18,7 +18,7 @@ struct CaretakerTests {
     }
 
     @Test(
-        "a follower that still hears from its leader does not campaign in place of an outdated candidate"
+        "a pre-vote request with an outdated log does not make a follower campaign while its leader is alive"
     )
     func leaderIsAlive() {
         var voter = Scenario.following(1, log: log)
@@ -27,7 +27,7 @@ struct CaretakerTests {
     }
 
     @Test(
-        "a witness or drained peer with the newest log becomes leader, but holds no lease and seeks a successor"
+        "a peer that must not run the service can lead if its log is newest, but only to hand over"
     )
     func reluctant() throws {
         for isWitness in [true, false] {
@@ -64,7 +64,7 @@ struct CaretakerTests {
     }
 
     @Test(
-        "a voter trusts the remaining lease time that a candidate passes on in a leadership transfer"
+        "during a leadership transfer, a voter trusts the candidate's report of the old leader's remaining lease"
     )
     func relayedLease() {
         var voter = Scenario.following(1)

@@ -98,7 +98,7 @@ struct CatchUpTests {
     }
 
     @Test(
-        "a follower that has only just missed some entries receives them instead of the leader's new snapshot"
+        "a follower that lags only briefly is sent the missing entries instead of a new snapshot"
     )
     mutating func slowAfterCompaction() {
         cluster.cut(slow, [leader])
@@ -119,7 +119,7 @@ struct CatchUpTests {
     }
 
     @Test(
-        "a follower catches up although its reply to a snapshot is lost, even if the leader compacts again",
+        "a follower catches up even if its acknowledgement of a snapshot is lost",
         arguments: [false, true])
     mutating func lostReply(isOvertaken: Bool) {
         var snapshot = leaveBehindSnapshot()

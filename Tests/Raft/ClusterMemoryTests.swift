@@ -5,7 +5,7 @@ import Testing
 @Suite("What a peer remembers about the other peers")
 struct ClusterMemoryTests {
     @Test(
-        "a peer detects a mismatch if its configured and remembered members differ by more than one peer",
+        "a peer detects that its configured member list differs from its saved list by more than one member",
         arguments: [
             ([], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3, 4], nil),
             ([1, 2, 3, 4], [1, 2, 3], nil), ([1, 2], [1], nil),

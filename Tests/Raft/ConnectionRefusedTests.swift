@@ -14,7 +14,7 @@ struct ConnectionRefusedTests {
     }
 
     @Test(
-        "after a connection-refused error from the leader, a follower grants pre-votes at once but delays votes"
+        "if the leader's host refuses a connection, a follower grants pre-votes at once but delays its vote"
     )
     func voter() {
         var voter = refused()
@@ -29,7 +29,7 @@ struct ConnectionRefusedTests {
     }
 
     @Test(
-        "a follower drops its suspicion if the leader itself refuses the pre-vote and says that it still leads"
+        "a follower stops suspecting that its leader is dead if the leader's pre-vote reply says it still leads"
     )
     func contradictsItself() {
         for isLeader in [true, false] {
@@ -46,7 +46,7 @@ struct ConnectionRefusedTests {
     }
 
     @Test(
-        "a follower keeps suspecting the leader if the leader only refuses an earlier pre-vote request"
+        "a leader's reply to an outdated pre-vote request does not stop a follower from campaigning"
     )
     func olderRefusal() {
         var follower = refused()
@@ -58,7 +58,9 @@ struct ConnectionRefusedTests {
         #expect(follower.node.state == .candidate)
     }
 
-    @Test("a peer with enough pre-votes campaigns only after the leader has had time to reply")
+    @Test(
+        "a peer with enough pre-votes gives a possibly dead leader time to reply before it campaigns"
+    )
     func candidate() {
         var follower = refused()
         let refusedAt = follower.now
@@ -70,7 +72,7 @@ struct ConnectionRefusedTests {
     }
 
     @Test(
-        "while a peer waits for a suspected leader, it repeats its pre-vote requests, and voters may retract a grant"
+        "a voter can retract its pre-vote while the requester is still waiting for the old leader to reply"
     )
     func grantTakenBack() {
         var follower = refused()
@@ -124,7 +126,7 @@ struct ConnectionRefusedTests {
 
     /// The wait is a round trip plus an eighth, plus 1 ms, plus the jitter (at most a round trip).
     @Test(
-        "before campaigning, a peer gives a jittery leader up to one extra round trip",
+        "a follower waits up to one extra round trip before replacing a leader whose heartbeats have jitter",
         arguments: [(80, 6, 97_000), (20, 40, 43_500)])
     func jitter(roundTrip: Int64, late: Int64, expectedWait: Int64) {
         var follower = refused(roundTrip: roundTrip, late: late)
@@ -137,7 +139,7 @@ struct ConnectionRefusedTests {
     }
 
     @Test(
-        "after a connection-refused error, a voter does not add the leader's jitter to its wait before voting"
+        "heartbeat jitter does not delay a follower's vote after a connection-refused error from the leader"
     )
     func jitterOfVoters() {
         var follower = refused(roundTrip: 80, late: 6)
@@ -150,7 +152,7 @@ struct ConnectionRefusedTests {
     }
 
     @Test(
-        "if the round-trip time is unknown, a suspected leader gets about one heartbeat interval to reply"
+        "if the round-trip time is unknown, a possibly dead leader gets about one heartbeat interval to reply"
     )
     func unmeasured() {
         var follower = Scenario.waiting(timing: Timing())
@@ -183,7 +185,7 @@ struct ConnectionRefusedTests {
     }
 
     @Test(
-        "a peer with a later election slot yields to another peer's pre-vote request once, and then retries"
+        "a peer that is not first in the election order yields to a competing pre-vote request only once"
     )
     func yields() {
         var follower = refused()
@@ -202,7 +204,7 @@ struct ConnectionRefusedTests {
         #expect(follower.node.state == .candidate, "it yields once")
     }
 
-    @Test("the peer with the first election slot proceeds even if another peer requests pre-votes")
+    @Test("the first peer in the election order does not yield to a competing pre-vote request")
     func first() {
         var follower = Scenario.following(2, timing: Timing())
         follower.suspect(2, .refused)

@@ -43,7 +43,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "if no follower answers its probes, a leader hands over to one of the followers that replied last"
+        "a leader that can no longer receive hands over to one of the followers that it heard last"
     )
     func handsOver() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 3, 4])
@@ -65,7 +65,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "a successor reports the cause `deposed` if the old leader handed over because it received nothing"
+        "a hand-over from a leader that cannot receive starts an election with the cause `deposed`"
     )
     func cause() {
         var request = TimeoutNow(term: 5, leader: 1, lease: .zero)
@@ -76,7 +76,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "a leader that receives nothing does not hand over to a follower that fell silent before the rest"
+        "a leader that cannot receive does not hand over to a follower that fell silent before the others"
     )
     func passesOverTheDead() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 3, 4])
@@ -93,7 +93,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "a leader that receives nothing does not hand over if the followers that replied last are a minority"
+        "a leader does not blame its own network for silence if it had already lost too many followers"
     )
     func tooFew() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 4])
@@ -105,7 +105,8 @@ struct DeafnessTests {
     }
 
     @Test(
-        "any incoming message or connection-refused error shows a leader that it can still receive")
+        "any incoming message or connection-refused error proves to a leader that it can still receive"
+    )
     func hears() {
         let signs: [Event] = [
             .received(.probeReply(5), from: 1, sequence: 0),
@@ -137,7 +138,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "a leader waits 9/8 of a round trip after its last probe before it concludes that it cannot receive"
+        "a leader waits 9/8 of a round trip for probe replies before it concludes that it cannot receive"
     )
     func distance() {
         var node = leader(roundTrip: .milliseconds(80))
@@ -148,7 +149,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "a leader that was suspended probes its followers before it concludes that it cannot receive"
+        "a leader that resumes after a freeze probes its followers before it concludes that it cannot receive"
     )
     func stopped() {
         var node = leader()
@@ -157,7 +158,7 @@ struct DeafnessTests {
         #expect(succession(node) == nil)
     }
 
-    @Test("a leader does not probe in a cluster of two, or if probing is off")
+    @Test("a leader does not probe silent followers in a cluster of two, or if probing is disabled")
     func neverAsks() {
         for var node in [leader([0, 1], answeredBy: [1]), leader(timing: .withoutProbes)] {
             #expect(probes(&node, for: .milliseconds(590)).isEmpty)

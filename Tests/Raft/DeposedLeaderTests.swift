@@ -3,7 +3,9 @@ import Testing
 
 @Suite("A leader that is deposed by a later term is replaced at once")
 struct DeposedLeaderTests {
-    @Test("a deposed leader that still had a majority requests pre-votes at once")
+    @Test(
+        "a leader that is deposed by a higher term requests pre-votes at once if it still had a majority"
+    )
     func leader() {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
@@ -40,7 +42,7 @@ struct DeposedLeaderTests {
         }
     }
 
-    @Test("a follower grants its current leader a pre-vote and a vote for a later term at once")
+    @Test("a follower votes at once if the candidate is its own current leader")
     func voter() {
         var voter = Scenario.following(1)
         let preVote = voter.receive(.preVote(9, for: 1), from: 1)
@@ -52,7 +54,7 @@ struct DeposedLeaderTests {
     }
 
     @Test(
-        "a follower campaigns early if its leader replies from a later term that it no longer leads"
+        "a follower campaigns early when it learns that a higher term has deposed its leader"
     )
     func follower() {
         var follower = Scenario.following(1, timing: Timing())
@@ -72,7 +74,9 @@ struct DeposedLeaderTests {
             Duration.milliseconds(90)...Duration.milliseconds(113) ~= follower.timeUntilDeadline)
     }
 
-    @Test("a follower that already knows the later term campaigns when its deposed leader replies")
+    @Test(
+        "a follower campaigns early on a reply from its deposed leader, even if it already knew the new term"
+    )
     func secondHand() {
         for (isLeader, peer) in [(false, NodeID(1)), (true, 1), (false, 2)] {
             var follower = Scenario.following(1, timing: Timing())

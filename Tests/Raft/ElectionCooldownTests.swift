@@ -18,7 +18,7 @@ struct ElectionCooldownTests {
         }
     }
 
-    @Test("a shorter cooldown does not cancel a longer cooldown, but a TimeoutNow overrides it")
+    @Test("an election cooldown cannot be shortened, but a TimeoutNow overrides it")
     func overridingCooldown() {
         var node = Scenario.following(0, 1)
         let start = node.now

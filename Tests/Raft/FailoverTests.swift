@@ -49,7 +49,7 @@ struct FailoverTests {
     }
 
     @Test(
-        "pitfall 46: a quick restart of the leader costs one election, at any cluster size",
+        "pitfall 46: a quick restart of the leader causes exactly one election, at any cluster size",
         arguments: 1...7, seeds)
     func restarted(_ count: Int, seed: UInt64) throws {
         var cluster = Cluster(count, seed: seed)

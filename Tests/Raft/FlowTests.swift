@@ -70,7 +70,7 @@ struct FlowTests {
     }
 
     @Test(
-        "a leader resumes with a single request after a loss, and halves its window only after a second loss"
+        "a leader halves its congestion window after the second lost request, but not after the first"
     )
     func loss() {
         var leader = leader()
@@ -112,7 +112,7 @@ struct FlowTests {
         #expect(leader.node.matchIndices == [0, 3])
     }
 
-    @Test("a new leader needs an entry of its own only if some peer's log is not empty")
+    @Test("a new leader needs to append a no-op entry only if some peer's log is not empty")
     func emptyEntry() {
         #expect(Scenario.leading(log: Log(terms: [1])).node.lacksOwnEntry)
         var leader = leader()
@@ -124,7 +124,7 @@ struct FlowTests {
         #expect(!leader.node.lacksOwnEntry)
     }
 
-    @Test("a follower with entries tells a leader with an empty log that it is ahead")
+    @Test("a follower reports that it is ahead if it has entries and the leader's log is empty")
     func ahead() {
         let follower = Scenario.waiting(log: Log(terms: [1]))
         let request = Message.append(5, by: 1)
@@ -204,7 +204,7 @@ struct AcknowledgementTests {
     }
 
     @Test(
-        "a follower whose disk stalls answers heartbeats at once, and new entries after half a heartbeat interval"
+        "a follower keeps answering the leader while its disk is stalled"
     )
     func stall() {
         var follower = Scenario.following(1)
@@ -218,7 +218,7 @@ struct AcknowledgementTests {
     }
 
     @Test(
-        "a follower acknowledges an entry that was overwritten and restored only after its last write"
+        "if an entry is written, overwritten and written again, a follower acknowledges only the last write"
     )
     func comesBack() throws {
         var follower = Scenario.following(1)

@@ -37,7 +37,7 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("with probing on, heartbeats alternate between two halves of the followers")
+    @Test("with probing enabled, a leader sends heartbeats alternately to two groups of followers")
     func alternatingHalves() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], timing: Timing())
         var rounds: [(at: Instant, to: [NodeID])] = []
@@ -61,7 +61,7 @@ struct HeartbeatTests {
     }
 
     @Test(
-        "heartbeats to the two halves of the followers stay staggered even if one half is always sent late"
+        "heartbeats to two groups of followers stay staggered even if one group's timer always fires late"
     )
     func staysStaggered() {
         for isFirstHalf in [true, false] {

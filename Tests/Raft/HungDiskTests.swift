@@ -21,7 +21,7 @@ struct HungDiskTests {
     }
 
     @Test(
-        "unsaved changes beyond the limit of 256 count as saved only when the last of them is saved"
+        "if more than 256 changes await the disk, the excess changes count as saved only once all are saved"
     )
     mutating func recovery() throws {
         let changes = try propose(300)
@@ -33,7 +33,7 @@ struct HungDiskTests {
     }
 
     @Test(
-        "a vote that follows 256 unsaved changes counts as saved exactly when its own write completes"
+        "a vote that is queued behind 256 unsaved changes counts as saved when its own write completes"
     )
     mutating func vote() throws {
         let changes = try propose(256)

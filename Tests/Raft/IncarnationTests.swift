@@ -22,7 +22,7 @@ struct IncarnationTests {
         return peer.step(.received(answer, from: 1, sequence: sequence))
     }
 
-    @Test("a reply to a probe sent before a restart does not give a peer voting rights")
+    @Test("a peer with an empty disk ignores a reply to a probe that it sent before restarting")
     func recovery() {
         var wiped = Scenario(restoring: .empty)
         #expect(replay(.probeReply(0, isEmpty: true), to: &wiped) == .nothing)
@@ -100,7 +100,9 @@ struct IncarnationTests {
         #expect(outcome.observations == [.bootstrapped])
     }
 
-    @Test("a leader's reply is ignored if the probe is as old as the minimum election timeout")
+    @Test(
+        "a follower ignores a leader's probe reply that took the minimum election timeout to arrive"
+    )
     func lateLeader() {
         var follower = Scenario.waiting()
         let before = follower.now - .milliseconds(300)

@@ -14,7 +14,7 @@ struct JoiningTests {
     }
 
     @Test(
-        "a peer that may not bootstrap gains no voting rights, even if all peers have empty disks",
+        "a peer that may not bootstrap a cluster does not start voting, even if all peers have empty disks",
         arguments: [[0], [0, 1], [0, 1, 2]])
     func doesNotBootstrap(_ peers: [NodeID]) {
         var peer = joining(among: peers)
@@ -31,7 +31,7 @@ struct JoiningTests {
     }
 
     @Test(
-        "a peer that may not bootstrap keeps probing, and gains voting rights once the others have formed a cluster"
+        "a peer that may not bootstrap a cluster starts voting once the other peers have formed one"
     )
     func joinsLater() {
         var peer = joining(among: [0, 1, 2])

@@ -17,7 +17,7 @@ struct LateWriteTests {
     }
 
     @Test(
-        "an entry that arrives during a postponed snapshot write is acknowledged only after it is saved itself"
+        "a follower does not mistake a delayed snapshot write for the write of a newer entry"
     )
     mutating func entry() throws {
         let late = try postponeSnapshot()
@@ -30,7 +30,7 @@ struct LateWriteTests {
     }
 
     @Test(
-        "a candidate wins only after its own vote is saved, not when a postponed snapshot write completes"
+        "a candidate does not mistake a delayed snapshot write for the write of its own vote"
     )
     mutating func vote() throws {
         let late = try postponeSnapshot()

@@ -35,7 +35,7 @@ struct LatencyTests {
     }
 
     @Test(
-        "the recommended election timeout lets a lease survive two lost heartbeats, up to the maximum timeout",
+        "the recommended election timeout grows with the round-trip time, up to a limit",
         arguments: [
             (0, 300, 600), (150, 750, 1_500), (250, 1_050, 2_100), (251, 1_060, 2_120),
             (1_000, 3_300, 5_000), (1_010, 3_330, 5_000), (2_897, 3_330, 5_000),
@@ -47,7 +47,7 @@ struct LatencyTests {
     }
 
     @Test(
-        "the default timeout supports round trips of up to 170 ms, and no timeout supports 2,898 ms"
+        "the default election timeout allows a 170 ms round trip, and no timeout allows a 2,898 ms round trip"
     )
     func tooFar() {
         #expect(Timing().electionTimeout(forRoundTrip: .milliseconds(2_898)) == nil)
@@ -68,7 +68,7 @@ struct LatencyTests {
                 == .milliseconds(680) ... .milliseconds(1_360))
     }
 
-    @Test("a leader sends each follower its slowest recent round-trip time, which decays slowly")
+    @Test("a heartbeat tells each follower the slowest recent round-trip time to that follower")
     func reportedRoundTrip() {
         var leader = Scenario.leading()
         for (duration, reported) in [(32, 32), (0, 31), (40, 40)] as [(Int, Int)] {
@@ -98,7 +98,7 @@ struct LatencyTests {
     }
 
     @Test(
-        "an implausibly long round-trip time from the leader delays a follower by at most one election timeout"
+        "if a leader reports an absurd round-trip time, a follower still waits at most one election timeout"
     )
     func absurd() {
         var follower = Scenario.following(1, timing: Timing())
@@ -119,7 +119,9 @@ struct LatencyTests {
         Issue.record("it asks for no pre-votes")
     }
 
-    @Test("a follower waits a round trip after its last probe before it suspects the leader")
+    @Test(
+        "a follower waits a round trip after its last probe before it suspects that the leader is dead"
+    )
     func probes() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(160)), from: 1)

@@ -37,7 +37,7 @@ struct LeadershipTransferTests {
     }
 
     @Test(
-        "a transfer is refused unless its target is a follower that replied within the minimum election timeout"
+        "a leader refuses to transfer leadership to a peer that has not replied recently"
     )
     func live() {
         var node = leader(answeredBy: [1])
@@ -149,7 +149,7 @@ struct LeadershipTransferTests {
     }
 
     @Test(
-        "a leader ignores a connection-refused error after the transfer's deadline, and the transfer times out"
+        "a leader does not try another successor after a connection-refused error if the transfer has timed out"
     )
     func lateRefusal() {
         var node = leader()
@@ -247,7 +247,7 @@ struct LeadershipTransferTests {
             ])
     }
 
-    @Test("if a successor declines by replying in the old term, the leader tries the next one")
+    @Test("if a successor declines a TimeoutNow, the leader tries the next successor")
     func incapable() {
         var node = leader()
         node.step(.transferRequested(to: 2))

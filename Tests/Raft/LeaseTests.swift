@@ -142,7 +142,7 @@ struct LeaseTests {
     }
 
     @Test(
-        "a leader reports once that its followers reply too slowly for it to hold a continuous lease"
+        "a leader warns once if its followers reply too slowly to keep its lease from lapsing"
     )
     func outOfReach() {
         #expect(leaderObservations(roundTrip: .milliseconds(190)) == [])

@@ -14,7 +14,7 @@ struct LeaseWaitTests {
     }
 
     @Test(
-        "a voter assumes that a lease lasts 300 ms from its last reply to the leader, even if that was a rejection"
+        "a voter assumes that each of its replies, even a rejection, renewed the leader's lease for 300 ms"
     )
     func acknowledged() {
         for isFitting in [true, false] {
@@ -27,7 +27,7 @@ struct LeaseWaitTests {
         }
     }
 
-    @Test("a repeated vote reports the lease time that remains at that moment, down to zero")
+    @Test("the remaining lease time that a voter reports counts down to zero")
     func silent() {
         var voter = Scenario.following(1)
         voter.now = voter.now + .milliseconds(299)
@@ -36,7 +36,7 @@ struct LeaseWaitTests {
         #expect(leaseReported(by: &voter) == .zero)
     }
 
-    @Test("a restarted voter assumes that it renewed a lease just before it started")
+    @Test("a restarted voter assumes that it renewed a leader's lease just before the restart")
     func restarted() {
         var voter = Scenario(restoring: .remembering(5))
         voter.now = voter.now + .milliseconds(120)
@@ -52,7 +52,7 @@ struct LeaseWaitTests {
         #expect(leaseReported(by: &voter, in: 2) == .milliseconds(300))
     }
 
-    @Test("a voter with a new disk assumes that it renewed a lease before it lost its old disk")
+    @Test("a voter with a new disk assumes that a leader's lease may still be running")
     func newDisk() {
         var voter = Scenario(restoring: .empty)
         for peer: NodeID in [1, 2] { voter.receive(.probeReply(5), from: peer) }
@@ -60,7 +60,7 @@ struct LeaseWaitTests {
         #expect(leaseReported(by: &voter) == .milliseconds(200))
     }
 
-    @Test("a leader that steps down to vote reports a full 300 ms of remaining lease")
+    @Test("a leader that steps down to vote reports that its lease may last another 300 ms")
     func formerLeader() {
         var voter = Scenario.leading()
         voter.receive(.appended(true, 5), from: 1)
@@ -90,7 +90,8 @@ struct LeaseWaitTests {
         return node.node.leaseFreeFrom.map { $0 - node.now }
     }
 
-    @Test("a new leader waits for the longest reported lease, plus 2 % for clock drift")
+    @Test(
+        "a new leader waits out the longest lease that its voters report, plus 2 % for clock drift")
     func longest() {
         #expect(leaseWait([(1, .milliseconds(200)), (2, .milliseconds(50))]) == .milliseconds(204))
         #expect(leaseWait([(1, .milliseconds(50)), (2, .milliseconds(200))]) == .milliseconds(204))
@@ -98,14 +99,16 @@ struct LeaseWaitTests {
     }
 
     @Test(
-        "a new leader waits for the longest possible lease if a vote reports no lease time or an excessive one"
+        "a new leader assumes the longest possible old lease if a voter's lease report is missing or too large"
     )
     func missingOrExcessive() {
         #expect(leaseWait([(1, .zero), (2, nil)]) == .milliseconds(303))
         #expect(leaseWait([(1, .seconds(9)), (2, .zero)]) == .milliseconds(303))
     }
 
-    @Test("a candidate measures a reported lease time from the arrival of the vote")
+    @Test(
+        "a candidate counts the old leader's remaining lease from the arrival of the vote that reports it"
+    )
     func slowVote() {
         var node = candidate()
         let asked = node.now
@@ -124,7 +127,9 @@ struct LeaseWaitTests {
         #expect(node.node.leaseFreeFrom == node.now + .milliseconds(102))
     }
 
-    @Test("a new leader also waits out the lease that it acknowledged itself as a follower")
+    @Test(
+        "a new leader waits out the old leader's lease even if only its own acknowledgement renewed that lease"
+    )
     func own() {
         var node = Scenario.following(1, timing: Timing())
         node.receive(.timeoutNow(5, from: 1), from: 1)
@@ -133,7 +138,7 @@ struct LeaseWaitTests {
     }
 
     @Test(
-        "a successor that was told that the lease is released reports no remaining lease to the next candidate"
+        "a successor that knows the old leader released its lease passes that on when it votes"
     )
     func failedSuccessor() {
         var voter = Scenario.following(1)

@@ -81,7 +81,7 @@ struct LinkTests {
         #expect(cluster.minimumLeaseMargin > .zero)
     }
 
-    @Test("a leader keeps its lease if a fast link becomes slow while it is idle")
+    @Test("a leader keeps its lease when writes resume on a link that became slow while idle")
     func slowerLink() {
         var cluster = LinkedCluster(3, Network())
         cluster.commit(500)
@@ -98,7 +98,7 @@ struct LinkTests {
         #expect(cluster.minimumLeaseMargin > .zero)
     }
 
-    @Test("flow control does not permanently mistake a longer route for congestion")
+    @Test("flow control does not permanently mistake a rise in network latency for congestion")
     func longerRoute() {
         var cluster = LinkedCluster(3, Network())
         cluster.network.roundTrip = 80_000

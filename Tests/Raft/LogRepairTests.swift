@@ -87,7 +87,7 @@ struct LogRepairTests {
     func neverInTerm() { DamagedPeer(state: .empty).expect([:]) }
 
     @Test(
-        "with a membership record, a damaged log is discarded even if the peers do not remember each other"
+        "a peer that knows its members' disks can discard a damaged log even if no member remembers the peer"
     )
     func withoutMemory() {
         recorded().expect([1: unacquainted, 2: unacquainted])
@@ -95,7 +95,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer discards its damaged log once the leader of its term replies, even if that leader has stepped down"
+        "a reply from the peer that led the current term is enough to discard a damaged log"
     )
     func leaderIsEnough() {
         let leader = Probe.Reply.upTo(9, led: 4)
@@ -108,7 +108,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "one member's reply lets a peer discard its damaged log if that member has an entry from a later term"
+        "a reply from one member with an entry of a later term is enough to discard a damaged log"
     )
     func laterEntry() {
         DamagedPeer(record: .of(term: 3), state: .remembering(3)).expect([1: whole])
@@ -127,7 +127,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer with a damaged log keeps probing a member that has answered with a different disk")
+        "a peer with a damaged log keeps probing a member whose disk has been replaced")
     func vacancy() {
         var peer = Scenario(under: .of())
         peer.reconfigure(.diskObserved(2, disk: 999))
@@ -148,7 +148,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer with a damaged log waits for a member that has an incomplete log or another membership record"
+        "a peer keeps its damaged log while another member lacks entries or disagrees about the membership"
     )
     func sameRecord() {
         DamagedPeer(
@@ -159,7 +159,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "with fixed members, a peer with a damaged log waits for every silent, empty or incomplete peer"
+        "in a cluster with fixed members, a peer keeps its damaged log until all others report complete logs"
     )
     func fixed() {
         let leader = Probe.Reply.upTo(9, leads: 4)
@@ -170,7 +170,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer with a damaged log relies on a peer of an older release only if that peer has the leader's whole log"
+        "a damaged log is kept until a member that runs an older release has caught up with the leader"
     )
     func earlierVersion() {
         let old = Probe.Reply.upTo(9, isWhole: nil)
@@ -182,7 +182,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer keeps its damaged log if the members changed and there is no leader, or if no peer remembers it"
+        "a peer keeps its damaged log if it cannot be sure that the replies come from its original cluster"
     )
     func otherCluster() {
         DamagedPeer(members: [0, 1, 2, 3])
@@ -236,7 +236,7 @@ struct LogRepairTests {
     }
 
     @Test(
-        "a peer reports its log as whole only if it has voting rights, lacks no entries, and can write to its disk",
+        "a peer reports its log as complete only if it may vote, lacks no entries, and can write to its disk",
         arguments: [nil, VotingRights(floor: 0, log: .at(1, term: 4)), .unlimited],
         [RaftNode.StorageState.writable, .unwritable])
     func wholeLog(_ rights: VotingRights?, _ storage: RaftNode.StorageState) {

@@ -16,7 +16,7 @@ struct LongTimeoutTests {
     }
 
     @Test(
-        "the maximum election timeout and the survivable outage are derived from the minimum election timeout",
+        "the minimum election timeout determines the maximum timeout and how long a stall the service survives",
         arguments: [
             (200, 400, 0), (1_000, 2_000, 400), (3_000, 4_500, 2_000), (3_333, 5_000, 2_200),
         ])
@@ -27,7 +27,7 @@ struct LongTimeoutTests {
     }
 
     @Test(
-        "with a 3 s timeout, a follower suspects a silent leader after 2.7 s, even if another peer warns it earlier",
+        "with a 3 s election timeout, a follower suspects that a silent leader is dead only after 2.7 s",
         arguments: [false, true])
     func silence(isPrompted: Bool) {
         var follower = Scenario.following(1, timing: timing)
@@ -78,14 +78,14 @@ struct LongTimeoutTests {
         #expect(cluster.leader == successors[1])
     }
 
-    @Test("a leader promises a client at most 300 ms of its lease plus one round trip")
+    @Test("the lease that a leader promises a client lasts at most 300 ms plus one round trip")
     func leaseForClient() throws {
         let (cluster, leader) = try settled()
         #expect(cluster[leader].node?.leaseForClient(at: cluster.now) == .milliseconds(301))
     }
 
     @Test(
-        "a reply that a suspended follower delayed does not lengthen the lease that clients are promised"
+        "one very late reply from a follower does not lengthen the lease that a leader promises to clients"
     )
     func leaseAfterSuspension() {
         var leader = Scenario.leading(timing: timing)
@@ -96,7 +96,7 @@ struct LongTimeoutTests {
     }
 
     @Test(
-        "followers that have fallen silent remain the successors to notify if the leader's process dies"
+        "if all followers fall silent, a leader still lists them as successors in case it crashes"
     )
     func silentFollowers() throws {
         var (cluster, leader) = try settled()
@@ -123,7 +123,7 @@ struct LongTimeoutTests {
     }
 
     @Test(
-        "no election timeout is recommended if the time to stop the service leaves no room for the round trip"
+        "no election timeout is recommended if the round trip plus the service's stop time is too long"
     )
     func advice() {
         var timing = Timing()

@@ -63,7 +63,9 @@ struct MembershipRecordTests {
         #expect(peer.node.abstention == nil)
     }
 
-    @Test("rule 5: a peer repeats a vote only while its membership record is unchanged")
+    @Test(
+        "rule 5: a peer grants a repeated vote request only if its membership record has not changed"
+    )
     func repeatedVote() {
         var voter = Scenario(under: first)
         for _ in 1...2 {
@@ -100,7 +102,7 @@ struct MembershipRecordTests {
     }
 
     @Test(
-        "rule 6: a peer grants no vote in the term of its membership record, even if it has not voted yet"
+        "rule 6: a peer grants no vote in the term in which its membership record was written"
     )
     func termOfRecord() {
         var voter = Scenario(under: .of(term: 5))
@@ -117,7 +119,7 @@ struct MembershipRecordTests {
     }
 
     @Test(
-        "rule 6: a candidate abandons its election when it adopts a new membership record with the same members"
+        "rule 6: a candidate abandons its election on a new membership record, even if the members are the same"
     )
     func campaignEnds() {
         var peer = candidate()
@@ -145,7 +147,7 @@ struct MembershipRecordTests {
     }
 
     @Test(
-        "a peer with a new disk does not vote while its membership record is unsaved or does not list that disk"
+        "a peer with a new disk does not vote until it has saved a membership record that lists the disk"
     )
     func newDisk() {
         var peer = Scenario(disk: 999, under: nil, restoring: .empty)
@@ -160,7 +162,7 @@ struct MembershipRecordTests {
     }
 
     @Test(
-        "a new peer that stopped after saving its first membership record saves the term once its disk is writable"
+        "a new peer that crashed between saving its membership record and its term saves the term after restarting"
     )
     func stoppedNewcomer() {
         var peer = Scenario(disk: 999, under: first, restoring: .empty)
@@ -184,7 +186,7 @@ struct MembershipRecordTests {
     // MARK: Changes
 
     @Test(
-        "rule 2: a leader replaces a membership record only after rewriting it and having a majority save it"
+        "rule 2: a leader changes members only after a majority has saved a membership record from its own term"
     )
     func savedByMajority() throws {
         var peer = leader()
@@ -231,7 +233,7 @@ struct MembershipRecordTests {
     }
 
     @Test(
-        "a peer with fixed members that has entered a term ignores a cluster file with different members"
+        "once a peer with a fixed member list has entered a term, it ignores member changes in the cluster file"
     )
     func fixedIDs() {
         var peer = Scenario(under: nil)
@@ -267,7 +269,7 @@ struct MembershipRecordTests {
     }
 
     @Test(
-        "rule 4: a leader leaves joint consensus only after the old and new majorities answer a later heartbeat"
+        "rule 4: a leader leaves joint consensus only after the old and new majorities confirm that it still leads"
     )
     func laterRound() throws {
         let joint = first.changing(to: [0, 2])
@@ -326,7 +328,7 @@ struct MembershipRecordTests {
     // MARK: Cluster ids and recovery
 
     @Test(
-        "a peer adopts neither an older membership record nor, if it has entries, the record of an unrelated cluster"
+        "a peer refuses a membership record that is outdated or belongs to an unrelated cluster"
     )
     func refusedRecords() {
         var member = Scenario(under: first)
@@ -360,7 +362,7 @@ struct MembershipRecordTests {
     }
 
     @Test(
-        "a peer whose disk is found to be rolled back during a recovery does not vote twice in the same term"
+        "a peer does not vote twice in one term if its disk turns out to be rolled back during a cluster recovery"
     )
     func rolledBackInRecovery() {
         var record = first
@@ -375,14 +377,18 @@ struct MembershipRecordTests {
         #expect(voter.disk.vote == 2)
     }
 
-    @Test("outside a recovery, a leader refuses to commit entries that no majority has")
+    @Test(
+        "a leader refuses a forced commit of its whole log unless the cluster is recovering from a lost majority"
+    )
     func commitsOnlyInRecovery() {
         var peer = leader()
         peer.step(.proposed(command: [7]))
         #expect(peer.reconfigure(.commitWholeLog) == .nothing)
     }
 
-    @Test("a peer's first vote under a new cluster id reports the longest possible remaining lease")
+    @Test(
+        "a peer that adopts a new cluster id assumes that the old cluster's leader may still hold a full lease"
+    )
     func leaseOfOldCluster() {
         var record = MembershipRecord(clusterID: 8, version: .init(6, 2), members: first.members)
         record.ancestors = [7]

@@ -29,7 +29,7 @@ struct NarrowPathTests {
     }
 
     @Test(
-        "a heartbeat reply from a follower on an older release does not acknowledge a large request",
+        "a leader does not mistake a heartbeat reply from an older release for an acknowledgement of a large entry",
         arguments: [false, true])
     func oldFollower(isSameInstant: Bool) {
         var leader = Scenario.leading()

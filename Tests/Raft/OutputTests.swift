@@ -16,7 +16,7 @@ struct OutputTests {
         step(.waiting(), .received(.vote(6, for: 1), from: 1, sequence: 3))
     }
 
-    @Test("a failed save releases neither a vote nor an acknowledgement")
+    @Test("a peer sends neither a vote nor an acknowledgement if saving to disk fails")
     func failure() {
         let entries = Message.append(5, by: 1, LogEntry.of([5], after: 0))
         for output in [grant(), step(.waiting(), .received(entries, from: 1, sequence: 3))] {
@@ -30,7 +30,7 @@ struct OutputTests {
         }
     }
 
-    @Test("a peer saves a change once, and then releases its replies")
+    @Test("a peer saves a change once, and only then sends its replies")
     func success() {
         var saves: [DurableChange] = []
         let messages = grant().release { saves.append($0) }.replies
@@ -38,7 +38,9 @@ struct OutputTests {
         #expect(messages == [Envelope(to: 1, sequence: 3, message: .voted(true, 6, lease: .zero))])
     }
 
-    @Test("a candidate requests votes before saving its own vote, but replies only afterwards")
+    @Test(
+        "a candidate sends vote requests before its own vote is saved, but holds back its replies until then"
+    )
     func candidacy() {
         let timeoutNow = Message.timeoutNow(5, from: 1)
         let output = step(.following(1), .received(timeoutNow, from: 1, sequence: 3))

@@ -39,7 +39,7 @@ struct PartitionTests {
     }
 
     @Test(
-        "pitfall 27: a leader that reaches all followers stays, even if most links between followers are down",
+        "pitfall 27: a leader keeps leading even if most links between its followers are down",
         .long, arguments: seeds)
     func chain(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
@@ -83,7 +83,7 @@ struct PartitionTests {
     }
 
     @Test(
-        "pitfall 23: a leader that lost its majority is re-elected after the partition heals if its log is longest",
+        "pitfall 23: a leader that stepped down in a partition is re-elected afterwards if its log is the longest",
         arguments: seeds)
     func exLeader(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed)

@@ -48,7 +48,7 @@ struct PersistenceTests {
     }
 
     @Test(
-        "a peer that is still saving a new term does not campaign if the flush is slow",
+        "a peer with a slow disk does not campaign while it is still saving a new term",
         arguments: [false, true])
     func slowTerm(isSlow: Bool) throws {
         var peer = Scenario.waiting()
@@ -62,7 +62,7 @@ struct PersistenceTests {
     }
 
     @Test(
-        "a candidate does not mistake a completed write from an earlier term for its current vote being saved"
+        "a candidate does not mistake the write of an earlier term's vote for the write of its current vote"
     )
     func earlierTerm() throws {
         var node = Scenario.campaigning()
@@ -155,7 +155,9 @@ struct PersistenceTests {
         #expect(leader.stepWithoutDisk(.persisted(first)).committed == [entry])
     }
 
-    @Test("if three leaders write one index during a flush, only the last write is acknowledged")
+    @Test(
+        "if three successive leaders write the same index during one flush, a follower acknowledges only the last"
+    )
     func threeLeaders() throws {
         var follower = Scenario.following(1, peers: [0, 1, 2, 3, 4])
         let writes = try [(5, 1), (6, 2), (7, 3)].map { (term: Term, leader: NodeID) in

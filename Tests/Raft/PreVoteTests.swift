@@ -92,7 +92,7 @@ struct PreVoteTests {
     }
 
     @Test(
-        "a granted pre-vote counts whether the reply carries a lower term, the current term or the requested term"
+        "a granted pre-vote counts even if the voter's term differs from the requester's"
     )
     func grantsOfOtherTerms() {
         for term in [Term(1), 4, 5] {
@@ -104,7 +104,7 @@ struct PreVoteTests {
     }
 
     @Test(
-        "pitfall 21: a peer whose pre-vote is refused from a higher term adopts that term and retries above it"
+        "pitfall 21: a peer adopts the higher term of a pre-vote refusal, and then retries for the next term"
     )
     func lowerTerm() {
         var voter = Scenario.waiting(1, term: 5)
@@ -119,7 +119,7 @@ struct PreVoteTests {
     }
 
     @Test(
-        "pitfall 24: if two peers request pre-votes at once, both grant them but only the lower id proceeds",
+        "pitfall 24: if two peers grant each other's pre-vote requests, only the one with the lower id campaigns",
         arguments: peerLists)
     func bothAsk(_ peers: [NodeID]) {
         var asker = Scenario.requestingPreVotes(peers[0])

@@ -127,7 +127,7 @@ struct PriorityTests {
     }
 
     @Test(
-        "a follower that missed the last two heartbeats ranks below a lower-priority follower as a successor"
+        "when a leader ranks successors, answering recent heartbeats counts for more than priority"
     )
     func recentFirst() {
         var node = leading([2: 100])
@@ -152,7 +152,7 @@ struct PriorityTests {
     }
 
     @Test(
-        "a higher-priority follower that falls silent for an election timeout must wait another 30 s to preempt"
+        "a higher-priority follower that falls silent must be back for 30 s before it preempts the leader"
     )
     func silenceRestartsWait() {
         var node = leading([2: 5], for: .seconds(20))
@@ -166,7 +166,7 @@ struct PriorityTests {
     }
 
     @Test(
-        "one lost heartbeat does not restart the 30 s that a higher-priority follower must wait to preempt"
+        "one lost heartbeat does not delay a higher-priority follower's takeover from the leader"
     )
     func lost() {
         var node = leading([2: 5], for: .seconds(20))
@@ -176,7 +176,7 @@ struct PriorityTests {
     }
 
     @Test(
-        "a higher-priority follower that was unwilling to lead must be willing for 30 s before it preempts"
+        "a higher-priority follower preempts the leader only after it has been willing to lead for 30 s"
     )
     func resigned() {
         var node = leading([2: 5], for: .seconds(29))

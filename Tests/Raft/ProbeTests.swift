@@ -41,7 +41,7 @@ struct ProbeTests {
         #expect(refused.observations.first == .preVoteRefused(2, 6, .leaderIsAlive(1)))
     }
 
-    @Test("a follower suspects a leader that replies that it no longer leads")
+    @Test("a follower gives up on its leader when the leader replies that it has stepped down")
     func deposed() {
         var follower = probingFollower()
         follower.waitForDeadline()
@@ -60,7 +60,9 @@ struct ProbeTests {
         #expect(follower.node == before)
     }
 
-    @Test("pitfall 28: a follower suspects the leader as soon as its host refuses a datagram")
+    @Test(
+        "pitfall 28: a follower suspects that the leader is dead on the first connection-refused error"
+    )
     func refused() {
         var follower = probingFollower()
         let outcome = follower.step(.connectionRefused(by: 1))
@@ -82,7 +84,7 @@ struct ProbeTests {
     }
 
     @Test(
-        "a connection-refused error has no effect unless a probing follower gets it from its own leader"
+        "only a connection-refused error from a follower's own leader makes the follower suspect a crash"
     )
     func otherRefusals() {
         var follower = probingFollower()
@@ -109,7 +111,7 @@ struct ProbeTests {
         #expect(follower.timeUntilDeadline == .milliseconds(110))
     }
 
-    @Test("a follower allows for recent jitter, but a lost heartbeat does not count as jitter")
+    @Test("a follower allows extra time for heartbeats after a late one, but not after a lost one")
     func jitter() {
         var follower = probingFollower()
         follower.now = follower.now + .milliseconds(107)
@@ -121,7 +123,7 @@ struct ProbeTests {
         #expect(follower.timeUntilDeadline == .milliseconds(110))
     }
 
-    @Test("a follower that is warned of a late leader probes at once and can suspect it early")
+    @Test("a follower probes its leader at once when another peer warns that a heartbeat is late")
     func warned() {
         for asker: NodeID in [0, 2] {
             var follower = probingFollower(3, peers: [0, 1, 2, 3])
@@ -140,7 +142,7 @@ struct ProbeTests {
     }
 
     @Test(
-        "a follower that knows no round-trip time suspects a late leader only once the next heartbeat is overdue"
+        "if the round-trip time is unknown, a follower gives up on its leader only after a heartbeat is overdue"
     )
     func warnedAtUnknownDistance() {
         var follower = Scenario.waiting(timing: Timing())
@@ -153,7 +155,7 @@ struct ProbeTests {
     }
 
     @Test(
-        "a follower does not probe its leader in response to a plain probe or a warning from an earlier term"
+        "another peer's probe makes a follower check on its leader only if it warns of a late heartbeat in this term"
     )
     func notWarned() {
         var follower = probingFollower()
@@ -166,7 +168,7 @@ struct ProbeTests {
         #expect(leader.receive(.probe(5, isLeaderLate: true), from: 2).messages.count == 1)
     }
 
-    @Test("a follower that was warned of a late leader stops probing once the leader replies")
+    @Test("a follower that was warned of a late heartbeat stops probing once the leader replies")
     func contradicted() {
         var follower = probingFollower()
         follower.receive(.probe(5, isLeaderLate: true), from: 2)
@@ -174,7 +176,8 @@ struct ProbeTests {
         #expect(follower.timeUntilDeadline == .milliseconds(110))
     }
 
-    @Test("the jitter allowance is at most 50 ms, even with slow heartbeats")
+    @Test(
+        "a follower allows at most 50 ms for heartbeat jitter, even with a long heartbeat interval")
     func slowHeartbeats() {
         let timing = Timing(
             heartbeatInterval: .seconds(1), electionTimeout: .seconds(3) ... .seconds(5))
@@ -197,7 +200,7 @@ struct ProbeTests {
         #expect(follower.timeUntilDeadline < .milliseconds(111))
     }
 
-    @Test("a follower waits for a probe reply for twice the recent jitter, once for each direction")
+    @Test("a follower extends its wait for a probe reply by twice the recent heartbeat jitter")
     func probesAllowForJitter() {
         var follower = probingFollower()
         follower.now = follower.now + .milliseconds(102 + 20)

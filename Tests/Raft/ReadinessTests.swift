@@ -38,7 +38,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a leader ranks successors by their service's readiness (ready, cold, warming) before their priority"
+        "when a leader ranks successors, the readiness of their service counts for more than priority"
     )
     func order() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3], priorities: [1: 3, 2: 2])
@@ -62,7 +62,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a healthy peer campaigns itself instead of granting a pre-vote to a peer whose service has failed"
+        "a healthy peer answers a pre-vote request with its own if the requester's service has failed"
     )
     func coldGoesFirst() {
         var failing = leaderlessFollower(0, .cold)
@@ -73,7 +73,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a leader hands over for readiness only if its service is warming up and a follower's service is ready"
+        "a leader whose service is still warming up hands over to a follower whose service is ready"
     )
     func warmingLeader() {
         var leader = Scenario.leading()
@@ -86,7 +86,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a peer that took over while its service is warming up waits a second before it hands over again"
+        "a new leader whose service is still warming up waits a second before it hands over again"
     )
     func minimumInterval() {
         var peer = Scenario.following(1)
@@ -119,7 +119,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a peer whose service is ready campaigns instead of granting an unready peer's first pre-vote request"
+        "a peer whose service is ready campaigns ahead of a peer whose service is not"
     )
     func readyGoesFirst() {
         var peer = leaderlessFollower(1, .ready)
@@ -142,7 +142,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "after a split vote, peers ignore readiness and campaign in the usual order, as older releases do"
+        "after a split vote, service readiness no longer affects which peer campaigns first"
     )
     func splitVote() {
         var peer = leaderlessFollower(1, .ready)
@@ -159,7 +159,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a late lease release ends a new leader's wait only if it comes from the previous term's crashed leader",
+        "a new leader stops waiting for the old lease when its crashed predecessor's lease release arrives",
         arguments: [(Term(4), true, 0), (Term(3), true, 303), (Term(4), false, 303)])
     func lateLeaseRelease(term: Term, isLeaderDead: Bool, wait: Int) {
         var leader = Scenario.leading()
@@ -169,7 +169,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a dead leader's report of its remaining lease shortens the wait even if it arrives during the election",
+        "a crashed leader's lease release shortens its successor's wait even if it arrives during the election",
         arguments: [0, 100])
     func leaseReleaseDuringElection(remaining: Int) {
         var peer = Scenario.following(1)
@@ -192,7 +192,7 @@ struct ReadinessTests {
     }
 
     @Test(
-        "a follower counts as caught up only if the leader's log is empty or has a committed entry of its term"
+        "a follower trusts a leader's commit index only once the leader has committed an entry or has an empty log"
     )
     func caughtUp() {
         func isCurrent(_ terms: [Term], commit: LogIndex) -> Bool {

@@ -19,7 +19,9 @@ struct ResendingTests {
         }
     }
 
-    @Test("a heartbeat and a resent request never carry different entries at the same instant")
+    @Test(
+        "a leader sends a follower only one request when a heartbeat and a resend are due at the same instant"
+    )
     func sameInstant() {
         // A follower on an earlier release identifies the request that it answers only by its send
         // time.
@@ -33,7 +35,7 @@ struct ResendingTests {
     }
 
     @Test(
-        "a reply from a follower on an older release commits nothing if it could answer either of two requests"
+        "an ambiguous acknowledgement from a follower on an older release commits nothing"
     )
     func ambiguousReply() {
         var leader = Scenario.leading()

@@ -4,7 +4,7 @@ import Testing
 @Suite("A peer that restarts keeps what it promised (pitfall 16)")
 struct RestartTests {
     @Test(
-        "pitfall 16: a restarted peer refuses votes and ignores their terms for the minimum election timeout",
+        "pitfall 16: a restarted peer refuses to vote until the minimum election timeout has passed",
         arguments: [NodeID(0), 3])
     func refusesVotes(_ id: NodeID) {
         var peer = Scenario(id, peers: [id, 1, 2])
@@ -108,7 +108,7 @@ struct RestartTests {
         #expect(peer.now < Scenario.start + .milliseconds(20))
     }
 
-    @Test("peers that restart together space their elections apart by the round-trip time")
+    @Test("peers that restart together stagger their elections according to the round-trip time")
     func slotsGrowWithRoundTrip() {
         var peer = Scenario(3, peers: [3, 1, 2], timing: Timing())
         peer.waitForDeadline()
@@ -164,7 +164,7 @@ struct RestartTests {
         #expect(peer.now >= Scenario.start + .milliseconds(102))
     }
 
-    @Test("a probe reply says whether the peer is without a live leader, as it is after a restart")
+    @Test("a probe reply says whether its sender lacks a live leader")
     func leaderless() {
         func answer(_ scenario: Scenario) -> Message? {
             var scenario = scenario
@@ -180,7 +180,7 @@ struct RestartTests {
     }
 
     @Test(
-        "after all peers restart, they campaign in id order starting after the peer that they last voted for"
+        "after all peers restart, they campaign in id order, starting after the candidate that they last voted for"
     )
     func yields() {
         // Each row has a saved vote of peer 1, and the peers that peer 1 yields to if they request
@@ -206,7 +206,7 @@ struct RestartTests {
     }
 
     @Test(
-        "a restarted peer yields to another candidate for two round trips, even if a peer reported a live leader"
+        "a restarted peer postpones its election by two round trips when another peer requests pre-votes"
     )
     func yieldsFar() {
         var peer = Scenario(restoring: .remembering(5, vote: 0), timing: Timing())

@@ -17,7 +17,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "a probe carries the last term in which its receiver replied, unless that reply came from another disk",
+        "a probe tells its receiver the last term in which it replied, so that it can detect a disk rollback",
         arguments: [(101, 7), (999, nil)] as [(UInt64, Term?)])
     func probeCarriesRememberedTerm(disk: UInt64, remembered: Term?) {
         var memory = started
@@ -27,7 +27,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "a peer detects a disk rollback if another peer remembers it in a later term than it can account for",
+        "a peer detects that its disk was rolled back if another peer has seen it in a later term",
         arguments: [(5, 0, false), (6, 0, true), (6, 6, false), (7, 6, true)]
             as [(Term, Term, Bool)])
     func proves(remembered: Term, answered: Term, isProof: Bool) {
@@ -40,7 +40,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "a peer detects a disk rollback if it is remembered in a later term from before its process started"
+        "a restarted peer detects a disk rollback if its previous run replied in a later term than its disk shows"
     )
     func olderAnswer() {
         var memory = started

@@ -73,7 +73,7 @@ struct SnapshotTests {
         #expect(follower.node.incomingSnapshot == nil)
     }
 
-    @Test("a late piece from the middle of another snapshot does not restart the transfer")
+    @Test("a stray piece of another snapshot does not restart the current snapshot transfer")
     func latePiece() {
         var follower = Scenario.following(1)
         #expect(received([0..<400], by: &follower) == [400])
@@ -154,7 +154,7 @@ struct SnapshotTests {
     }
 
     @Test(
-        "a stalled snapshot transfer restarts with the newest snapshot, unless the partly sent one is still usable",
+        "a stalled snapshot transfer switches to the newest snapshot unless it can still be resumed",
         arguments: [
             (hasPart: false, isContinued: false, 5), (true, false, 5), (false, true, 5),
             (true, true, 3),

@@ -5,7 +5,7 @@ import Testing
 @Suite("§5.2 Split votes end quickly and do not repeat")
 struct SplitVoteTests {
     @Test(
-        "a peer that lost an election yields to another peer's pre-vote request for two round trips",
+        "a peer that lost an election waits two round trips before competing with another candidate",
         arguments: UInt64(1)...10)
     func loserYields(_ seed: UInt64) {
         var loser = Scenario.campaigning(timing: Timing(), seed: seed)
@@ -23,7 +23,7 @@ struct SplitVoteTests {
     }
 
     @Test(
-        "a follower whose election timer is about to expire postpones it for another candidate, but only once"
+        "a follower postpones its election only once when another peer requests pre-votes"
     )
     func timerYields() {
         var follower = Scenario.following(1)
@@ -36,7 +36,7 @@ struct SplitVoteTests {
     }
 
     @Test(
-        "the peer with the first election slot abandons its pre-vote only for a candidate with a newer log",
+        "the first peer in the election order abandons its pre-vote only for a candidate with a newer log",
         arguments: [false, true])
     func newerLog(isNewer: Bool) {
         var first = Scenario.requestingPreVotes(log: Log(terms: [1]))
@@ -59,7 +59,7 @@ struct SplitVoteTests {
     }
 
     @Test(
-        "a follower can postpone its election for another candidate again after it hears from a leader"
+        "a heartbeat resets the limit on how often a follower postpones its election for another candidate"
     )
     func yieldsAgain() {
         var follower = Scenario.following(1)
@@ -84,7 +84,7 @@ struct SplitVoteTests {
     }
 
     @Test(
-        "after one peer refuses its vote, a candidate gives silent peers another round trip plus 100 ms"
+        "after one refusal, a candidate waits only a round trip plus 100 ms for the missing votes"
     )
     func split() {
         var candidate = Scenario.campaigning(peers: [0, 1, 2, 3, 4], timing: Timing())

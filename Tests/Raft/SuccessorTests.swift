@@ -56,7 +56,9 @@ struct SuccessorTests {
         #expect(ready == [1, 2])
     }
 
-    @Test("if no follower saves entries, none counts as keeping up, and the longer log ranks first")
+    @Test(
+        "if no follower can save entries, the follower with the longest log ranks first as a successor"
+    )
     mutating func allFull() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 1, saving: [2])
@@ -66,7 +68,7 @@ struct SuccessorTests {
     }
 
     @Test(
-        "if all followers lag, the follower that is furthest ahead and still saving counts as keeping up"
+        "if all followers lag, the one that is furthest ahead and still saving entries qualifies as a successor"
     )
     mutating func overload() {
         run(rounds: 2, saving: [1, 2])
@@ -77,7 +79,7 @@ struct SuccessorTests {
     }
 
     @Test(
-        "a transfer switches away from a follower whose disk has just filled up, unless that follower was named"
+        "a leadership transfer switches away from a follower with a full disk, unless the caller chose that follower"
     )
     mutating func justFilled() {
         run(rounds: 2, saving: [1, 2])
@@ -108,7 +110,9 @@ struct SuccessorTests {
         #expect(preferred == 2, "under load, some entries are always under way")
     }
 
-    @Test("a new leader does not mistake a lagging follower's first reply for progress")
+    @Test(
+        "a new leader does not hand over to a lagging follower merely because the follower has replied once"
+    )
     mutating func drainedAfterElection() {
         leader = Scenario.leading(log: Log(terms: [1, 1, 1, 1]))
         leader.step(.willingness(false))

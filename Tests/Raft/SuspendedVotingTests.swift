@@ -13,7 +13,7 @@ struct SuspendedVotingTests {
     }
 
     @Test(
-        "a peer whose member list may be outdated neither votes nor campaigns, and reports the peers it awaits"
+        "a peer whose member list may be outdated neither votes nor campaigns"
     )
     func waits() {
         var peer = peerWithMismatch()
@@ -37,7 +37,9 @@ struct SuspendedVotingTests {
             peer.receive(.vote(7, for: 2), from: 2).messages == peer.reply(.voted(true, 7), to: 2))
     }
 
-    @Test("a follower that has lost entries does not count as a full voter until it has them back")
+    @Test(
+        "a follower that has lost entries is not relied on for the next election until it has them back"
+    )
     func demandsEntries() {
         let entry = LogEntry(term: 5, index: LogIndex(1), command: [1])
         let rights = VotingRights(floor: 5, log: entry.position)
@@ -69,7 +71,7 @@ struct SuspendedVotingTests {
     }
 
     @Test(
-        "once all peers have replied, a peer resumes voting, but only above their terms and not for an older log"
+        "a peer whose member list may be outdated votes again once all other peers have replied"
     )
     func everybodyAnswers() {
         var peer = peerWithMismatch()
@@ -86,7 +88,7 @@ struct SuspendedVotingTests {
     }
 
     @Test(
-        "if the members dropped from its list could form a majority, a peer votes only after hearing a leader"
+        "a peer does not vote until it hears from a leader if the members removed from its list could form a majority"
     )
     func outvoted() {
         var peer = Scenario(restoring: .remembering(5))
@@ -97,7 +99,9 @@ struct SuspendedVotingTests {
         #expect(peer.node.mayVote)
     }
 
-    @Test("a peer whose member list shrank to itself leads only after the operator vouches for it")
+    @Test(
+        "a peer that has become the only member of its cluster leads only after the operator confirms the change"
+    )
     func alone() {
         var peer = Scenario(peers: [0], restoring: .remembering(5))
         peer.suspendVoting(.resolvedByLeader)
@@ -109,7 +113,7 @@ struct SuspendedVotingTests {
     }
 
     @Test(
-        "a peer that the operator vouches for may vote again, and keeps the vote that it has already cast"
+        "a peer keeps its earlier vote when the operator allows it to resume voting"
     )
     func vouched() {
         var peer = peerWithMismatch()
@@ -119,7 +123,7 @@ struct SuspendedVotingTests {
     }
 
     @Test(
-        "a possibly outdated member list does not keep a peer with an empty disk from bootstrapping"
+        "a peer with an empty disk can bootstrap a cluster even if its member list may be outdated"
     )
     func empty() {
         var peer = Scenario.recovering()

@@ -12,7 +12,9 @@ struct SuspicionTests {
         return follower
     }
 
-    @Test("pitfall 28: a peer that suspects the leader grants a pre-vote and a vote at once")
+    @Test(
+        "pitfall 28: a peer that suspects that the leader is dead grants a pre-vote and a vote at once"
+    )
     func grants() {
         var voter = suspecting()
         let preVote = voter.receive(.preVote(6, for: 2), from: 2)
@@ -21,7 +23,7 @@ struct SuspicionTests {
         #expect(vote.messages == voter.reply(.voted(true, 6), to: 2))
     }
 
-    @Test("a peer that does not suspect the leader refuses a pre-vote and probes the leader")
+    @Test("a peer that believes the leader is alive refuses a pre-vote and probes the leader")
     func verifies() {
         var voter = Scenario.following(1, timing: Timing())
         let request = Envelope(
@@ -37,7 +39,7 @@ struct SuspicionTests {
         #expect(granted.messages == voter.reply(.preVoted(true, 5), to: 2))
     }
 
-    @Test("a follower never advances its term if no other peer shares its suspicion of the leader")
+    @Test("a follower does not advance its term if it alone suspects that the leader is dead")
     func notShared() {
         var loner = suspecting()
         for _ in 0..<200 {
@@ -50,7 +52,7 @@ struct SuspicionTests {
     }
 
     @Test(
-        "if a majority suspects the leader, an election starts one round trip later and reports why",
+        "if a majority suspects that the leader is dead, an election starts one round trip later",
         arguments: [ElectionCause.refused, .silent, .deposed])
     func shared(_ cause: ElectionCause) {
         var follower = Scenario.following(1, timing: Timing())
@@ -65,7 +67,7 @@ struct SuspicionTests {
     }
 
     @Test(
-        "peers campaign 10 ms apart in id order, starting after the leader",
+        "followers campaign 10 ms apart in id order, starting with the id after the old leader's",
         arguments: [NodeID(0), 1, 3, 4])
     func order(_ leader: NodeID) {
         let peers: [NodeID] = [0, 1, 2, 3, 4]
@@ -79,7 +81,9 @@ struct SuspicionTests {
         }
     }
 
-    @Test("suspecting the leader never makes a follower campaign later than its election timeout")
+    @Test(
+        "suspecting that the leader is dead never delays a follower's election beyond its election timeout"
+    )
     func neverLater() {
         var follower = Scenario.following(
             1, 0, peers: [0, 1, 2, 3, 4], timing: Timing(), seed: 3)
@@ -90,7 +94,7 @@ struct SuspicionTests {
         #expect(follower.timeUntilDeadline <= .milliseconds(32))
     }
 
-    @Test("a candidate does not wait for the suspected leader's vote")
+    @Test("a candidate does not wait for the vote of a leader that it suspects is dead")
     func suspectedLeader() {
         var candidate = suspecting()
         candidate.waitForDeadline()
@@ -100,7 +104,7 @@ struct SuspicionTests {
         #expect(outcome == Outcome(observations: [.electionLost(6)]))
     }
 
-    @Test("a candidate counts a vote from the suspected leader like any other vote")
+    @Test("a candidate still counts a vote from a leader that it suspected was dead")
     func absentVotes() {
         var candidate = suspecting(peers: [0, 1, 2, 3, 4])
         candidate.waitForDeadline()

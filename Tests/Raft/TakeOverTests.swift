@@ -18,7 +18,8 @@ struct TakeOverTests {
     }
 
     @Test(
-        "a TimeoutNow sent on behalf of a dead leader starts an election with the cause `refused`")
+        "a TimeoutNow sent on behalf of a crashed leader starts an election attributed to a refused connection"
+    )
     func deadLeader() {
         var target = Scenario.following(1)
         let request = TimeoutNow(term: 5, leader: 1, lease: nil, isLeaderDead: true)
@@ -79,7 +80,7 @@ struct TakeOverTests {
     }
 
     @Test(
-        "a connection-refused error does not end a winnable election, and the old leader's vote still counts"
+        "a successor still counts the old leader's vote after a connection-refused error from that leader"
     )
     func refusalBeforeVotes() {
         var target = Scenario.following(1, timing: Timing())

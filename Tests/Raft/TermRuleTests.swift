@@ -79,7 +79,7 @@ struct TermRuleTests {
         """.split(separator: "\n").map(TermRow.init)
 
     @Test(
-        "each role handles each message from a lower, equal or higher term as the table specifies",
+        "followers, candidates and leaders apply Raft's term rules to every type of message",
         arguments: table,
         [[0, 1, 2], [3, 1, 2]])
     func row(_ row: TermRow, peers: [NodeID]) throws {

@@ -4,7 +4,7 @@ import Testing
 @Suite("A promise not to vote that was made under a longer election timeout outlasts a restart")
 struct TimingChangeTests {
     @Test(
-        "a peer restarted with a shorter timeout refuses votes until the longer timeout on its disk has passed"
+        "a peer that restarts with a shorter election timeout refuses votes until its old timeout has passed"
     )
     func shorterTimeout() {
         var peer = Scenario()
@@ -30,7 +30,9 @@ struct TimingChangeTests {
         #expect(saved.changeToSave(for: node) == nil)
     }
 
-    @Test("a peer with no saved election timeout abstains until all other peers have replied")
+    @Test(
+        "a peer that does not know its previous election timeout does not vote until all other peers have replied"
+    )
     func assumedTimeout() {
         var peer = Scenario()
         peer.restoreEarlierPromise(savedTimeout: nil)
@@ -41,7 +43,7 @@ struct TimingChangeTests {
     }
 
     @Test(
-        "a peer that is waiting out a longer saved timeout ignores probes, and a heartbeat does not end the wait"
+        "neither a probe nor a heartbeat ends a restarted peer's wait for its old, longer election timeout"
     )
     func savedTimeout() {
         var peer = Scenario()

@@ -67,7 +67,7 @@ struct VoteResultTests {
     }
 
     @Test(
-        "a candidate waits for the vote of a leader that it once suspected if another peer has led since"
+        "a candidate no longer assumes that a former leader is dead once another peer has led"
     )
     func suspectedOnce() {
         var node = Scenario.following(1, peers: [0, 1, 2, 3], timing: Timing())

@@ -22,7 +22,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a peer with an empty disk probes a peer back only once, and only if its earlier probe may have been lost"
+        "a peer with an empty disk repeats a possibly lost probe once when the probe's target gets in touch"
     )
     func probesInReturn() {
         var peer = Scenario(restoring: .empty)
@@ -116,7 +116,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a peer without voting rights follows a leader but sends no acknowledgement, which could extend a lease"
+        "a peer without voting rights follows a leader but does not acknowledge its heartbeats"
     )
     func acknowledgesNothing() {
         var peer = Scenario.recovering()
@@ -154,7 +154,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a bootstrapping peer reports an empty disk until it enters a term, and then saves its voting rights"
+        "a bootstrapping peer reports an empty disk until it enters its first term"
     )
     func bootstrappingIsEmpty() {
         var peer = Scenario.recovering()
@@ -182,7 +182,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a wiped peer in an existing cluster waits for all other peers, and then votes only above their terms"
+        "a peer with a wiped disk regains its voting rights only after all other peers have replied"
     )
     func wiped() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
@@ -199,7 +199,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a wiped peer votes only in later terms, and only for a log as up to date as any that its peers reported"
+        "a peer with a wiped disk refuses any vote that could contradict what it promised before the wipe"
     )
     func votesAboveFloor() {
         let state = DurableState(
@@ -218,7 +218,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a wiped peer does not campaign until its log is as up to date as it requires of other candidates"
+        "a peer with a wiped disk does not campaign until its log has caught up"
     )
     func campaignsOnlyWhenCaughtUp() {
         let votingRights = VotingRights(floor: 7, log: .at(1, term: 6))
@@ -239,7 +239,9 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("a peer that has seen a term does not bootstrap, even if another peer has an empty disk")
+    @Test(
+        "a peer that has heard from a leader does not bootstrap a cluster, even if another peer has an empty disk"
+    )
     func noBootstrap() {
         var peer = Scenario.recovering()
         peer.receive(.append(3, by: 1), from: 1)

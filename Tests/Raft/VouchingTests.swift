@@ -5,7 +5,7 @@ import Testing
 @Suite("A peer reports that it cannot vote, and the operator can vouch for it (pitfall 9)")
 struct VouchingTests {
     @Test(
-        "a peer without voting rights reports the peers it awaits after a delay, and again when they change"
+        "a peer without voting rights reports which peers it is still waiting for"
     )
     func awaited() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
@@ -45,7 +45,7 @@ struct VouchingTests {
     }
 
     @Test(
-        "after the leader dies, vouching for a new peer that waits for an absent peer lets the election succeed"
+        "the operator can unblock an election by vouching that a new peer has never run before"
     )
     func stuckMajority() throws {
         var cluster = Cluster(5, restoring: .empty)
@@ -62,7 +62,7 @@ struct VouchingTests {
     }
 
     @Test(
-        "a peer that the operator vouches for in a new cluster still lets a later peer bootstrap with it"
+        "vouching that the first peer has never run does not stop a second peer from bootstrapping with it"
     )
     func newCluster() throws {
         var cluster = Cluster(3, restoring: .empty)
@@ -76,7 +76,7 @@ struct VouchingTests {
     }
 
     @Test(
-        "a peer that the operator has vouched for keeps its voting rights if other peers later report saved state"
+        "a peer that the operator declared to be new keeps its voting rights when it finds an existing cluster"
     )
     func lateVeto() {
         var peer = Scenario.recovering()
@@ -86,7 +86,7 @@ struct VouchingTests {
     }
 
     @Test(
-        "the only peer of a new cluster bootstraps and leads without the operator vouching for it")
+        "the only peer of a new cluster bootstraps and leads without the operator's confirmation")
     func alone() {
         var peer = Scenario(peers: [0], restoring: .empty)
         #expect(peer.step(.clockAdvanced).observations == [.bootstrapped])

@@ -48,7 +48,9 @@ struct PolicyTests {
         #expect(written == (change.blocker == nil ? [change.wanted] : []))
     }
 
-    @Test("a leader whose members match its cluster file decides nothing and sets no timer")
+    @Test(
+        "a leader takes no action and sets no timer if the membership already matches its cluster file"
+    )
     func atRest() {
         var bench = Bench()
         bench.lead([2: bench.file, 3: bench.file])
@@ -106,7 +108,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "a peer at an unknown address is classified by its disk id and cluster id, and never stops a member voting",
+        "an unexpected peer is classified by its disk id and cluster id, and does not stop a member from voting",
         arguments: [
             (MembershipHeader(disk: 2, clusterID: 7), ForeignPeer.Kind.member),
             (MembershipHeader(disk: 9, clusterID: 7), nil),
@@ -133,7 +135,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "a cluster recovers from a lost majority automatically only if every missing disk is accounted for",
+        "a cluster recovers from a lost majority automatically only if every missing member returns with a new disk",
         arguments: [
             DiskLossCase(name: "two new disks", disks: [2: 12, 3: 13], recovers: true),
             DiskLossCase(name: "a majority is left", disks: [2: 2, 3: 13]),
@@ -164,7 +166,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "vouching for the cluster file starts a recovery only if the majority is lost",
+        "the operator's confirmation of the cluster file starts a recovery only if the majority is lost",
         arguments: [([:], .startsRecovery), ([2: 2], .changesNothing)]
             as [([UInt64: UInt64], VouchOutcome)])
     func vouchForFile(_ disks: [UInt64: UInt64], _ expected: VouchOutcome) {
@@ -176,7 +178,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "with bootstrap disabled, vouching for the cluster file is refused instead of starting a recovery"
+        "with bootstrap disabled, the operator cannot start a recovery by confirming the cluster file"
     )
     func vouchWithoutBootstrap() {
         var bench = Bench()
@@ -188,7 +190,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "the operator can vouch for a peer with an empty disk only as a first run, and only if it may bootstrap",
+        "the operator can let a peer with an empty disk vote only by declaring it new, and only if it may bootstrap",
         arguments: [
             (false, true, .allowsVoting),
             (true, true, .refused("its disk was empty or rolled back")),
@@ -221,7 +223,7 @@ struct PolicyTests {
     }
 
     @Test(
-        "disabling bootstrap stops a bootstrapping peer from voting even if the operator has vouched for it"
+        "disabling bootstrap stops a new peer from voting even if the operator had allowed it to vote"
     )
     func vouchedBootstrap() {
         var bench = Bench(isEmpty: true)
@@ -247,7 +249,7 @@ struct PolicyTests {
         #expect(bench.recover(gone: [2, 3]) == .refused("peer 2 runs at 0.0.0.9:1"))
     }
 
-    @Test("during a recovery, a peer's probe reply never claims that its log is whole")
+    @Test("while a cluster recovers from a lost majority, a peer never reports its log as complete")
     func noWholeLog() {
         var bench = Bench()
         var reply = Probe.Reply(term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero)
