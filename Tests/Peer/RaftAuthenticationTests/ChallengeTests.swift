@@ -5,7 +5,7 @@ import Testing
 @Suite("Challenges")
 struct ChallengeTests {
     @Test(
-        "replaying the first datagram of an old session draws one challenge and leaves the current session intact"
+        "replaying the first datagram of an old session does not disturb the current session"
     )
     func replayedOpening() {
         var one = Peer(1)
@@ -27,7 +27,7 @@ struct ChallengeTests {
     }
 
     @Test(
-        "a peer accepts a challenge only once, and rejects a challenge that was sent before it restarted"
+        "a peer rejects a replayed challenge, even after it has restarted"
     )
     func replayedChallenge() {
         var one = Peer(1)
@@ -42,7 +42,7 @@ struct ChallengeTests {
     }
 
     @Test(
-        "a delayed challenge from before its sender's restart is dropped once a new session is established"
+        "a delayed challenge from an old session is dropped once a new session is established"
     )
     func heldBackChallenge() {
         var one = Peer(1)

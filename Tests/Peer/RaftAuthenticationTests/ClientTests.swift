@@ -20,7 +20,7 @@ struct ClientTests {
     private struct MissingSender: Error {}
 
     @Test(
-        "a query that responds to a challenge counts as fresh the first time it arrives, but not when replayed"
+        "after a challenge, a client's next query is accepted as fresh, but a replay of that query is not"
     )
     func challenged() throws {
         var client = client()
@@ -42,7 +42,7 @@ struct ClientTests {
     }
 
     @Test(
-        "after a single challenge, each of a client's queries counts as fresh exactly once, in any order of arrival"
+        "one challenge lets a client send many queries, and each is accepted as fresh only once"
     )
     func session() throws {
         var client = client()
@@ -67,7 +67,7 @@ struct ClientTests {
     }
 
     @Test(
-        "a client accepts a reply only if the peer signed it for one of the client's last 256 queries"
+        "a client accepts a signed reply only if it answers one of the client's last 256 queries"
     )
     func replies() throws {
         var client = client()
@@ -109,7 +109,8 @@ struct ClientTests {
     }
 
     @Test(
-        "a challenge is invalid after ten seconds, after the peer restarts, or for another client")
+        "a challenge is valid for only one client, and expires after ten seconds or when the peer restarts"
+    )
     func expiry() throws {
         for (time, incarnation, isFresh) in [(9_999, 0, true), (10_000, 0, false), (0, 1, false)] {
             var client = client()
@@ -134,7 +135,8 @@ struct ClientTests {
     }
 
     @Test(
-        "a peer does not challenge a client twice in a row, and keeps at most 256 challenges open")
+        "a peer limits how often it challenges a client, and keeps at most 256 unanswered challenges"
+    )
     func limits() throws {
         var peer = Peer(2)
         var clients = (0..<257).map { client(UInt64($0)) }
@@ -153,7 +155,8 @@ struct ClientTests {
     }
 
     @Test(
-        "a replayed query does not count as fresh after 256 other clients have evicted its session")
+        "a replayed query is still detected after the client's session is evicted from the peer's full table"
+    )
     func evicted() throws {
         var peer = Peer(2)
         func answerToChallenge(of seed: UInt64) throws -> [UInt8] {

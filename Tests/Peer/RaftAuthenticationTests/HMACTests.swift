@@ -15,7 +15,7 @@ struct HMACTests {
     }
 
     @Test(
-        "the test cases of RFC 4231 produce the expected codes",
+        "HMAC-SHA-256 produces the expected output for the test cases of RFC 4231",
         arguments: [
             Case(
                 number: 1, key: [UInt8](repeating: 0x0b, count: 20),
@@ -49,7 +49,7 @@ struct HMACTests {
         #expect("\(code)" == example.code)
     }
 
-    @Test("a code truncated to its first 128 bits matches test case 5 of RFC 4231")
+    @Test("an HMAC truncated to 128 bits matches test case 5 of RFC 4231")
     func truncation() {
         let message = Array("Test With Truncation".utf8)
         let code = HMAC(key: [UInt8](repeating: 0x0c, count: 20)).code(of: message)

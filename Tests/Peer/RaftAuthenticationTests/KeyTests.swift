@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Keys")
 struct KeyTests {
-    @Test("a key's id is the first 32 bits of its HMAC of a fixed text")
+    @Test("a key's id is the first 32 bits of the HMAC of a fixed string under that key")
     func id() {
         // python3: hmac.new(bytes(32), b"raft key id", "sha256").hexdigest()[:8]
         #expect("\(Key(0).id)" == "ebae9045")

@@ -5,7 +5,7 @@ import Testing
 @Suite("Last wills: datagrams that are signed in advance and sent after the sender has died")
 struct LastWillTests {
     @Test(
-        "a last will that was signed in advance stays valid after later traffic, and does not invalidate it"
+        "a last will (a datagram signed in advance) is still accepted after hundreds of newer datagrams"
     )
     func late() throws {
         var one = Peer(1)
@@ -22,7 +22,7 @@ struct LastWillTests {
     }
 
     @Test(
-        "a last will is accepted only once, and invalidates the last wills that were signed before it"
+        "accepting a last will (a datagram signed in advance) invalidates it and all earlier last wills"
     )
     func once() throws {
         var one = Peer(1)
@@ -38,7 +38,8 @@ struct LastWillTests {
     }
 
     @Test(
-        "a last will becomes invalid when its receiver restarts, but not when its sender restarts")
+        "a last will (a datagram signed in advance) becomes invalid if the receiver restarts, but not if the sender does"
+    )
     func restarted() throws {
         for isReceiver in [false, true] {
             var one = Peer(1)
@@ -54,7 +55,9 @@ struct LastWillTests {
         }
     }
 
-    @Test("a last will is not accepted once its sender has restarted and established a new session")
+    @Test(
+        "a last will (a datagram signed in advance) is rejected once its restarted sender has a new session"
+    )
     func afterSuccessor() throws {
         var one = Peer(1)
         var two = Peer(2)
@@ -67,7 +70,7 @@ struct LastWillTests {
     }
 
     @Test(
-        "a last will cannot be signed for an unknown peer, or before a session with the peer exists"
+        "a last will (a datagram for later delivery) can be signed only for a peer with an established session"
     )
     func none() {
         var one = Peer(1)
@@ -80,7 +83,7 @@ struct LastWillTests {
     }
 
     @Test(
-        "the session count rises only with a new session, which shows when a last will must be signed again"
+        "the session count for a peer increases only when a new session is established"
     )
     func count() {
         var one = Peer(1)

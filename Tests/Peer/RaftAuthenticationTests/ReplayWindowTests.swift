@@ -42,7 +42,7 @@ struct ReplayWindowTests {
     }
 
     @Test(
-        "after a large jump in the counter, old counters are rejected and nearby unused counters are accepted"
+        "after the counter jumps far ahead, the window rejects old counters and accepts unused ones near the new value"
     )
     func leap() {
         var window = ReplayWindow()

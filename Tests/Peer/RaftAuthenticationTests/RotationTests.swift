@@ -68,7 +68,7 @@ struct RotationTests {
     }
 
     @Test(
-        "if an attacker with a stolen key has used up the counters of a session, removing the key restores traffic"
+        "removing a stolen key restores traffic after an attacker has exhausted a session's message counter"
     )
     func exhausted() throws {
         var one = Peer(1, keys: KeyRing(of: 1, 2))

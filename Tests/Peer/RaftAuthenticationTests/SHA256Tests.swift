@@ -89,7 +89,7 @@ struct SHA256Tests {
         }
     }
 
-    @Test("the digest does not depend on chunking, and copies of a hasher are independent")
+    @Test("a message has the same digest however it is split into chunks")
     func pieces() {
         var generator = SplitMix64(seed: 1)
         for length in [0, 1, 55, 56, 63, 64, 65, 119, 120, 128, 300] {

@@ -70,7 +70,7 @@ struct SessionTests {
     }
 
     @Test(
-        "a challenge does not make a peer resend a datagram that it first sent more than a second ago"
+        "after a challenge, a peer resends only datagrams that are at most one second old"
     )
     func oldOpenings() {
         var one = Peer(1)
@@ -151,7 +151,7 @@ struct SessionTests {
     }
 
     @Test(
-        "a datagram from before its sender's restart is challenged, and the restarted sender drops the challenge"
+        "a delayed datagram from before its sender restarted is not accepted, and does not disturb the new session"
     )
     func senderRestarted() {
         var one = Peer(1)
@@ -181,7 +181,7 @@ struct SessionTests {
     }
 
     @Test(
-        "a forged datagram that opens a session is dropped without a challenge, and so is a forged challenge"
+        "a forged handshake datagram is dropped without a reply"
     )
     func forgedOpening() throws {
         var one = Peer(1)

@@ -17,14 +17,15 @@ struct SignatureTests {
         Signature.append(claims, to: datagram, keyID: key.id, using: code)
     }
 
-    @Test("the signature is the last JSON member and matches the documented bytes")
+    @Test(
+        "the signature is appended as the last field of the JSON object, in the documented format")
     func layout() {
         #expect(signed(datagram(17)).text == documentedDatagram)
         #expect(signed(datagram(17)).count == datagram(17).count + 100)
     }
 
     @Test(
-        "a signature that is parsed from a signed datagram has the original fields and a valid tag")
+        "a signature parsed from a signed datagram keeps its fields and still verifies")
     func roundTrip() throws {
         let signature = try #require(Signature(endOf: signed(datagram(1))))
         #expect(signature.claims == claims)
@@ -32,7 +33,7 @@ struct SignatureTests {
         #expect(signature.isValid(for: code))
     }
 
-    @Test("a signature encodes an unknown session id of the receiver as sixteen zeros")
+    @Test("if the receiver's session id is unknown, the signature has sixteen zeros in its place")
     func noReceiver() throws {
         var claims = claims
         claims.receiver = nil
@@ -55,7 +56,7 @@ struct SignatureTests {
     }
 
     @Test(
-        "a signature uses up a datagram's padding, and any remaining padding is not signed"
+        "signing a padded datagram keeps its size, and the signature does not cover the padding"
     )
     func padding() throws {
         let bytes = signed(paddedQuery(1))
@@ -91,7 +92,8 @@ struct SignatureTests {
         #expect(Signature(endOf: bytes + [0]) == nil)
     }
 
-    @Test("a signature with a missing, uppercase or wrong-length tag is not parsed")
+    @Test(
+        "a signature is not parsed if its HMAC is missing, is in uppercase or has the wrong length")
     func shapes() {
         let text = signed(datagram(1)).text
         let tag = text.suffix(34).dropLast(2)

@@ -34,7 +34,9 @@ struct UnsignedTests {
         #expect(exchange(two.sign(1, to: one), from: &two, to: &one).accepted == [1])
     }
 
-    @Test("a signature reveals, without the key, whether its sender refuses unsigned datagrams")
+    @Test(
+        "a receiver without the key can tell from a signature whether the sender refuses unsigned datagrams"
+    )
     func unkeyed() {
         var strict = Peer(1)
         var lenient = Peer(1, unsigned: .accepted)

@@ -63,7 +63,7 @@ struct ClientTransportTests {
     }
 
     @Test(
-        "a retried control request goes to its original address even after a lookup has changed the peer's address"
+        "a retried Drain request goes to the same address, even if the peer's host name now resolves elsewhere"
     )
     func controlRequestKeepsAddress() throws {
         var fixture = try Fixture()
@@ -105,7 +105,8 @@ struct ClientTransportTests {
         #expect(length == bytes)
     }
 
-    @Test("the transport drops every datagram that is not a reply from the peer's address")
+    @Test(
+        "the transport ignores datagrams that are not replies or that come from an unknown address")
     func unexpectedDatagrams() throws {
         var fixture = try Fixture()
         try fixture.transport.send(request)

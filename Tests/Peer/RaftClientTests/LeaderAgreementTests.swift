@@ -14,7 +14,7 @@ struct LeaderAgreementTests {
     }
 
     @Test(
-        "the peers agree on a leader only if a majority name the same leader and that leader confirms it",
+        "a client recognizes a leader only if a majority of peers name it, including the leader itself",
         arguments: [
             Case(
                 says: [.leads(4), .follows(1, 4), .follows(1, 4)],
@@ -57,7 +57,7 @@ struct LeaderAgreementTests {
     }
 
     @Test(
-        "if two leaders are each named by enough peers, the client chooses the leader with the newer term"
+        "if two leaders both have enough support, the client chooses the one with the higher term"
     )
     func newest() throws {
         let reports = try view([.leads(4), .leads(5)]).reports

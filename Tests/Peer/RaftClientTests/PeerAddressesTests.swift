@@ -54,7 +54,7 @@ struct PeerAddressesTests {
     ]
 
     @Test(
-        "a peer with this machine's host name is queried at local addresses until the name is resolved"
+        "a peer with this machine's host name is queried at this machine's addresses until the name resolves"
     )
     func ownName() throws {
         let here = own.map { $0.withPort(7_001) }
@@ -72,7 +72,7 @@ struct PeerAddressesTests {
     }
 
     @Test(
-        "a peer marked as local is also queried at this machine's addresses, unless its own address is local"
+        "a peer that runs on this machine behind NAT is queried at both its public and its local addresses"
     )
     func behindRouter() throws {
         var addresses = try peers("203.0.113.1", "10.0.0.1")
@@ -111,7 +111,7 @@ struct PeerAddressesTests {
     }
 
     @Test(
-        "after the cluster file changes, a local peer is queried at its old address until that address refuses"
+        "when a local peer's configured address changes, the client keeps the old address until a query is refused"
     )
     func inheritance() throws {
         var earlier = try peers("10.0.0.1")
@@ -144,7 +144,7 @@ struct PeerAddressesTests {
     }
 
     @Test(
-        "a peer with two addresses is unreachable only once both refuse, and a reply resets the refusals"
+        "a peer with two addresses counts as unreachable only after queries to both are refused"
     )
     func refusals() throws {
         let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.1:7001" }] }"#

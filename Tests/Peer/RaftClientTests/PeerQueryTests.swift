@@ -39,7 +39,9 @@ struct PeerQueryTests {
         #expect(query.deadline == nil)
     }
 
-    @Test("a silent peer is asked for smaller pages, because its path may drop long datagrams")
+    @Test(
+        "the client asks a silent peer for smaller pages, in case the network drops large datagrams"
+    )
     func smallPages() {
         var query = query(of: 1, .metrics(after: 0))
         #expect(query.requests(at: instant(0)).map(\.bytes) == [1_200])
@@ -52,7 +54,7 @@ struct PeerQueryTests {
     }
 
     @Test(
-        "a shortened state report is requested again with more room, but is accepted if the longer reply is lost"
+        "the client asks again for a truncated state report, and settles for it if the full report is lost"
     )
     func shortened() {
         var query = query(of: 1)
@@ -97,7 +99,7 @@ struct PeerQueryTests {
     }
 
     @Test(
-        "a peer's reply is kept even if the lookup of its host name is still pending when the query ends"
+        "a peer that has replied is not marked unreachable when the lookup of its host name times out"
     )
     func answeredBeforeLookup() {
         var query = query(.paths, .fastPolling)
@@ -110,7 +112,7 @@ struct PeerQueryTests {
     }
 
     @Test(
-        "at the deadline, a briefly probed path counts as cut if it involves the leader, but not between followers"
+        "when a query times out, an unconfirmed link between two peers counts as broken only if one is the leader"
     )
     func pathsAtDeadline() throws {
         var query = query(of: 3, .paths, .fastPolling)
@@ -146,7 +148,9 @@ struct PeerQueryTests {
                 == [.init(reply: state(1), arrivalTime: instant(2), requestTime: instant(0))])
     }
 
-    @Test("a closed port ends a one-time query, but a polling query keeps retrying")
+    @Test(
+        "a one-time query gives up on a peer whose port is closed, but a polling query keeps retrying"
+    )
     func refusals() throws {
         var once = query(of: 1)
         _ = once.requests(at: instant(0))
@@ -170,7 +174,7 @@ struct PeerQueryTests {
             ])
     }
 
-    @Test("the recent view of the cluster ignores replies that are more than 250 ms old")
+    @Test("the client omits replies older than 250 ms from its recent view of the cluster")
     func age() throws {
         var query = query(of: 1, .state, .slowPolling)
         _ = query.requests(at: instant(0))
@@ -201,7 +205,7 @@ struct PeerQueryTests {
         #expect(query.isFinished)
     }
 
-    @Test("switching to fast polling moves up the next request to a peer that has already replied")
+    @Test("switching from slow to fast polling reschedules the next request to an earlier time")
     func hurry() {
         var query = query(of: 1, .state, .slowPolling)
         _ = query.requests(at: instant(0))
@@ -226,7 +230,7 @@ struct PeerQueryTests {
     }
 
     @Test(
-        "the client measures a leader's lease from its first request, not from the arrival of the reply"
+        "the client counts a leader's lease from when it first sent the request, not from when the reply arrived"
     )
     func lease() {
         var leader = report(NodeID(1), .leader, 1, leader: NodeID(1))

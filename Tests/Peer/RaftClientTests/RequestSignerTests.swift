@@ -40,7 +40,7 @@ struct RequestSignerTests {
     }
 
     @Test(
-        "with keys, a request leaves room for a signed reply, and only a reply signed by that peer is accepted"
+        "a client with authentication keys accepts only replies that are signed by the queried peer"
     )
     mutating func replies() throws {
         var requests = RequestSigner(try cluster(of: 3), ring)
@@ -70,7 +70,7 @@ struct RequestSignerTests {
     }
 
     @Test(
-        "after a challenge, the client signs its request again, and the peer treats it and its retries as fresh"
+        "after a challenge, the client signs its request again and the peer accepts it"
     )
     mutating func challenge() throws {
         var requests = RequestSigner(try cluster(of: 3), ring)
@@ -91,7 +91,9 @@ struct RequestSignerTests {
         #expect(repeated == .fresh(try querySender(repeated)))
     }
 
-    @Test("an unsigned reply does not end the query, but is reported if no signed one arrives")
+    @Test(
+        "a client that gets an unsigned reply keeps waiting for a signed one, and reports the problem if none arrives"
+    )
     func unsigned() {
         var query = PeerQuery(of: 1, .state, .once, sequence: 7, at: .zero)
         _ = query.requests(at: .zero)

@@ -35,7 +35,7 @@ struct AddressProblemTests {
     }
 
     @Test(
-        "a loopback address in a cluster with remote peers is reported, even if it comes from a host name"
+        "a peer's loopback address is reported as a problem if other peers are on remote machines"
     )
     func loopback() throws {
         let others = ["10.0.0.2:1", "10.0.0.3:1"]
@@ -52,7 +52,7 @@ struct AddressProblemTests {
     }
 
     @Test(
-        "a peer address is reported if it is not unicast, or if it is link-local and names no interface"
+        "wildcard, multicast, broadcast and unscoped link-local addresses are reported as unusable for a peer"
     )
     func unusable() throws {
         let words = { (host: String) in
@@ -87,7 +87,9 @@ struct AddressProblemTests {
         #expect(try problems(["db1:1", "10.0.0.2:1", "10.0.0.3:1"], both) == [])
     }
 
-    @Test("an address that several peers share is reported, even under different names")
+    @Test(
+        "two peers with the same address are reported as a problem, even if their host names differ"
+    )
     func shared() throws {
         let names = ["localhost": ["::1", "127.0.0.1"], "loop": ["127.0.0.1"]]
         #expect(

@@ -98,7 +98,7 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "a configuration warns if `unsigned` is set without keys, or if the cluster name looks like a secret key"
+        "an `unsigned` setting without a key file causes a warning, as does a cluster name that looks like a secret key"
     )
     func warnings() throws {
         let peers = #""peers":[{"id":1,"address":"a:1"}]"#

@@ -10,7 +10,7 @@ struct FileTests {
         .appending(path: "raft-configuration-\(UUID().uuidString)")
 
     @Test(
-        "the only cluster file in a directory is chosen if the caller allows it, or else the error lists the files"
+        "the client falls back to the only cluster file in a directory, and asks the user to choose if there are several"
     )
     func fallback() throws {
         func path(isCheck: Bool) -> String {
@@ -89,7 +89,7 @@ struct FileTests {
     }
 
     @Test(
-        "a file over 1 MiB is rejected, unless its first MiB is a whole configuration, which loads with a warning"
+        "only the first MiB of a cluster file is read, and a larger file causes a warning or an error"
     )
     func large() throws {
         try withDirectory {

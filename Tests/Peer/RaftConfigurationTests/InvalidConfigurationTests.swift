@@ -84,7 +84,7 @@ struct InvalidConfigurationTests {
     func cluster(_ invalid: InvalidConfiguration) { check(invalid) }
 
     @Test(
-        "a peer with a separate \"port\" field is rejected, and the error shows the port inside the address",
+        "a separate \"port\" field is rejected with the advice to write the address as host:port",
         arguments: [
             InvalidConfiguration(
                 peer: #""id":2,"address":"127.0.0.1","port":7002"#,

@@ -5,7 +5,7 @@ import Testing
 @Suite("Finding the cluster file")
 struct PathTests {
     @Test(
-        "the cluster file is the first of the given path, RAFT_CONFIG, ./cluster.json and /etc/raft/cluster.json",
+        "the cluster file is looked for in order: explicit path, RAFT_CONFIG, ./cluster.json, /etc/raft/cluster.json",
         arguments: [
             ("a.json", "b.json", ["cluster.json"], "a.json"),
             (nil, "b.json", ["cluster.json"], "b.json"),

@@ -14,7 +14,7 @@ struct ElectionTests {
     private static let key = String(repeating: "a1", count: 32)
 
     @Test(
-        "leadership moves from peer to peer until it reaches the only peer on which the work does not throw"
+        "when the leader's work throws, leadership moves on until it reaches a peer where the work succeeds"
     )
     func moves() async throws {
         let tried = Locked([NodeID]())
@@ -39,7 +39,7 @@ struct ElectionTests {
     }
 
     @Test(
-        "a peer whose state machine is behind hands leadership back to peers on which the work has already failed"
+        "the leader's work is retried on a peer where it failed if the only other candidate is lagging"
     )
     func comesBack() async throws {
         let failed = Locked(Set<NodeID>())
@@ -78,7 +78,9 @@ struct ElectionTests {
         }
     }
 
-    @Test("work that returns normally runs once per term, and the peer remains the leader")
+    @Test(
+        "if the leader's work returns normally, the peer stays leader and does not rerun the work in that term"
+    )
     func returns() async throws {
         let terms = Locked([Term]())
         let work: @Sendable (NodeID, Term) async throws -> Void = { _, term in

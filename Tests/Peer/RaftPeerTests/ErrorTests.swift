@@ -19,7 +19,7 @@ struct ErrorTests {
     }
 
     @Test(
-        "Peer.init reports a missing file, an unknown id, and a data directory that is locked or has another owner"
+        "Peer.init throws for a missing file, an unknown id, a locked data directory or another peer's directory"
     )
     func files() async throws {
         let trio = try Trio()
@@ -41,7 +41,7 @@ struct ErrorTests {
     }
 
     @Test(
-        "after a reload, a peer warns if the new cluster file has addresses that cannot reach each other"
+        "a peer warns if a reloaded cluster file mixes IPv4 and IPv6 addresses"
     )
     func reloadedAddresses() async throws {
         let trio = try Trio(count: 1)
@@ -78,7 +78,9 @@ struct ErrorTests {
         }
     }
 
-    @Test("propose and read throw notLeader before the peer runs, and stopped after it has stopped")
+    @Test(
+        "propose and read throw `.notLeader` before the peer is started, and `.stopped` after it has stopped"
+    )
     func phases() async throws {
         let trio = try Trio(count: 1)
         let peer = try trio.make(Tally(), NodeID(1))
@@ -116,7 +118,7 @@ struct ErrorTests {
         }
     }
 
-    @Test("run throws if the state machine rejects the leader's snapshot or the saved snapshot")
+    @Test("Peer.run throws if the state machine cannot restore a received or saved snapshot")
     func refusedSnapshot() async throws {
         try await Trio.running(timing: Trio.slowTiming) { trio in
             let leader = try await trio.leader().id

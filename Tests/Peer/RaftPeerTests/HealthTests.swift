@@ -9,7 +9,9 @@ import Testing
 
 @Suite("A peer reports whether its state machine can serve", .limited)
 struct HealthTests {
-    @Test("an empty snapshot that cannot be restored is reported, and does not replace the log")
+    @Test(
+        "if the state machine produces an unusable empty snapshot, the peer reports a fault and keeps its log"
+    )
     func emptySnapshot() async throws {
         try await Trio.running(count: 1, timing: Trio.slowTiming) { trio in
             let (id, peer) = try await trio.leader()
@@ -30,7 +32,7 @@ struct HealthTests {
     }
 
     @Test(
-        "a restarted peer is neither reported as ready nor chosen as successor until it has applied its log"
+        "a restarted peer is not ready to take over leadership until it has applied its log"
     )
     func warming() async throws {
         try await Trio.running(timing: Trio.slowTiming) { trio in
@@ -125,7 +127,7 @@ struct HealthTests {
     }
 
     @Test(
-        "peers with new data directories warn that the term begins at 1, but do not warn again after a restart"
+        "a new cluster warns that its terms begin at 1, but does not repeat the warning after a restart"
     )
     func firstTerm() async throws {
         try await Trio.running { trio in

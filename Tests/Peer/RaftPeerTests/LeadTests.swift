@@ -43,7 +43,7 @@ struct LeadTests {
     }
 
     @Test(
-        "a stopping leader cancels its work and waits for it to end before the successor starts in a higher term"
+        "a stopping leader waits for its cancelled work to end before the next leader starts the work"
     )
     func handOver() async throws {
         try await Trio.running(timing: Trio.slowTiming) { trio in

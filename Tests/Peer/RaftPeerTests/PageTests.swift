@@ -63,7 +63,7 @@ struct PageTests {
     }
 
     @Test(
-        "the example state machine applies a retried command only once, and survives a snapshot unchanged"
+        "the documentation's example state machine applies a retried command only once"
     )
     func retry() async throws {
         let trio = try Trio(count: 1)

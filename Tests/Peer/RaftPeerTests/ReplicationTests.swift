@@ -39,7 +39,7 @@ struct ReplicationTests {
     }
 
     @Test(
-        "reload shrinks a three-peer cluster to a single leader, and throws if the cluster file is invalid"
+        "reloading the cluster file can shrink a cluster from three peers to one"
     )
     func reload() async throws {
         try await Trio.running(timing: Trio.slowTiming) { trio in

@@ -63,7 +63,7 @@ struct SlowStateMachineTests {
     }
 
     @Test(
-        "a follower whose apply blocks accepts only a few megabytes of entries, after which proposals wait"
+        "proposals wait once a follower's blocked state machine is a few megabytes behind"
     )
     func follower() async throws {
         try await Trio.running(

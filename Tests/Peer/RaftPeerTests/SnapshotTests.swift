@@ -90,7 +90,7 @@ struct SnapshotTests {
     }
 
     @Test(
-        "a state machine that is a class applies each command exactly once across a snapshot and a restart"
+        "a reference-type state machine applies each command exactly once across a snapshot and a restart"
     )
     func reference() async throws {
         let trio = try Trio(count: 1)
@@ -121,7 +121,7 @@ struct SnapshotTests {
     }
 
     @Test(
-        "after two of three disks are lost, the cluster recovers the survivor's state at a much higher log index"
+        "after two of three disks are lost, the cluster recovers the surviving peer's data and skips the log index ahead"
     )
     func recovery() async throws {
         try await Trio.running { trio in

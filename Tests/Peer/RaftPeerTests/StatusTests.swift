@@ -26,7 +26,7 @@ struct StatusTests {
     }
 
     @Test(
-        "a peer whose address is not local suggests the listen argument, and runs when that argument is given"
+        "if a peer cannot bind its configured address, the error suggests the `listen` argument, which fixes the problem"
     )
     func listen() async throws {
         let directory = try TemporaryDirectory()

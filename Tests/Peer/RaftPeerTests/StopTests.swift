@@ -5,7 +5,7 @@ import Testing
 @Suite("A planned stop", .limited)
 struct StopTests {
     @Test(
-        "while a leader stops, callers whose commands were never appended get stopped, not outcomeUnknown"
+        "when a leader stops, proposals that never reached the log throw `.stopped`, not `.outcomeUnknown`"
     )
     func refusals() async throws {
         try await Trio.running(timing: Trio.slowTiming) { trio in

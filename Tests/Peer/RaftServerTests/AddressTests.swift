@@ -44,7 +44,7 @@ struct AddressTests {
     }
 
     @Test(
-        "a member removed from the cluster file keeps its old address only if it replied from there with its own disk id",
+        "a member removed from the cluster file is still contacted at the last address where its identity was verified",
         arguments: [(Rig.disk(2), "router:7002"), (999, "10.0.0.2:7001")])
     func omitted(disk: UInt64, address: String) {
         let earlier = ClusterFile.Peer(
@@ -123,7 +123,7 @@ struct AddressTests {
     }
 
     @Test(
-        "messages from a replaced machine that is still running do not postpone the lookup of its host name"
+        "a peer's host name is still looked up on time while the machine that it replaced keeps sending messages"
     )
     func replacedMachine() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
@@ -194,7 +194,7 @@ struct AddressTests {
     }
 
     @Test(
-        "an IPv4 socket sends to a host's IPv4 address, and an IPv6 socket sends to the host's first address"
+        "for a dual-stack host, an IPv4 socket uses the IPv4 address and an IPv6 socket uses the first address listed"
     )
     func families() {
         let six = SocketAddress(.ipv6(high: 0x2001_0DB8_0000_0000, low: 2), port: 7_001)

@@ -197,7 +197,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "a follower does not suspect the leader when clients on the leader's host close their sockets early"
+        "a closed client port on the leader's host does not make a follower suspect that the leader is dead"
     )
     func clients() {
         var rig = Rig()

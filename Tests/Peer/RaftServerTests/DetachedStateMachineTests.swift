@@ -25,7 +25,7 @@ struct DetachedStateMachineTests {
     }
 
     @Test(
-        "a snapshot is due when the log exceeds four times a small previous snapshot, or the size of a large one",
+        "the log size that triggers a snapshot grows with the size of the previous snapshot",
         arguments: [(1, 4), (20, 48), (50, 50)])
     func longestLog(snapshotMebibytes: Int, logMebibytes: Int) {
         let data = [UInt8](repeating: 0, count: snapshotMebibytes << 20)
@@ -58,7 +58,7 @@ struct DetachedStateMachineTests {
         #expect(peer.done.commands == Array(1...10))
     }
 
-    @Test("a proposal is answered only when the state machine's queue has room for its command")
+    @Test("a committed proposal gets no response while the state machine's queue is full")
     func proposal() {
         var peer = leader(settings(alone: true), log: largeLog(4))
         peer.take(.command([1], ticket: 1))
@@ -129,7 +129,7 @@ struct DetachedStateMachineTests {
     }
 
     @Test(
-        "a follower counts as caught up once it has applied the entries that its first leader had committed"
+        "a starting follower counts as caught up once it has applied up to the first commit index that it received"
     )
     func catchUp() {
         var peer = DetachedRig()
@@ -197,7 +197,7 @@ struct DetachedStateMachineTests {
     }
 
     @Test(
-        "a follower reports that it is warming up only while its state machine lags by a second or more"
+        "a follower reports itself as warming up while its state machine is at least a second behind"
     )
     func lag() {
         var peer = DetachedRig()
@@ -218,7 +218,7 @@ struct DetachedStateMachineTests {
     }
 
     @Test(
-        "during a recovery, the leader accepts no command and starts no work until its log index has skipped ahead"
+        "a leader that recovers a cluster from data loss skips its log index ahead before it accepts commands"
     )
     func recovery() {
         var settings = settings(alone: true)

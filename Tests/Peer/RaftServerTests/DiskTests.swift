@@ -41,7 +41,9 @@ struct SnapshotScheduleTests {
         return rig.server.node.snapshot
     }
 
-    @Test("when disk space is low, a snapshot is taken early, but only if it fits and frees space")
+    @Test(
+        "low disk space triggers an early snapshot, which is kept only if it fits on the disk and frees space"
+    )
     func early() {
         #expect(snapshot(afterCommands: 0, free: 70_000)?.data.count == 4_000)
         #expect(snapshot(afterCommands: 0, free: 150_000) == nil)
@@ -50,7 +52,7 @@ struct SnapshotScheduleTests {
     }
 
     @Test(
-        "a snapshot is taken between commands even if the commit index is in the middle of a multi-entry command"
+        "a snapshot never ends in the middle of a command that spans several log entries"
     )
     func betweenLargeValues() {
         // These entries do not fit in a datagram, so the test passes the message in directly. Only
@@ -137,7 +139,7 @@ struct DiskFaultTests {
     }
 
     @Test(
-        "after rewriting its data files, a peer reports the fault for ten minutes but may still vote"
+        "a peer that had to rewrite its data files reports a disk fault for ten minutes, but may still vote"
     )
     func rewritten() {
         var rig = Rig()
@@ -151,7 +153,7 @@ struct DiskFaultTests {
     }
 
     @Test(
-        "an overdue check of the data files is reported as a hung disk, and the leader keeps its lease"
+        "if a check of the data files takes too long, the leader reports a hung disk but keeps its lease"
     )
     func lateInspection() {
         var rig = Rig()

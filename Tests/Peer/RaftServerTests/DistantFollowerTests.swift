@@ -32,7 +32,7 @@ struct DistantFollowerTests {
     }
 
     @Test(
-        "a high-latency follower is reported as distant from its first reply until it speeds up or falls silent",
+        "the leader reports a follower as too distant for as long as the follower's replies are slow",
         arguments: [200, 900])
     func far(roundTrip: Int) throws {
         var rig = Rig()
@@ -49,7 +49,7 @@ struct DistantFollowerTests {
         #expect(rig.state()?.distantFollowers == [])
     }
 
-    @Test("a follower that freezes once for two seconds is not reported as distant")
+    @Test("a single two-second freeze does not make the leader report a follower as too distant")
     func frozenFollower() {
         var rig = Rig()
         rig.lead()
@@ -57,7 +57,7 @@ struct DistantFollowerTests {
     }
 
     @Test(
-        "a follower that used to reply quickly is reported as distant only after two seconds of late replies"
+        "the leader reports a previously fast follower as too distant only after two seconds of slow replies"
     )
     func busy() throws {
         var rig = Rig()

@@ -58,7 +58,7 @@ struct EarlierPromiseTests {
     private let all = [true, true, true], none = [false, false, false]
 
     @Test(
-        "a restarted peer neither votes nor campaigns until its last promise to a leader must have expired",
+        "a restarted peer neither votes nor campaigns while a leader's lease may still depend on it",
         arguments: [(3_000, 3_000), (nil, 3_333)] as [(Int?, Int)])
     func waits(saved: Int?, wait: Int) {
         var rig = started(saved)
@@ -76,7 +76,7 @@ struct EarlierPromiseTests {
     }
 
     @Test(
-        "a restarted peer waits for its whole saved promise duration even if it hears from a leader"
+        "hearing from a leader does not shorten a restarted peer's saved waiting period before it may vote"
     )
     func savedDurationIsNotShortened() {
         var rig = started(3_000)
@@ -90,7 +90,7 @@ struct EarlierPromiseTests {
     }
 
     @Test(
-        "if no promise duration was saved, only a current leader with the same timing ends the wait to vote"
+        "a peer that does not know its previous election timeout may vote once it follows a leader with the same timing"
     )
     func leader() {
         var rig = started(nil)
@@ -106,7 +106,7 @@ struct EarlierPromiseTests {
     }
 
     @Test(
-        "if no promise duration was saved, the wait to vote ends when all other peers answer a new probe",
+        "a peer that does not know its previous election timeout may vote once all other peers answer its probe",
         // A peer that has a membership record and no leader keeps probing all members.
         arguments: [(Rig.settings(), [UInt64(2), 3]), (Rig.settings().fixed, [3])])
     func answers(_ settings: ServerSettings, askedAgain: [UInt64]) {
@@ -124,7 +124,7 @@ struct EarlierPromiseTests {
     }
 
     @Test(
-        "a peer whose election timeout has grown saves the longer promise duration before it sends any reply"
+        "a peer that restarts with a longer election timeout saves the new timeout before it sends any reply"
     )
     func lengthening() {
         let rig = started(200)
@@ -147,7 +147,7 @@ struct EarlierPromiseTests {
     }
 
     @Test(
-        "a peer of a new cluster can vote at once, and saves its promise duration with its first term"
+        "a peer of a new cluster can vote at once, and saves its election timeout together with its first term"
     )
     func firstStart() {
         var rig = started(nil, restoring: .empty)
@@ -159,7 +159,9 @@ struct EarlierPromiseTests {
         #expect(savedDurations(rig) == [300])
     }
 
-    @Test("the only peer of a cluster does not wait at startup if no promise duration was saved")
+    @Test(
+        "a single-peer cluster does not wait at startup, even if its previous election timeout is unknown"
+    )
     func single() {
         #expect(savedDurations(started(nil, Rig.settings(peers: [Rig.peer(1)]))) == [300])
     }

@@ -160,7 +160,8 @@ struct FuzzTests {
         static let count = 1_000_000
     #endif
 
-    @Test("mutated datagrams do not change a peer's state, crash it, or make it grow")
+    @Test(
+        "mutated datagrams do not crash a peer, change its state or cause unbounded memory growth")
     func mutated() {
         var fuzzed = FuzzedServer(seed: 1)
         fuzzed.attack(Self.count / 10)

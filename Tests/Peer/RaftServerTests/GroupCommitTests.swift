@@ -36,7 +36,7 @@ struct GroupCommitTests {
     }
 
     @Test(
-        "appending entries does not delay a step's actions, and pending entries are merged into one write"
+        "log entries that arrive during a disk write are merged into the next write, without delaying other actions"
     )
     func entriesOnly() {
         var commit = GroupCommit<RigActions>()
@@ -52,7 +52,7 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == entries(2...4))
     }
 
-    @Test("a vote delays the actions of its own step and of later steps until the vote is on disk")
+    @Test("once a peer votes, its actions are held back until the vote is on disk")
     func vote() {
         var commit = GroupCommit<RigActions>()
         #expect(commit.submit(step(1, saving: vote(in: 1))) == nil)
@@ -69,7 +69,7 @@ struct GroupCommitTests {
     }
 
     @Test(
-        "a change of the drained flag delays the step's actions until the flag is on disk",
+        "when a peer is drained or undrained, its actions are held back until the change is on disk",
         arguments: [true, false])
     func drain(_ isDrained: Bool) {
         var commit = GroupCommit<RigActions>()
@@ -79,7 +79,7 @@ struct GroupCommitTests {
         #expect(numbers(commit.endWrite().actions) == [1])
     }
 
-    @Test("while the write of a vote hangs, only the replies of the first 1,024 steps are kept")
+    @Test("while the disk hangs on saving a vote, the backlog of unsent replies is capped at 1,024")
     func hungDisk() {
         var commit = GroupCommit<RigActions>()
         _ = commit.submit(step(0, saving: vote(in: 1)))

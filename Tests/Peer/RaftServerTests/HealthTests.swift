@@ -101,7 +101,9 @@ struct HealthTests {
         #expect(rig.messages(of: "following").count == 1)
     }
 
-    @Test("a peer logs once that the maximum term prevents further elections")
+    @Test(
+        "a peer that reaches the highest possible term logs once that no further election is possible"
+    )
     func lastTerm() {
         var rig = Rig()
         rig.heartbeat(from: 2, term: Term.last.number)

@@ -24,7 +24,7 @@ struct HeartbeatDelayTests {
     }
 
     @Test(
-        "a leader whose heartbeats are a total of one second late logs a warning, at most once a minute"
+        "a leader logs a warning when its heartbeat delays add up to one second, at most once a minute"
     )
     func logged() {
         var delay = HeartbeatDelayMonitor()
@@ -49,7 +49,7 @@ struct HeartbeatDelayTests {
     }
 
     @Test(
-        "time spent flushing the disk on another thread is not subtracted from the heartbeat delay")
+        "a late heartbeat counts fully as delay, even if another thread was flushing the disk")
     func flush() {
         var rig = Rig()
         rig.lead()

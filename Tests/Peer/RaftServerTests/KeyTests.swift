@@ -79,7 +79,9 @@ struct KeyTests {
         #expect(keyed.rig.dropped(.unauthenticated) == "1")
     }
 
-    @Test("a pre-vote request to a peer without a session gets through after a challenge")
+    @Test(
+        "a pre-vote request is delivered even if the two peers must first establish an authenticated session"
+    )
     func election() {
         var keyed = KeyedRig()
         keyed.rig.now = keyed.rig.server.node.deadline
@@ -118,7 +120,7 @@ struct KeyTests {
     }
 
     @Test(
-        "a valid signature from one peer does not make the warning about another, unsigned peer repeat"
+        "the warning that a peer does not sign its datagrams is logged only once, even while other peers do sign"
     )
     func warningAboutAnotherPeer() {
         var keyed = KeyedRig()
@@ -164,7 +166,7 @@ struct KeyTests {
     }
 
     @Test(
-        "a peer without keys accepts a signed datagram only if the sender itself allows unsigned datagrams"
+        "a peer without authentication keys drops a signed datagram if its sender requires signatures"
     )
     func withoutKeys() {
         for (policy, isAccepted) in [(UnsignedPolicy.accepted, true), (.refused, false)] {

@@ -44,7 +44,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "after a TimeoutNow election, a voter records that it lost the leader when the vote request arrived",
+        "after an election triggered by TimeoutNow, a voter records the vote request as the time it lost the leader",
         arguments: [ElectionCause.refused, .leadershipTransfer])
     func orderedElection(cause: ElectionCause) {
         var rig = follower()
@@ -54,7 +54,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "if the leader had fallen silent, a voter records that it lost the leader at the last heartbeat",
+        "if the leader falls silent, a follower records the last heartbeat as the time it lost the leader",
         arguments: [false, true])
     func silentLeader(isOrdered: Bool) {
         var rig = follower(silence: .milliseconds(290))
@@ -63,7 +63,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "if the vote request and the new leader's heartbeat arrive together, the loss dates from the old heartbeat"
+        "a follower that sees a whole election at once records the old leader's last heartbeat as the time it lost that leader"
     )
     func busyVoter() {
         var rig = follower()
@@ -72,7 +72,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "a peer that receives the last heartbeat and a whole election at once records no leaderless period"
+        "no leaderless period is recorded if the old leader's heartbeat and the new leader's arrive at the same instant"
     )
     func frozenPeer() {
         var rig = follower(silence: .zero)
@@ -81,7 +81,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "a probe from the restarted former leader does not move the recorded time of the leader's loss"
+        "a probe from a restarted former leader does not change the recorded time at which that leader was lost"
     )
     func restartedLeader() {
         var rig = follower(silence: .milliseconds(250))
@@ -92,7 +92,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "a dead leader's successor records the loss when TimeoutNow arrives, unless the leader was already silent",
+        "on TimeoutNow for a dead leader, the successor records when the leader was lost",
         arguments: [(60, "term 6, refused, 0 ms ago"), (290, "term 5, refused, 290 ms ago")])
     func successor(silence: Int, expected: String) {
         var rig = follower(silence: .milliseconds(silence))

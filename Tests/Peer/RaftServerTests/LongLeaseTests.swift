@@ -12,7 +12,7 @@ struct LongLeaseTests {
     init() { rig.run(for: .seconds(10)) }
 
     @Test(
-        "a leader with a 3 s lease reports only 300 ms to a client, so that a successor need not wait longer"
+        "a leader with a 3 s lease tells clients that the lease lasts only 300 ms, to keep hand-overs fast"
     )
     mutating func reportedLease() {
         #expect(rig.lease()?.lease == .milliseconds(300))
@@ -20,7 +20,9 @@ struct LongLeaseTests {
         #expect(rig.metric("raft_lease_seconds").flatMap { Double($0) } == 2.97)
     }
 
-    @Test("the leader's work is cancelled a sixth of the election timeout before the lease ends")
+    @Test(
+        "the leader's work is cancelled before the lease ends, with a margin of one sixth of the election timeout"
+    )
     mutating func cancellationTime() {
         var work = LeaderWorkController()
         var step = ServerStep(at: rig.now, seed: 1)

@@ -37,7 +37,9 @@ struct MembershipRecordExchangeTests {
             rig.messages(of: "leadershipLost").last?.hasSuffix(": its disk is no member") == true)
     }
 
-    @Test("a leader ignores a membership record that a copy of a peer sends from another port")
+    @Test(
+        "a leader ignores a membership record that comes from a peer's host but from the wrong port"
+    )
     func rescuedCopy() throws {
         #expect(
             try leader(receivingRecordFrom: Rig.endpoint(2).withPort(7_999)).server.node.isLeader)

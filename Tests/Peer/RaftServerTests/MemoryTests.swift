@@ -23,7 +23,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "a peer may not vote if its cluster file differs from the members it remembers by more than one id"
+        "a peer may not vote if its cluster file adds or removes more than one member compared with its saved list"
     )
     func oldFile() {
         var old = rig(knowing: [1, 2, 3, 4, 5])
@@ -42,7 +42,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "vouching for the cluster file lets a peer with changed members vote, but not a peer with an empty disk"
+        "an operator can restore a peer's right to vote by confirming its changed cluster file, unless its disk is empty"
     )
     func vouching() {
         var old = rig(knowing: [1, 2, 3, 4, 5])
@@ -64,7 +64,9 @@ struct MemoryTests {
         #expect(rig.actions.memory == nil)
     }
 
-    @Test("the terms seen from other peers are saved after a delay, and only if they have changed")
+    @Test(
+        "a peer saves the terms that it has seen from other peers after a delay, and only when they change"
+    )
     func savesTerms() {
         var settings = Rig.settings()
         settings.memory = ClusterMemory(members: settings.peers.map(\.id))
@@ -83,7 +85,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "a probe reply states the latest term seen from the probing peer, and how long ago that term was first seen"
+        "a probe reply tells the probing peer the latest term it was seen in, and how long ago"
     )
     func reportsRememberedTerm() {
         var rig = Rig()
@@ -99,7 +101,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "a peer gives up its voting rights if another peer remembers it in a later term than its disk holds"
+        "a peer stops voting if another peer has seen it in a higher term than the one on its disk"
     )
     func rolledBack() {
         var rig = Rig()
@@ -113,7 +115,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "a remembered term that the peer has reached again proves a rollback only if it predates the restart"
+        "a peer detects a disk rollback if it was seen in its current term before it restarted, not merely since"
     )
     func ownAnswers() {
         for (duration, isProof) in [
@@ -135,7 +137,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "a leader whose disk was rolled back hands over before giving up its vote, so the next fencing token is new"
+        "a leader that detects a rollback of its disk hands over leadership before it stops voting"
     )
     func rolledBackLeader() {
         var rig = Rig()
@@ -164,7 +166,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "even with probing off, a starting peer asks the other peers which term they remember for it"
+        "a starting peer asks the others which term they last saw it in, even if probing is disabled"
     )
     func withoutProbing() {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
@@ -173,7 +175,7 @@ struct MemoryTests {
         #expect(rig.sent.allSatisfy { $0.message == .probe(Probe(term: Term(4))) })
     }
 
-    @Test("a peer keeps asking a live peer for the remembered term until it gets a reply")
+    @Test("a peer keeps asking another peer which term it was last seen in until it gets a reply")
     func asksAgain() {
         var rig = Rig()
         func probes(after duration: Duration) -> Int {

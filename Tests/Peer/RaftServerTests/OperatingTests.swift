@@ -36,7 +36,7 @@ struct OperatingTests {
     }
 
     @Test(
-        "a Vouch request from the local machine lets an empty peer vote, and a remote request does not"
+        "a Vouch request grants voting rights to a peer with an empty disk only if it comes from the local machine"
     )
     func vouchedFor() {
         var rig = Rig(restoring: DurableState(term: .zero, vote: nil, votingRights: nil))
@@ -86,7 +86,7 @@ struct OperatingTests {
     }
 
     @Test(
-        "priorities and preemption change the layout part of the configuration digest, but not the safety part"
+        "priorities and preemption change the configuration digest, but not its safety-critical part"
     )
     func digest() {
         let plain = Rig.settings()

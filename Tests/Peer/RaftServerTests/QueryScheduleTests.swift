@@ -9,7 +9,7 @@ struct QueryScheduleTests {
 
     private func at(_ milliseconds: Int) -> Instant { .zero + .milliseconds(milliseconds) }
 
-    @Test("an open query is sent immediately, and then repeated at its own interval")
+    @Test("a pending query is sent immediately, and then repeated at its own interval")
     func repeated() {
         var schedule = QuerySchedule()
         let open = [
@@ -25,7 +25,7 @@ struct QueryScheduleTests {
     }
 
     @Test(
-        "a delayed query that is closed before its first attempt is never sent and leaves no deadline"
+        "a query that is withdrawn before its first attempt is never sent"
     )
     func closed() {
         var schedule = QuerySchedule()
@@ -41,7 +41,7 @@ struct QueryScheduleTests {
     }
 
     @Test(
-        "shortening a query's interval brings the next attempt forward, and lengthening it causes no delay"
+        "shortening a query's interval makes the next attempt earlier, but lengthening it does not postpone that attempt"
     )
     func changedInterval() {
         var schedule = QuerySchedule()

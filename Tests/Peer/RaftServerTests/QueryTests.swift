@@ -56,7 +56,7 @@ struct QueryTests {
     }
 
     @Test(
-        "a client at the mapped address ::ffff:127.0.0.1 may neither request a transfer nor use the store"
+        "requests that are restricted to loopback are refused from the IPv4-mapped address ::ffff:127.0.0.1"
     )
     func mappedLoopback() {
         var rig = Rig()
@@ -112,7 +112,7 @@ struct QueryTests {
     }
 
     @Test(
-        "the leader history marks a leader that was elected before the peer started, and gives the election's cause"
+        "the leader history shows whether a leader was elected before this peer started"
     )
     func historyAfterStart() {
         func first(_ begin: (inout Rig) -> Void) -> LeaderChange? {

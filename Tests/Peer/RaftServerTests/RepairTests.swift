@@ -82,7 +82,7 @@ struct RepairTests {
     }
 
     @Test(
-        "after replacing its damaged log, a peer keeps its term and vote, and refuses a candidate that lacks entries",
+        "after replacing its damaged log, a peer does not vote for a candidate that lacks the lost entries",
         arguments: [Rig.settings(), Rig.settings().fixed])
     func repaired(_ settings: ServerSettings) {
         var rig = damaged(settings)
@@ -111,7 +111,7 @@ struct RepairTests {
     }
 
     @Test(
-        "with a membership record, a former leader's reply is enough for a peer to replace its damaged log"
+        "a peer may replace its damaged log after a single reply if that reply comes from the former leader"
     )
     func formerLeader() {
         var rig = damaged()
@@ -131,7 +131,7 @@ struct RepairTests {
     }
 
     @Test(
-        "a peer with a damaged log ignores expired replies, and replies to probes from before its restart"
+        "a peer does not replace its damaged log on the basis of outdated probe replies"
     )
     func staleReplies() {
         var rig = damaged()
@@ -144,7 +144,7 @@ struct RepairTests {
     }
 
     @Test(
-        "a peer that waits to replace its damaged log answers no peer and saves nothing, but can be stopped"
+        "while a peer waits to replace its damaged log, it answers no other peer and writes nothing to disk"
     )
     func untouched() {
         var rig = damaged()
@@ -172,7 +172,7 @@ struct RepairTests {
     }
 
     @Test(
-        "a peer reports a complete log only if it may vote, has regained all lost entries, and can write its disk"
+        "a peer does not report its log as complete while it lacks lost entries, voting rights or a writable disk"
     )
     func wholeLog() {
         let behind = VotingRights(floor: .zero, log: Self.position(1))
@@ -186,7 +186,7 @@ struct RepairTests {
     }
 
     @Test(
-        "a former leader reports the term that it led, unless it has restarted or cannot write its disk"
+        "a former leader's probe reply names the term that it led, unless it has restarted or its disk is unwritable"
     )
     func ledTerm() {
         var rig = Rig()
@@ -204,7 +204,7 @@ struct RepairTests {
     }
 
     @Test(
-        "two empty peers do not bootstrap a new cluster while a peer with a damaged log is probing them"
+        "two peers with empty disks do not bootstrap a new cluster while a third with a damaged log is probing them"
     )
     func noBootstrap() throws {
         var rig = Rig(restoring: .empty)

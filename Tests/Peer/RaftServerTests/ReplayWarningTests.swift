@@ -36,7 +36,7 @@ struct ReplayWarningTests {
     }
 
     @Test(
-        "a duplicate challenge, or a challenge for a key that was just removed, causes no replay warning"
+        "a duplicate or outdated challenge during a handshake causes no replay warning"
     )
     mutating func secondChallenge() throws {
         let challenge = try challengeFromPeer2()
@@ -61,7 +61,9 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 1)])
     }
 
-    @Test("duplicates of the last will that is sent for a dead leader cause no replay warning")
+    @Test(
+        "duplicates of a dead leader's last will (a datagram signed in advance) cause no replay warning"
+    )
     mutating func copiesOfWill() throws {
         let will = try lastWillOfPeer2()
         for _ in 1...3 {
@@ -72,7 +74,9 @@ struct ReplayWarningTests {
         #expect(warnings() == [])
     }
 
-    @Test("a last will that keeps arriving for more than two seconds causes a replay warning")
+    @Test(
+        "a last will (a datagram signed in advance) causes a replay warning if it is repeated for over two seconds"
+    )
     mutating func lastingWill() throws {
         let will = try lastWillOfPeer2()
         for _ in 1...5 {
@@ -83,7 +87,9 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 3)])
     }
 
-    @Test("a duplicate of a last will with an invalid signature causes a replay warning")
+    @Test(
+        "a corrupted duplicate of a last will (a datagram signed in advance) causes a replay warning"
+    )
     mutating func damagedWill() throws {
         var will = try lastWillOfPeer2()
         keyed.deliver(will, from: 2)
@@ -107,7 +113,7 @@ struct ReplayWarningTests {
     }
 
     @Test(
-        "a peer that keeps reusing message counters is reported until it stops or sends a new counter"
+        "a peer is reported as replaying datagrams for as long as it reuses old message counters"
     )
     mutating func lastingRepeats() {
         openSession()
@@ -131,7 +137,7 @@ struct ReplayWarningTests {
     }
 
     @Test(
-        "network duplicates and old datagrams with invalid signatures do not mark a peer as reverted"
+        "duplicated or corrupted datagrams are not mistaken for a peer that was reverted to a VM snapshot"
     )
     mutating func harmlessRepeats() {
         openSession()
@@ -146,7 +152,7 @@ struct ReplayWarningTests {
     }
 
     @Test(
-        "a client's repeated requests cause a replay warning only if they continue after the handshake period"
+        "a client that keeps ignoring a challenge causes a replay warning, but its first few retries do not"
     )
     mutating func repeatingClient() {
         var client = keyed.client()

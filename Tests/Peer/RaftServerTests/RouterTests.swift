@@ -11,7 +11,7 @@ struct RouterTests {
     private static let translatedAddress = SocketAddress(.ipv4(0x0A00_0002), port: 1_024)
 
     @Test(
-        "without keys, messages from a peer whose source port has changed are dropped, with a warning"
+        "without authentication, messages from a peer whose source port has changed are dropped with a warning"
     )
     func unsigned() {
         var rig = Rig()
@@ -31,7 +31,7 @@ struct RouterTests {
     }
 
     @Test(
-        "a message from another port of a peer's host is dropped silently while the peer is heard on its own port"
+        "while a peer is active on its configured port, messages from other ports of its host are dropped silently"
     )
     func busyHost() {
         var rig = Rig()
@@ -41,7 +41,9 @@ struct RouterTests {
         #expect(rig.messages(of: "portChanged").isEmpty)
     }
 
-    @Test("with keys, replies go to a peer's translated port until it uses its own port again")
+    @Test(
+        "with authentication, replies to a peer behind NAT go to the source port of its latest message"
+    )
     func signed() {
         var keyed = KeyedRig()
         let first = keyed.converse(
@@ -75,7 +77,7 @@ struct RouterTests {
         #expect(keyed.rig.dropped(.stranger) == "1")
     }
 
-    @Test("the GetState reply lists the peers whose hosts refused datagrams in the last 3 s")
+    @Test("the GetState reply lists the peers whose ports were found closed in the last 3 s")
     func refusals() {
         var rig = Rig()
         rig.take(.refused(by: Rig.endpoint(2)))

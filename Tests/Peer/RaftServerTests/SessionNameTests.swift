@@ -19,7 +19,7 @@ struct SessionNameTests {
     }
 
     @Test(
-        "new sessions draw their randomness from the caller's generator, not from the seed of the server's step",
+        "authentication sessions take their randomness directly from the caller's generator, not from a derived seed",
         arguments: [true, false])
     func names(isReload: Bool) {
         var keyed = KeyedRig()

@@ -119,7 +119,9 @@ struct StateMachineTests {
         #expect(self.leader().server.node.log.entries.isEmpty)
     }
 
-    @Test("a long backlog is applied in steps of 64 KiB, and a read waits for the last step")
+    @Test(
+        "a long backlog of commands is applied in batches of 64 KiB, and a read waits for the last batch"
+    )
     func longLog() {
         var leader = Rig(Rig.settings(peers: [Rig.peer(1)]), stateMachine: CommandRecorder())
         leader.lead()

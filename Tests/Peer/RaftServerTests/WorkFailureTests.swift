@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct WorkFailureTests {
     @Test(
-        "a peer's count of work failures is reset when the next leader hands back without having failed",
+        "a peer resets its failure count if it regains leadership from a peer whose work did not fail",
         arguments: [true, false])
     func failuresAreForgottenIfAnotherPeerHandsOverWithoutFailing(hasOtherFailed: Bool) {
         var rig = Rig()

@@ -69,7 +69,7 @@ final class AbsurdFileTests {
     }
 
     @Test(
-        "a peers file that contains an implausibly large number is ignored",
+        "the saved data about other peers is ignored if it contains an implausibly large number",
         arguments: [96, 104, 136])
     func peers(offset: Int) throws {
         let disk = try disk("peers", at: offset, in: [0..<144, 4_096..<4_240])

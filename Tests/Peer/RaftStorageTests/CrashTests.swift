@@ -106,7 +106,7 @@ struct CrashTests {
     }
 
     @Test(
-        "no saved state is lost if a killed process crashes again at any system call of its next start"
+        "no saved state is lost if the process crashes again at any point while recovering from a crash"
     )
     func crashWhileStarting() throws {
         var generator = SplitMix64(seed: 2)

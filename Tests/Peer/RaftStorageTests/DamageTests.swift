@@ -45,7 +45,7 @@ struct DamageTests {
     }
 
     @Test(
-        "a state file is refused if both copies in a slot are damaged, because they may have held the newest vote"
+        "a state file is refused if both copies of a record are damaged, because the newest vote may be lost"
     )
     func lostSlot() {
         for slot in [0, 4096] {
@@ -72,7 +72,7 @@ struct DamageTests {
     }
 
     @Test(
-        "the maximum sequence number in the state file counts as damage, even with a valid checksum"
+        "a sequence number of UInt64.max in the state file counts as damage, even with a valid checksum"
     )
     func lastNumber() {
         let record = StateRevision(sequence: .max, state: .empty, logEnd: FileHeader.size)

@@ -59,7 +59,7 @@ struct DirectoryTests {
         #expect(found == [false, true, true, false])
     }
 
-    @Test("the saved promise duration survives votes and restarts")
+    @Test("the saved duration of a peer's promise not to vote survives other writes and restarts")
     func promiseDuration() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         func incarnation(saving changes: DurableChange...) throws -> Duration? {
@@ -192,7 +192,7 @@ struct DirectoryTests {
     }
 
     @Test(
-        "a vote that is saved after its term is read back, whichever slot of the state file holds it",
+        "a vote survives a restart even if it is saved separately from its term",
         arguments: 0...3)
     func lateVote(earlier: UInt64) throws {
         let disk = SimulatedDisk()
@@ -205,7 +205,7 @@ struct DirectoryTests {
         #expect(state == vote[1].state)
     }
 
-    @Test("a log that is shorter than it was at the last vote is refused")
+    @Test("a log file is refused as damaged if it has shrunk since the last vote was saved")
     func promisedLog() throws {
         let entries = [save(entries: [1, 1], from: 1), save(entries: [1], from: 3)]
         var image = disk(entries + [save(.unlimited, term: 1, vote: 0)])

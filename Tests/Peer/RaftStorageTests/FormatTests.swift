@@ -69,7 +69,8 @@ struct FormatTests {
     }
 
     @Test(
-        "the promise duration is stored after the flags, and zero means that no duration is saved")
+        "a state record stores the duration of the promise not to vote after the flags, with zero for none"
+    )
     func promiseDuration() {
         var record = StateRevision(sequence: 0, state: .empty, logEnd: 96)
         for (duration, bytes) in [(nil, [0, 0]), (.milliseconds(0x0B04), [4, 11])]

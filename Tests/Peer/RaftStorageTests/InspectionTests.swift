@@ -29,7 +29,7 @@ final class InspectionTests {
         return try SimulatedDisk(disk.image.afterPowerLoss(&nothing)).readBack()
     }
 
-    @Test("checking intact data files only opens them, and neither reads nor writes")
+    @Test("checking intact data files opens them without reading or writing")
     func idle() throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
@@ -38,7 +38,7 @@ final class InspectionTests {
         #expect(Array(disk.calls[count...]) == ["open state", "open log"])
     }
 
-    @Test("probing the disk writes and flushes only the peers file")
+    @Test("the disk health probe writes and flushes only the file named `peers`")
     func probe() throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
@@ -49,7 +49,7 @@ final class InspectionTests {
     }
 
     @Test(
-        "deleted data files are rewritten by the next check, and a deleted log is rewritten by the next save",
+        "data files that are deleted while the peer runs are recreated with their contents",
         arguments: [["identity"], ["state"], ["log"], ["identity", "state", "log"]], [false, true])
     func removed(names: [String], isIdle: Bool) throws {
         let disk = SimulatedDisk()
@@ -85,7 +85,7 @@ final class InspectionTests {
     }
 
     @Test(
-        "a file that is truncated before or during a save is rewritten, even if the save extends it again",
+        "a data file that is truncated before or during a save is rewritten without losing data",
         arguments: ["state", "log"], [0, 100])
     func cutAndGrown(name: String, size: Int) throws {
         // The votes go to both slots of the state file, and the entries outgrow the log's
@@ -200,7 +200,7 @@ final class InspectionTests {
         }
     }
 
-    @Test("free space is reported only when it is low, and the log then preallocates only 4 KiB")
+    @Test("when disk space is low, the storage reports it and preallocates only 4 KiB for the log")
     func room() throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)

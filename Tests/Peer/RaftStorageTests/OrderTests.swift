@@ -38,7 +38,7 @@ struct OrderTests {
     }
 
     @Test(
-        "the first entry and each snapshot are flushed to a new file that replaces the log",
+        "saving the first log entry or a snapshot writes a new file, flushes it and renames it over the log",
         arguments: [
             save(entries: [1], from: 1), save(snapshot(term: 1, index: 1, bytes: 9)),
         ])
@@ -53,7 +53,7 @@ struct OrderTests {
     }
 
     @Test(
-        "at the first start, the identity file is written only after the other files and all parents are flushed"
+        "at the first start, the identity file is written only after all other files and parent directories are flushed"
     )
     func firstStart() throws {
         let disk = SimulatedDisk()

@@ -28,7 +28,7 @@ struct PeersFileTests {
     }
 
     @Test(
-        "a new list of members is flushed and survives a power cut, but a peer's later term is not flushed"
+        "a changed member list is flushed to disk, but a change in another peer's last seen term is not"
     )
     func powerCut() throws {
         let disk = SimulatedDisk()
@@ -74,7 +74,7 @@ struct PeersFileTests {
         #expect(storage.clusterMemory == memory)
     }
 
-    @Test("the information about 101 peers fits in one slot of the peers file")
+    @Test("the data about 101 peers fits in one fixed-size slot of the `peers` file")
     func largest() {
         let ids = (0..<101).map { NodeID(Term.last.number - $0) }
         let memory = ClusterMemory(

@@ -53,7 +53,7 @@ struct RepairTests {
         }
     }
 
-    @Test("appending entries also writes the state file only when the log file has to grow")
+    @Test("appending log entries updates the state file only when the log file has to grow")
     func growth() throws {
         let disk = SimulatedDisk(disk())
         var storage = try open(disk)

@@ -36,7 +36,7 @@ struct ReplacedLogTests {
     }
 
     @Test(
-        "a power cut at any point while a log is being replaced still ends with one complete backup of the old log"
+        "replacing a log leaves exactly one complete backup of the old log, even if a power cut interrupts it"
     )
     func powerCut() throws {
         func incarnation(_ disk: SimulatedDisk) throws {
@@ -71,7 +71,7 @@ struct ReplacedLogTests {
     }
 
     @Test(
-        "a failed log backup keeps the old membership record and leaves no file, and a retry succeeds"
+        "if backing up the log fails, the new membership record is not saved and no partial backup remains"
     )
     func fullDisk() throws {
         let whole = SimulatedDisk(image)

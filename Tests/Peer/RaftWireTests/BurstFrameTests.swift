@@ -23,7 +23,7 @@ struct BurstFrameTests {
     }
 
     @Test(
-        "a burst frame encodes entries to the same bytes as the general codec, and decodes them again",
+        "AppendEntriesBurstCodec produces the same bytes as the general codec, and decodes them again",
         arguments: [8, 99, Limits.maximumNumber - 3], [[0], [1, 2, 3], [430]])
     func sameBytes(index: UInt64, sizes: [Int]) throws {
         let first = entry(4, index)
@@ -39,7 +39,7 @@ struct BurstFrameTests {
     }
 
     @Test(
-        "a burst frame does not decode a request whose entries do not validly continue the earlier entries"
+        "AppendEntriesBurstCodec rejects entries that do not follow on from the previous entries"
     )
     func invalidEntries() throws {
         let first = entry(4, 8)
@@ -58,7 +58,7 @@ struct BurstFrameTests {
     }
 
     @Test(
-        "whenever a burst frame decodes a mutated datagram, the general codec decodes the same entries"
+        "any mutated datagram that AppendEntriesBurstCodec accepts decodes to the same entries with the general codec"
     )
     func mutated() throws {
         let first = entry(4, 8)

@@ -41,7 +41,8 @@ struct ConfigurationDigestTests {
         for (other, difference) in all { #expect(own.difference(of: other) == difference) }
     }
 
-    @Test("different addresses change the layout part of a digest, but do not count as a mismatch")
+    @Test(
+        "different peer addresses change the configuration digest, but do not count as a mismatch")
     func layout() {
         let own = digest([1, 2, 3])
         let other = digest([1, 2, 3], layout: ["a", "c"])

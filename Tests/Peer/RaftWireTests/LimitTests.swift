@@ -54,7 +54,7 @@ struct LimitTests {
     }
 
     @Test(
-        "the longest GetState reply without its optional parts is no larger than the query"
+        "a GetState reply without optional fields is never larger than the query"
     )
     func longestState() throws {
         let id = NodeID(maximumNumber)
@@ -78,7 +78,7 @@ struct LimitTests {
     }
 
     @Test(
-        "a GetState reply with a service report, a key id and a full store fits in the size of its query"
+        "a typical GetState reply with service, key and store details is no larger than the query"
     )
     func ordinaryState() throws {
         let id = NodeID(3)
@@ -110,7 +110,7 @@ struct LimitTests {
     }
 
     @Test(
-        "the largest piece of a store request or response leaves room in its datagram for a signature"
+        "the largest fragment of a key-value store message leaves room in its datagram for a signature"
     )
     func longestPiece() throws {
         let piece = Piece(
@@ -158,7 +158,7 @@ struct LimitTests {
     }
 
     @Test(
-        "entries within the replication limit fit in a datagram, even with the largest numbers and cluster name",
+        "a full batch of log entries fits in a datagram, even with the largest numbers and the longest cluster name",
         arguments: [1, 2, 3, 5, 8, 9])
     func fitting(_ count: Int) throws {
         let previous = LogPosition(term: Term(maximumNumber), index: LogIndex(maximumNumber - 20))

@@ -48,7 +48,7 @@ struct PageTests {
     }
 
     @Test(
-        "a page of the history never ends between the loss of a leader and the election of the next leader"
+        "a page of the leader history never separates the loss of a leader from the next election"
     )
     func lossStaysWithNextLeader() throws {
         var changes = changes
@@ -66,7 +66,7 @@ struct PageTests {
     }
 
     @Test(
-        "a leader change that is too long for a page is shortened by dropping its oldest service outages"
+        "if a leader's history record is too long for a page, its oldest service outages are dropped"
     )
     func longChange() throws {
         var change = changes[0]
