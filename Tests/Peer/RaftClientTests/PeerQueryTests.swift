@@ -112,7 +112,7 @@ struct PeerQueryTests {
     }
 
     @Test(
-        "when a query times out, an unconfirmed link between two peers counts as broken only if one is the leader"
+        "if a query times out before probing is done, only unconfirmed links to the leader count as broken"
     )
     func pathsAtDeadline() throws {
         var query = query(of: 3, .paths, .fastPolling)

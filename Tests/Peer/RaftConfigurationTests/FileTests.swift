@@ -10,7 +10,7 @@ struct FileTests {
         .appending(path: "raft-configuration-\(UUID().uuidString)")
 
     @Test(
-        "the client falls back to the only cluster file in a directory, and asks the user to choose if there are several"
+        "a directory's only cluster file can serve as the default, but several files cause an error that lists them"
     )
     func fallback() throws {
         func path(isCheck: Bool) -> String {

@@ -63,7 +63,7 @@ struct LeaderLossTests {
     }
 
     @Test(
-        "a follower that sees a whole election at once records the old leader's last heartbeat as the time it lost that leader"
+        "a follower that sees a whole election at once dates the loss of the old leader to its last heartbeat"
     )
     func busyVoter() {
         var rig = follower()

@@ -115,7 +115,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "a peer detects a disk rollback if it was seen in its current term before it restarted, not merely since"
+        "a peer detects a disk rollback if another peer saw it in its newly reached term before it restarted"
     )
     func ownAnswers() {
         for (duration, isProof) in [
