@@ -19,7 +19,7 @@ struct ExplorationTests {
     }
 
     @Test(
-        "a small membership change stays safe and live, whichever fault occurs in whichever state",
+        "a small membership change completes safely, even if a fault is injected at any step",
         .long, arguments: changes)
     func explore(change: Explorer.Change) {
         var explorer = Explorer(change)

@@ -5,7 +5,7 @@ import Testing
 @Suite("The explorer's state-space reductions hide no states")
 struct ExplorerReductionTests {
     @Test(
-        "the explorer reaches the same combinations of peer states with and without its reductions",
+        "the explorer's state-space reductions do not change which combinations of peer states it reaches",
         .long)
     func sameCombinations() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1)

@@ -11,7 +11,7 @@ struct ExplorerTests {
         #expect(report.progress.unexpandedStates == 0)
     }
 
-    @Test("the state table keeps states distinct even if a peer has more than 65,536 state classes")
+    @Test("the explorer's table of visited states does not confuse state numbers 0 and 65,536")
     func manyClasses() {
         let one = ClusterState(peerStates: [65_536, 0, 70_000], messageClasses: 1)
         let other = ClusterState(peerStates: [0, 1, 70_000], messageClasses: 1)

@@ -22,7 +22,7 @@ struct SafetyCheckerTests {
         #expect(checker.vote(of: one, in: Term(4)) == two)
     }
 
-    @Test("a wiped peer may vote again in a term only if it had voted for itself")
+    @Test("the checker lets a wiped peer vote again in a term if its first vote was for itself")
     func wipe() {
         var checker = ElectionChecker()
         _ = checker.recordVote(for: one, by: one, in: Term(4))
@@ -35,7 +35,7 @@ struct SafetyCheckerTests {
     }
 
     @Test(
-        "a wiped peer may vote again in a term if its first candidate never saved its own candidacy"
+        "the checker lets a wiped peer vote again if its first vote went to a candidacy never saved to disk"
     )
     func unsavedCandidacy() {
         for isSavedLater in [false, true] {
@@ -50,7 +50,7 @@ struct SafetyCheckerTests {
     }
 
     @Test(
-        "a vote for a candidacy that was never saved is ignored, even if the checker learns of the wipe first"
+        "the checker allows a wiped peer's second vote even if it learns late that the first candidacy was unsaved"
     )
     func unsavedAfterWipe() {
         var checker = ElectionChecker()
@@ -71,7 +71,7 @@ struct SafetyCheckerTests {
         #expect(checker.leaderCount == 2)
     }
 
-    @Test("the checker reports two leaders in one term each time that it sees them alternate")
+    @Test("the checker reports a violation each time that leadership changes within one term")
     func leadersSideBySide() {
         var checker = ElectionChecker()
         #expect(checker.recordLeader(one, in: Term(1)) == [])

@@ -27,7 +27,7 @@ struct AdversaryTests {
     }
 
     @Test(
-        "the attacker replays, misdirects and alters datagrams, and only exact replays count as genuine"
+        "the simulated attacker replays, misdirects and alters datagrams, and marks only replays as genuine"
     )
     func attacks() {
         var adversary = Adversary()
@@ -59,7 +59,7 @@ struct AdversaryTests {
     }
 
     @Test(
-        "a datagram sent to a peer's old address counts as genuine if the attacker forwards it to that peer"
+        "a misaddressed datagram counts as genuine if the attacker forwards it to the intended peer"
     )
     func forwarded() {
         var adversary = Adversary()

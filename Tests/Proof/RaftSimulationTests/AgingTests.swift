@@ -6,7 +6,7 @@ import Testing
 
 @Suite("A cluster whose disks fill up, or whose timing changes", .long)
 struct AgingTests {
-    @Test("a peer treats nothing as saved while it retries a snapshot that did not fit on the disk")
+    @Test("no invariant is violated when full disks force peers to retry their snapshots")
     func repeatedSnapshots() {
         var settings = Settings(peers: 3, seed: 1)
         settings.proposalsPerSecond = 1
@@ -70,7 +70,7 @@ struct AgingTests {
     }
 
     @Test(
-        "the simulator reports overlapping leases if restarted followers forget their longer election timeout"
+        "the simulator reports overlapping leases if followers forget the election timeout from before a restart"
     )
     func forgottenTimeout() throws {
         let cluster = try clusterWithShortenedTimeout(leaving: .milliseconds(300))

@@ -22,7 +22,7 @@ struct CheckerTests {
     }
 
     @Test(
-        "the checker reports a witness or drained peer that holds a lease or campaigns with an empty log"
+        "the checker reports a peer that campaigns or gets a lease although it is drained or has priority 0"
     )
     func priorities() throws {
         let (cluster, peer) = try settled()
@@ -49,7 +49,7 @@ struct CheckerTests {
     }
 
     @Test(
-        "the checker lets a leader yield only to a peer of higher priority, and only after leading for 30 s"
+        "the checker reports a leader that yields within 30 s, or to a peer without a higher priority"
     )
     func givingWay() throws {
         let leader = try settled().leader.node
@@ -159,7 +159,7 @@ struct LeaseCheckerTests {
     }
 
     @Test(
-        "a dead leader's last-will message ends its lease, except for the time already promised to a client"
+        "the checker ends a lease when the leader's death is announced, but honours time promised to clients"
     )
     func lastWill() throws {
         let (cluster, leader) = try settled()
@@ -222,7 +222,7 @@ struct AcceptedMessageCheckerTests {
     }
 
     @Test(
-        "with keys, the checker reports a peer that accepts a replay or a datagram from before a restart"
+        "in a cluster with signing keys, the checker reports a peer that accepts a replayed or stale datagram"
     )
     func signed() {
         var checker = AcceptedMessageChecker(hasKeys: true)

@@ -19,7 +19,7 @@ private func node(term: UInt64) -> RaftNode {
 @Suite("The simulator's checks of the service's command")
 struct CommandCheckerTests {
     @Test(
-        "the checker reports a service that gets a longer lease than the leader has, or a term already used"
+        "the checker reports a service whose lease outlasts the leader's, or that reuses another peer's term"
     )
     func promises() throws {
         let (cluster, leader) = try settled()
@@ -126,7 +126,7 @@ struct HealthCheckerTests {
         .ended(Term(1), CommandEnd(.status(0), because: .check)))
 
     @Test(
-        "the checker requires the service to stop after exactly the configured number of failed health checks"
+        "the checker reports a service that is stopped too early or too late after failed health checks"
     )
     func failures() {
         var checker = running()
@@ -181,7 +181,7 @@ struct HookCheckerTests {
     }
 
     @Test(
-        "if several leader changes occur while the hook runs, the checker expects the first and the last"
+        "when leader changes queue up for the hook, the checker expects a run for the oldest and the newest"
     )
     func order() {
         var checker = HookChecker(isEnabled: true)

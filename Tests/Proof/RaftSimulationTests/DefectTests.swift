@@ -7,7 +7,7 @@ import Testing
 @Suite("A service that fails slowly on two of three machines")
 struct DefectTests {
     @Test(
-        "the service ends up on the only machine where it works only if the peers report their failures",
+        "peers find the one machine where the service works, provided that they report their failures",
         arguments: [0, 3])
     func third(oldPeers: Int) {
         var settings = Settings(peers: 3, seed: 1)

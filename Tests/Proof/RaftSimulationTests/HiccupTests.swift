@@ -24,7 +24,7 @@ struct HiccupTests {
     }
 
     @Test(
-        "the service moves within a second of a crash or transfer, and waits for the lease only after a power loss",
+        "the service moves within a second of a crash, a transfer, or the lease expiry after a power loss",
         arguments: [Trial.kill, .transfer, .silence])
     func moves(trial: Trial) {
         var run = started(seed: 0)
@@ -34,7 +34,7 @@ struct HiccupTests {
     }
 
     @Test(
-        "a leader that wakes from a freeze gives up its command, systemd unit or floating address in time",
+        "a frozen leader that has been replaced gives up the service promptly when it wakes",
         arguments: UInt64(0)..<3, [nil, FrozenLeaderScenario.PlannedStop.shutdown])
     func wakes(seed: UInt64, plannedStop: FrozenLeaderScenario.PlannedStop?) {
         var run = started(seed: seed)
@@ -45,7 +45,7 @@ struct HiccupTests {
     }
 
     @Test(
-        "the simulator reports a violation if the service restarts on the same machine during a brief disturbance",
+        "the simulator reports a violation if the service restarts during a brief network disturbance",
         arguments: UInt64(0)..<3)
     func noticesRestart(seed: UInt64) throws {
         var run = started(seed: seed)

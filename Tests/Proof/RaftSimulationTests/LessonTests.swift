@@ -5,7 +5,7 @@ import Testing
 @Suite("The lessons that raftsim writes as web pages")
 struct LessonTests {
     @Test(
-        "every statement in a lesson matches what happens in the lesson's simulated run",
+        "every statement in a tutorial lesson matches what happens in its simulated run",
         arguments: Lesson.all)
     func isTrue(_ lesson: Lesson) {
         #expect(lesson.unsupportedClaims == [])
@@ -14,7 +14,7 @@ struct LessonTests {
     }
 
     @Test(
-        "every peer and term that a lesson's text mentions is backed by a checked fact",
+        "every peer and term mentioned in a tutorial lesson is verified against the simulation",
         arguments: Lesson.all)
     func isChecked(_ lesson: Lesson) {
         for passage in lesson.passages {
@@ -27,7 +27,7 @@ struct LessonTests {
     }
 
     @Test(
-        "every duration that a lesson's text mentions is backed by a checked fact",
+        "every duration mentioned in a tutorial lesson is verified against the simulation",
         arguments: Lesson.all)
     func hasCheckedFigures(_ lesson: Lesson) {
         for passage in lesson.passages {
@@ -39,7 +39,7 @@ struct LessonTests {
     }
 
     @Test(
-        "the first two lessons show only the RPCs of the Raft paper, and link each message to its events",
+        "the first two tutorial lessons show only the RPCs of the Raft paper",
         arguments: Lesson.all.prefix(2))
     func isPlain(_ lesson: Lesson) throws {
         let recording = try #require(lesson.recordings.first)

@@ -74,7 +74,7 @@ struct LoadTests {
     }
 
     @Test(
-        "the first leader after a restart keeps its lease only if it applies a long log in small batches",
+        "applying a long log in small batches lets the leader keep its lease after a restart",
         .long, arguments: [1 << 13, .max])
     func longLog(bytesPerIteration: Int) throws {
         var settings = Settings(peers: 3, seed: 1)

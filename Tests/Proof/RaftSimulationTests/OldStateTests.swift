@@ -33,7 +33,7 @@ struct OldStateTests {
     }
 
     @Test(
-        "the simulator reports an election if peers with an old cluster file have forgotten the current members"
+        "the simulator catches peers that forget the current members and campaign with an old cluster file"
     )
     func withoutMemory() {
         var run = settled(5, seed: 1, isFixed: true)
@@ -61,7 +61,7 @@ struct OldStateTests {
     }
 
     @Test(
-        "with keys, a peer detects that its disk was rolled back although its first probe goes unanswered",
+        "in a cluster with signing keys, a peer still detects that its disk was rolled back",
         arguments: [true, false])
     func rollbackWithKeys(isProbing: Bool) {
         for seed in UInt64(0)..<4 {

@@ -15,14 +15,14 @@ struct PageTablesTests {
 
     init() throws { script = try Script("words.js") }
 
-    @Test("every kind of observation that the web page explains exists in the Swift code")
+    @Test("the web page explains only observation kinds that exist in the Swift code")
     func observations() {
         #expect(
             script.keys(of: "KINDS").isSubset(of: Observation.Kind.allCases.map(\.rawValue)))
     }
 
     @Test(
-        "every cause of an event that the web page explains exists in recordings or in the live view"
+        "the web page explains only event causes that a recording or the live view can contain"
     )
     func causes() {
         let known = script.keys(of: "STEPS").union(script.keys(of: "WORLD_WORDS"))
@@ -32,7 +32,7 @@ struct PageTablesTests {
         #expect(known.isSubset(of: onlyLive.union(Recording.Cause.Kind.allCases.map(\.rawValue))))
     }
 
-    @Test("every refusal or step-down reason that the web page explains exists in the Swift code")
+    @Test("the web page explains only refusal and step-down reasons that exist in the Swift code")
     func reasons() {
         let reasons =
             VoteRefusal.Kind.allCases.map(\.rawValue) + StepDownReason.Kind.allCases.map(\.rawValue)
@@ -40,7 +40,7 @@ struct PageTablesTests {
         #expect(script.keys(of: "REASONS").isSubset(of: reasons))
     }
 
-    @Test("every state of the service that the web page explains exists in the Swift code")
+    @Test("the web page explains only service states that exist in the Swift code")
     func commands() {
         #expect(
             script.keys(of: "COMMAND_NEWS").isSubset(
@@ -48,7 +48,7 @@ struct PageTablesTests {
                     + CommandReport.Standby.allCases.map(\.rawValue)))
     }
 
-    @Test("every cause of an election that the web page explains exists in the Swift code")
+    @Test("the web page explains only election causes that exist in the Swift code")
     func electionCauses() {
         #expect(
             script.keys(of: "CAUSES").isSubset(of: ElectionCause.allCases.map(\.rawValue)))

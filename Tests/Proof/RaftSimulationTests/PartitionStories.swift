@@ -132,7 +132,7 @@ struct PartitionStories {
     }
 
     @Test(
-        "a leader in the middle of a chain of peers that reach only their neighbours stays leader (pitfall 27)",
+        "a leader in the middle of a chain topology stays leader (pitfall 27)",
         .long)
     func chain() {
         var cluster = fivePeers()
@@ -179,7 +179,7 @@ struct PartitionStories {
                 """)
     }
 
-    @Test("a forged report that the leader's port refused a datagram does not depose the leader")
+    @Test("a forged connection refusal from the leader's port does not depose the leader")
     func forgedRefusal() {
         var cluster = fivePeers()
         cluster.reportRefusal(to: 2, by: 1)
@@ -197,7 +197,7 @@ struct PartitionStories {
     }
 
     @Test(
-        "forged connection refusals do not depose the leader, even if a distant follower cannot hear it"
+        "forged connection refusals do not depose a leader that is briefly cut off from a distant follower"
     )
     func forgedRefusalsAtTwoDistances() {
         var cluster = threePeers()

@@ -72,7 +72,9 @@ struct RecordingTests {
         #expect(Set(names) == ["1", "2", "3"])
     }
 
-    @Test("a link fault identifies peers by index in the recording and by id in the trace")
+    @Test(
+        "a faulty link's peer appears as a 0-based index in the recording and as a 1-based id in the trace"
+    )
     func linkFaults() throws {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
         simulation.settings.pace = 8
@@ -98,7 +100,7 @@ struct RecordingTests {
         #expect(try #require(one).json == #require(other).json)
     }
 
-    @Test("an authentication challenge that arrives is neither recorded nor counted as lost")
+    @Test("a recording shows authentication challenges as delivered, not as lost")
     func challenges() throws {
         var settings = Settings(peers: 3, seed: 1)
         settings.hasKeys = true

@@ -65,7 +65,7 @@ struct StoreClientTests {
     }
 
     @Test(
-        "the store checker reports a transaction that is fenced to one term but takes effect in a later term"
+        "the store checker reports a transaction that takes effect although its fencing term is outdated"
     )
     func fencing() throws {
         var checker = StoreChecker()

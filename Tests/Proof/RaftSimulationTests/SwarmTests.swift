@@ -56,7 +56,7 @@ struct SwarmTests {
         #expect(cluster.peers.contains { $0.command?.standby != nil })
     }
 
-    @Test("a cluster survives the loss of any peer whenever the health verdict says that it will")
+    @Test("a cluster that is reported as able to lose a peer really survives the loss")
     func verdict() {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
         simulation.checksVerdict = true

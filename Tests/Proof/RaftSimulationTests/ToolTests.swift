@@ -63,7 +63,7 @@ struct ToolTests {
     }
 
     @Test(
-        "requiring a kind of fault makes it occur in every run, and enables the features that it needs"
+        "a fault kind marked as required occurs in every simulated run"
     )
     func requiredFaults() {
         for seed in UInt64(0)..<2 {

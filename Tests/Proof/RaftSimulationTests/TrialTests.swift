@@ -22,7 +22,7 @@ struct TrialTests {
     }
 
     @Test(
-        "disks that take seconds to save a vote delay a failover by at most two flushes",
+        "with very slow disks, a failover takes little more than two disk flushes",
         arguments: [3, 5], [0.3, 1, 2])
     func verySlowDisks(peers: Int, seconds: Double) {
         let flush = Int64(seconds * 1_000_000)
@@ -47,7 +47,7 @@ struct TrialTests {
         #expect(study.quantile(1) < 400_000)
     }
 
-    @Test("a trial's quantiles are computed from the times that its runs spent without a leader")
+    @Test("a failover benchmark computes its quantiles from each run's time without a leader")
     func quantiles() {
         let study = study(.silence, peers: 3)
         #expect(study.failures == 0)

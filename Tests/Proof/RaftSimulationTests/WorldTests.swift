@@ -108,7 +108,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "permanently severed links stay cut when the network heals, but a majority remains fully connected"
+        "healing the network does not restore permanently severed links"
     )
     func severed() {
         var network = network(severed: 100)
@@ -149,7 +149,7 @@ struct MachineTests {
     }
 
     @Test(
-        "a reply may be sent only after the sender's state is on disk, but a vote request may be sent before"
+        "the simulator requires a peer to save its state before sending a reply, but not before a vote request"
     )
     func saved() {
         var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
@@ -228,7 +228,7 @@ struct ProcessTests {
         #expect(Set(terms).count > 1, "\(terms)")
     }
 
-    @Test("a peer that is undrained starts an election before the undrain has been saved to disk")
+    @Test("after an undrain request, a peer starts an election without waiting for the disk write")
     func undrained() {
         var settings = Settings(peers: 1, seed: 1)
         settings.hasStateMachine = false

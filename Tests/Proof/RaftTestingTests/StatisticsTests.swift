@@ -25,7 +25,7 @@ struct StatisticsTests {
     }
 
     @Test(
-        "a histogram uses the narrowest bucket width that fits and is 1, 2 or 5 times a power of ten"
+        "a histogram picks the smallest round bucket width that fits the row limit"
     )
     func rows() {
         let histogram = Histogram(Self.hundred, rows: 12)

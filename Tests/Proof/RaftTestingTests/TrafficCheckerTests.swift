@@ -32,7 +32,7 @@ struct TrafficCheckerTests {
             votedFor: vote, commitIndex: .zero, lastLog: .zero)
     }
 
-    @Test("two leaders in a term are a violation, whether seen in heartbeats or in reports")
+    @Test("two leaders in a term are a violation, whether seen in heartbeats or in status reports")
     func leaders() {
         var traffic = TrafficChecker()
         traffic.record(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
@@ -62,7 +62,7 @@ struct TrafficCheckerTests {
     }
 
     @Test(
-        "a status report that lacks a vote is a violation only if it was requested after the vote was seen"
+        "a vote missing from a later status report is a violation, but one missing from an earlier report is not"
     )
     func forgottenVote() {
         var traffic = TrafficChecker()

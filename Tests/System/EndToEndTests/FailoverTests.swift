@@ -29,7 +29,7 @@ extension RealProcesses {
         // In the test above, the dead leader's guard process tells a follower to take over, so no
         // election timer has to expire. Here the timer is the only way to notice the death.
         @Test(
-            "after kill -9 of both the leader and its guard process, an election timeout leads to a new leader",
+            "if the leader and its guard process are both killed, a new leader is elected after a timeout",
             arguments: [3, 5])
         func killWithGuard(peers: Int) throws {
             let cluster = try startedCluster(peers, timing: Timing(isProbing: false))

@@ -23,7 +23,7 @@ import Testing
 /// compiler accepts a renamed case, but programs written against an earlier release would break.
 /// To rename such a case, give it its old string as an explicit raw value.
 struct ExternalStringsTests {
-    @Test("every string that other programs rely on is still the raw value of a case")
+    @Test("no enum raw value that other programs rely on has been renamed or removed")
     func everyStringHasACase() {
         for pinned in pinnedStrings {
             #expect(pinned.missing == [], "\(pinned.typeName) has lost these strings")

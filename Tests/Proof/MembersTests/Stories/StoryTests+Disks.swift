@@ -45,7 +45,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a cluster of two survives a lost disk and shrinks to one peer without an operator or data loss"
+        "a cluster of two keeps its data when one disk is wiped, and can then shrink to one peer"
     )
     func lossless() throws {
         try begin(file(1...2))
@@ -89,7 +89,7 @@ extension StoryTests {
     }
 
     @Test(
-        "restoring a backup from when a peer was the only member undoes no membership change and no write"
+        "restoring a peer from a backup taken before the cluster grew loses no members and no writes"
     )
     func restoredSoleMember() throws {
         try begin(one)
@@ -175,7 +175,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a late datagram from a member's previous disk makes a follower exclude that member only briefly",
+        "a follower recovers after a delayed datagram misleads it about which disk a member has",
         arguments: [nil, "a bit has flipped"])
     func lateDatagram(logDamage: String?) throws {
         try begin(three)
@@ -227,7 +227,7 @@ extension StoryTests {
     }
 
     @Test(
-        "replies from a replaced machine do not make its replacement believe that its disk was rolled back"
+        "a replacement machine does not mistake replies meant for its predecessor for a disk rollback"
     )
     func repliesOfReplacedMachine() throws {
         try bringBackReplacedMachine(hasKeys: false)
@@ -237,7 +237,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a new machine gets an authentication challenge even while the machine that it replaced keeps sending"
+        "a replacement machine gets an authentication challenge even while its predecessor still runs"
     )
     func challengeDespiteReplacedMachine() throws {
         try bringBackReplacedMachine(hasKeys: true)
@@ -252,7 +252,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a follower whose cluster file had a wrong address for a leaving leader uses the recorded address"
+        "a follower reaches a departing leader at the address in the membership record, not at a mistyped one"
     )
     func wrongAddressOfLeaver() throws {
         try begin(three)

@@ -110,7 +110,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a peer that missed the first membership record cannot elect a leader together with a wiped peer"
+        "a wiped peer and a peer that missed the first membership record cannot elect a leader on their own"
     )
     func missedFirstRecord() throws {
         world.drops = { _, to, bytes in to == 3 && bytes.contains(text: "SetMembers") }

@@ -18,7 +18,7 @@ extension StoryTests {
     }
 
     @Test(
-        "the first membership record is written even if a follower takes seconds to first answer the leader"
+        "the first membership record is written even if a follower's first reply is several seconds late"
     )
     func lateAnswer() throws {
         world.drops = { from, to, bytes in
@@ -43,7 +43,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a leader that is removed hands over once, logs its removal, and can rejoin later with its old disk"
+        "a leader that is removed from the cluster hands over, and can rejoin later with its old disk"
     )
     func leave() throws {
         try begin(five)
@@ -101,7 +101,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a sole member whose cluster file lists other peers listens for those peers before it leads"
+        "a sole member delays leading after a restart if its cluster file lists other peers"
     )
     func onlyMemberLeadsAfterListening() throws {
         try begin(one, isWriting: false)
@@ -125,7 +125,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a peer refuses a cluster file that keeps none of the members, or gives every peer priority 0"
+        "a peer refuses a cluster file that removes all current members or gives every peer priority 0"
     )
     func wrongFiles() throws {
         try begin(three)
@@ -149,7 +149,7 @@ extension StoryTests {
     }
 
     @Test(
-        "the service keeps running if a peer moves to its new address only after the cluster files changed"
+        "the service keeps running while the cluster files list an address that a peer has not yet moved to"
     )
     func move() throws {
         try begin(three)

@@ -71,7 +71,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a new leader rewrites an inherited joint membership record in its own term before ending the change"
+        "a new leader rewrites an unfinished membership change in its own term before completing it"
     )
     func restamp() throws {
         try begin(three)

@@ -43,7 +43,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a change that would keep only a drained peer does not start, so the old cluster file can cancel it"
+        "a membership change that would leave only a drained peer waits, and can still be cancelled"
     )
     func noWayBack() throws {
         try begin(three)
@@ -91,7 +91,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a sole member that restarts with priority 0 still adds the new peers, and then one of them leads"
+        "a sole member with priority 0 still adds new peers, so that one of them can lead"
     )
     func onlyWitnessLeft() throws {
         try begin(one)
@@ -103,7 +103,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a peer that discarded its damaged log does not continue alone, and gets the data back from the other peer"
+        "a peer that discarded its damaged log cannot continue as a cluster of one"
     )
     func stuckRegrouping() throws {
         let two = file(1...2)

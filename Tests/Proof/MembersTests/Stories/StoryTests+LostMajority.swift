@@ -8,7 +8,7 @@ import Testing
 // Tests of recovery after a majority of the members is lost.
 extension StoryTests {
     @Test(
-        "a peer notices that its disk was rolled back, and can be recovered without a dead peer that it waits for",
+        "a recover request unblocks a peer that waits for a dead member after a disk rollback",
         arguments: [[1, 2], [2, 1]])
     func rolledBack(order: [Int]) throws {
         try begin(three)
@@ -78,7 +78,7 @@ extension StoryTests {
     }
 
     @Test(
-        "during a recovery, only all members together are a quorum",
+        "during a recovery, a quorum requires every member",
         arguments: [MembershipRecord.Phase.regrouping, .recovering])
     func unanimous(phase: MembershipRecord.Phase) throws {
         try begin(three)

@@ -46,7 +46,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a candidate gets no vote from a new disk whose predecessor has already voted in that term")
+        "a peer that voted and then lost its disk does not help elect a second leader in that term")
     func termLedTwice() throws {
         try begin(five, isWriting: false)
         try lead(by: 3)
@@ -82,7 +82,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a leader that resumes after a suspension commits nothing with the quorum of a later membership"
+        "a suspended leader that wakes after a membership change does not commit its stale entries"
     )
     func suspendedLeader() throws {
         try begin(three, isWriting: false)

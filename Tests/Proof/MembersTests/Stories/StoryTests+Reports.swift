@@ -37,7 +37,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a follower reports a member as unreachable even if it has only heard from that member's previous disk"
+        "a follower reports a wiped member as unreachable if it has not heard from that member since the wipe"
     )
     func pathToNewDisk() throws {
         try begin(three, isWriting: false)
@@ -52,7 +52,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a peer with no service configured is not chosen as successor, and hands over if it is made leader"
+        "a peer with no service configured is never picked as successor, and hands over if forced to lead"
     )
     func peerWithoutCommand() throws {
         try begin(three) { $0.machinesWithoutCommand = [3] }

@@ -12,7 +12,7 @@ extension StoryTests {
     enum ChangedSetting: CaseIterable { case keys, optionalKeys, timingWithKeys }
 
     @Test(
-        "new peers whose cluster file also changes the keys or timing wait until the existing member restarts",
+        "new peers with different signing keys or timeouts wait for the existing member to restart",
         arguments: ChangedSetting.allCases)
     func growWithNewSettings(setting: ChangedSetting) throws {
         try begin(one, hasKeys: setting == .timingWithKeys)
@@ -34,7 +34,7 @@ extension StoryTests {
     }
 
     @Test(
-        "new peers do not bootstrap a cluster while they hear from members that their cluster file omits"
+        "new peers do not bootstrap a cluster while they hear from members missing from their cluster file"
     )
     func newcomersHearOmittedMembers() throws {
         try begin(three)
@@ -81,7 +81,7 @@ extension StoryTests {
     }
 
     @Test(
-        "moving host names to new machines starts no recovery while the old majority is still running",
+        "pointing host names at new machines triggers no recovery while the old majority is still running",
         arguments: [false, true])
     func movedNames(filesDiffer: Bool) throws {
         try begin(three, usesNames: true)
@@ -100,7 +100,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a peer that has just started agrees to no recovery until it has had time to hear from the old leader",
+        "a restarted peer listens for the old leader before it agrees to a recovery",
         arguments: [0, 20, 40, 60, 80])
     func survivorListensFirst(delay: Int) throws {
         try begin(three, usesNames: true)
@@ -117,7 +117,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a new leader does not reinstate a replaced machine that still answers at a host name's old address"
+        "a new leader does not reinstate a replaced machine that it reaches through a stale DNS address"
     )
     func staleNameAtNextLeader() throws {
         try begin(three, usesNames: true)
@@ -136,7 +136,7 @@ extension StoryTests {
     }
 
     @Test(
-        "new peers do not bootstrap a cluster even if only a follower has the cluster file that lists them"
+        "new peers do not bootstrap a second cluster when only one follower knows about them"
     )
     func newcomersHearOnlyFollower() throws {
         try begin(three)
@@ -150,7 +150,7 @@ extension StoryTests {
     }
 
     @Test(
-        "machines that return after a recovery replaced them run no second service after 3 s",
+        "if machines given up as lost return after a recovery, only one copy of the service runs 3 s later",
         arguments: [false, true])
     func lostReturn(hasKeys: Bool) throws {
         try begin(three, hasKeys: hasKeys)
@@ -182,7 +182,7 @@ extension StoryTests {
     }
 
     @Test(
-        "peers whose volumes return after a recovery back up their old logs before they rejoin the cluster"
+        "a peer that gets its old disk back after a recovery backs up the old log before it rejoins"
     )
     func volumesMissing() throws {
         try begin(three)
@@ -237,7 +237,7 @@ extension StoryTests {
     }
 
     @Test(
-        "a removed peer starts no recovery while the members are running, although they ignore its probes",
+        "a removed peer does not start a recovery just because the running members ignore its probes",
         arguments: [false, true], [0, 2_000])
     func removedPeerDoesNotRecover(hasKeys: Bool, millisecondsAfterReload: Int) throws {
         try begin(file(1...4), hasKeys: hasKeys)

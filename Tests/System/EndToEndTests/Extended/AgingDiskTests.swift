@@ -20,7 +20,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "idle peers rewrite their deleted data files, report the fault, and keep the store across a restart"
+            "idle peers recreate their data files if the files are deleted, and lose no data"
         )
         func removed() throws {
             let cluster = try startedCluster(3)
@@ -35,7 +35,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a peer with a truncated log waits for the only peer with an intact copy, and then repairs its log"
+            "a peer with a truncated log waits until a peer with an intact copy returns, and then repairs the log"
         )
         func truncated() throws {
             let cluster = try startedCluster(3)

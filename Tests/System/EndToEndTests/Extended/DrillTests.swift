@@ -75,7 +75,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "two of five peers elect no leader in a partition, even if one of them has an old three-peer file",
+            "a partitioned minority elects no leader, even if an old cluster file makes it look like a majority",
             .long)
         func staleFile() throws {
             let cluster = try startedCluster(5, proxied: true)
@@ -118,7 +118,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "raftctl state, metrics and leader --running all reveal a service that cannot start or keeps exiting",
+            "raftctl reports a service that cannot start or keeps exiting",
             .long,
             arguments: [
                 (["/nowhere"], "cannot-start", "commandCannotStart"),
@@ -191,7 +191,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "raftctl state shows that a peer with a wiped disk may not vote yet, and does not count it as a spare"
+            "raftctl state shows that a wiped peer may not vote yet, so the cluster cannot lose another peer"
         )
         func replacedDisk() throws {
             // The long election timeout keeps the leader in office while one follower is frozen and

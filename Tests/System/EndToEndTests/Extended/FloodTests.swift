@@ -9,7 +9,7 @@ extension RealProcesses {
     @Suite("Floods of datagrams")
     struct FloodTests {
         @Test(
-            "a peer has a socket for each other peer, and no other process can bind its address",
+            "a leader has one connected socket per follower, and no other process can bind the leader's address",
             .needs("python3"))
         func sockets() throws {
             let cluster = try startedCluster(3)

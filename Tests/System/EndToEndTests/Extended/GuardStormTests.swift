@@ -11,7 +11,7 @@ extension RealProcesses {
     @Suite("GuardStorm")
     struct GuardStormTests {
         @Test(
-            "the service never runs twice at once, however raftd, its guard process and the service are killed",
+            "the service never runs twice at once while raftd, its guard and the service are repeatedly killed",
             .long)
         func storm() throws {
             let storm = try GuardStorm()

@@ -63,7 +63,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "the guard kills the service even if raftd dies before reading the report that the service started"
+            "the guard kills the service even if raftd dies before learning that the service has started"
         )
         func unreadReport() throws {
             let stage = try GuardStage("setsid sleep 1000 & echo $! >$0/child; wait")
@@ -126,7 +126,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "the guard does not announce the death of a raftd that has only closed its channel to the guard"
+            "the guard does not announce raftd's death merely because raftd closed the channel between them"
         )
         func channelAlone() throws {
             let stage = try GuardStage("sleep 1000")
@@ -139,7 +139,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a guard that was frozen when raftd died kills the service and announces the death once it resumes"
+            "if raftd dies while the guard is frozen, the guard kills the service as soon as it resumes"
         )
         func stopped() throws {
             let stage = try GuardStage("echo $$ >$0/command; sleep 1000")
@@ -155,7 +155,9 @@ extension RealProcesses {
             expectGone(processes)
         }
 
-        @Test("the guard sends no last will (death notice) if raftd revoked it just before dying")
+        @Test(
+            "the guard does not announce raftd's death if raftd cancelled the announcement just before dying"
+        )
         func revoked() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.order(stage.lastWillOrder)

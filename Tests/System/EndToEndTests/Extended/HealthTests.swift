@@ -51,7 +51,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "at startup, raftd answers no query until its --cleanup command has finished, also after kill -9"
+            "at startup, raftd answers no query until its --cleanup command has finished"
         )
         func cleanup() throws {
             let cluster = try cluster(

@@ -91,7 +91,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a peer that missed a key rotation rejects datagrams, and rejoins without an election once it has the key"
+            "a peer that missed a key rotation rejoins without an election once it gets the new key"
         )
         func skipped() throws {
             let old = TestKey.old
@@ -190,7 +190,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "signing keys can be enabled by a rolling restart, in which only the leader's restart causes an election"
+            "signing keys can be enabled by restarting the peers one at a time"
         )
         func switchedOn() throws {
             let stage = try ServiceStage(peers: 3)

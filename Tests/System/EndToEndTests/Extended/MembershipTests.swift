@@ -53,7 +53,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "raftctl state names a peer that returns with an old peer list, and the other peers agree on the leader"
+            "raftctl state points out a peer that restarted with an outdated list of peers"
         )
         func oldFile() throws {
             let members = ids(3...5)

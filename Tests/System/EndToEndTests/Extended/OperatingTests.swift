@@ -152,7 +152,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "peers with priority 0 elect the only eligible peer, and elect no leader while that peer is down"
+            "if all peers but one have priority 0, only that one peer is ever elected"
         )
         func witnesses() throws {
             var plan = ClusterPlan(raftd, peers: 3)
@@ -175,7 +175,7 @@ extension RealProcesses {
         /// The hand-over to the preferred peer after 30 s is covered by the server's tests, which
         /// use a simulated clock.
         @Test(
-            "a restarted peer with the highest priority rejoins as a follower, whether or not preempt is set",
+            "a restarted peer with the highest priority does not take over at once, even with preempt enabled",
             arguments: [false, true])
         func preferred(isPreempting: Bool) throws {
             let favourite = NodeID(3)

@@ -19,7 +19,7 @@ extension RealProcesses {
             """
 
         @Test(
-            "a service gets time to save its data on shutdown, even behind a shell, a pipeline, flock or setsid",
+            "a service gets time to save its data on shutdown, even if run through a shell, a pipeline, flock or setsid",
             arguments: [
                 "sh ./service.sh; echo ended", "sh ./service.sh 2>&1 | cat",
                 "flock lock sh ./service.sh; true", "setsid sh ./service.sh & wait",

@@ -50,7 +50,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "without --data-dir, raftd uses systemd's STATE_DIRECTORY, unless ./raft-data already has the peer's data"
+            "the data directory defaults to systemd's STATE_DIRECTORY, unless the peer has data in ./raft-data"
         )
         func stateDirectory() throws {
             let path = try configure()

@@ -39,7 +39,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "raftctl serve accepts only its own names in the Host header, and answers pipelined requests"
+            "raftctl serve rejects a Host header that names another machine, and answers pipelined requests"
         )
         func names() throws {
             let stage = try ServeStage()

@@ -194,7 +194,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "releasing a ChildProcess that is stuck while exiting blocks for about a second, and not forever",
+            "dropping a ChildProcess waits only about a second for a process that is stuck while exiting",
             .needsRoot, .needs("python3"))
         func endlessChild() throws {
             let child = try ChildProcess(LaunchConfiguration("sleep", ["1000"]))
@@ -206,7 +206,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "when a frozen leader's machine resumes, its service is killed, and the new service has a higher term"
+            "when a frozen machine resumes after losing leadership, its copy of the service is killed"
         )
         func pausedMachine() throws {
             let stage = try ServiceStage(peers: 3, command: ServiceStage.writer)

@@ -88,7 +88,7 @@ extension RealProcesses {
     @Suite("A warm standby")
     struct StandbyTests {
         @Test(
-            "leadership goes to a peer whose standby is ready, and that same process takes over after a failover"
+            "after a failover, the new leader promotes its standby process instead of starting a new one"
         )
         func failover() throws {
             let stage = try StandbyStage(warm: [])
@@ -165,7 +165,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "without --standby, raftctl lead returns the term at once, and outside the service it is a usage error"
+            "raftctl lead returns the term at once when called by a service that runs without --standby"
         )
         func cold() throws {
             let stage = try StandbyStage(peers: 1, warm: [1], flags: [])

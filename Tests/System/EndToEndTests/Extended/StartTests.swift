@@ -68,7 +68,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "raftd rejects a data directory with an unexpanded ~, but only warns if the directory already exists"
+            "raftd refuses to create a data directory whose path contains an unexpanded ~"
         )
         func unreplacedHome() throws {
             let path = try directory.write(

@@ -88,7 +88,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a cluster whose store is unused writes no log entries, so that earlier releases can read its files"
+            "a cluster that never uses its store keeps an empty log, which earlier releases can read"
         )
         func onlyElections() throws {
             let cluster = try startedCluster(3)

@@ -162,7 +162,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "inside the service, raftctl uses the store's socket and sees what the previous leader's service wrote"
+            "a service can use raftctl to read what the previous leader's service wrote to the store"
         )
         func inside() throws {
             let script = """
@@ -213,7 +213,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "raftctl put exits with status 77 if it names an old term, and with 75 if there is no majority"
+            "raftctl put exits with status 77 if --term is outdated, and with 75 if there is no majority"
         )
         func fencing() throws {
             let cluster = try startedCluster(3)
