@@ -44,7 +44,7 @@ struct AddressViewTests {
     }
 
     @Test(
-        "peers with different floating addresses fail raftctl check, but do not block a rolling restart"
+        "differing floating addresses among the peers fail raftctl check, but do not block a rolling restart"
     )
     func different() throws {
         let view = try view(["10.0.1.99", nil, "10.0.1.99"])
@@ -63,7 +63,7 @@ struct AddressViewTests {
     }
 
     @Test(
-        "a follower without a network carrier causes a warning, which is a fault if no other follower can lead"
+        "raftctl check fails if the network link is down on every follower, but only warns if it is down on one"
     )
     func unfit() throws {
         let one = try view(sameAddresses, unfit: 1)
@@ -73,7 +73,7 @@ struct AddressViewTests {
     }
 
     @Test(
-        "a failing health check on followers fails raftctl check and blocks a drain only if it affects all of them",
+        "raftctl check fails and the leader cannot be drained if the health check fails on every follower",
         arguments: [1, 2])
     func deadSpares(count: Int) throws {
         let view = try view(sameAddresses).changingReports {

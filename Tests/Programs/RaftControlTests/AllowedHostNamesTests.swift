@@ -7,7 +7,7 @@ struct AllowedHostNamesTests {
     private let names = AllowedHostNames(["localhost", "DB1", "raft.example.com."])
 
     @Test(
-        "raftctl serve accepts a Host header that is missing, an IP address, or an allowed name in any letter case",
+        "raftctl serve accepts a request whose Host header is an IP address, an allowed name, or absent",
         arguments: [
             "10.0.0.1", "127.0.0.1", "[::1]", "[fe80::1%25eth0]", "[::ffff:10.0.0.1]", "localhost",
             "LOCALHOST", "db1", "db1.", "raft.example.com", "Raft.Example.COM.", "", nil,

@@ -38,7 +38,7 @@ struct BackupReaderTests {
     }
 
     @Test(
-        "a \"flags\" field in a backup line is ignored unless the whole line looks like a Consul export",
+        "an extra \"flags\" field does not make a backup line count as a Consul export",
         arguments: [
             (#"{"key":"c","flags":0,"value":"42"}"#, "42"),
             (#"{"key":"c","flags":"rw","value":"test"}"#, "test"),
@@ -110,7 +110,7 @@ struct BackupReaderTests {
     }
 
     @Test(
-        "a backup that states its number of keys is rejected if a line is missing, but may have extra lines"
+        "a backup is rejected as truncated if it has fewer keys than it declares"
     )
     func count() throws {
         let lines = ["x", "y", "z"].map { #"{"key":"\#($0)","value":"","exportedKeys":3}\#n"# }

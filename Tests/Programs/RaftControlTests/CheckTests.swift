@@ -9,7 +9,7 @@ import Testing
 @Suite("raftctl check")
 struct CheckTests {
     @Test(
-        "if a round trip is too slow for the election timeout, raftctl check suggests a timeout or says that none fits",
+        "raftctl check suggests a longer election timeout, if one would help, when a peer's round trip is too slow",
         arguments: [
             (170, []),
             (250, [#"in cluster.json, set "electionTimeoutMilliseconds": [1050, 2100]"#]),
@@ -22,7 +22,7 @@ struct CheckTests {
     }
 
     @Test(
-        "if any peer runs a service, raftctl check requires round trips that leave the service time to stop",
+        "raftctl check's limit on round-trip time leaves room for stopping the service, if any peer has one",
         arguments: 0...2)
     func guardedCommand(of peer: Int) throws {
         let view = try changedView {

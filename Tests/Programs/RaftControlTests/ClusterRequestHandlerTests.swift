@@ -7,7 +7,7 @@ import Testing
 @Suite("How raftctl serve responds to HTTP requests")
 struct ClusterRequestHandlerTests {
     @Test(
-        "pending HTTP requests trigger only the peer queries that they need, and share those queries"
+        "pending HTTP requests that need the same data share one query to the peers"
     )
     func needs() throws {
         var harness = try WebHarness()

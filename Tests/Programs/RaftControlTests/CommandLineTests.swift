@@ -76,7 +76,7 @@ struct CommandLineTests {
         #expect(try arguments.number(Flag("--here", .optional("ID"), ""), in: 0...9) == 2)
     }
 
-    @Test("a peer whose address is the host name localhost is recognized as a peer on this machine")
+    @Test("a peer configured with the host name localhost is recognized as running on this machine")
     func peersHere() throws {
         guard case .run(let arguments) = try Raftctl.syntax.parse(["drain", "--timeout", "5000"])
         else {

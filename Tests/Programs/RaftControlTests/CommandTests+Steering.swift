@@ -58,7 +58,7 @@ extension CommandTests {
     }
 
     @Test(
-        "if two addresses are swapped in the cluster file, drain, undrain and vouch do not change the wrong peer",
+        "drain, undrain and vouch do not act on the wrong peer if the cluster file swaps two addresses",
         arguments: ["drain 3", "undrain 3", "vouch 3 --never-ran"])
     func swappedAddresses(_ line: String) throws {
         try withPeers { peers in

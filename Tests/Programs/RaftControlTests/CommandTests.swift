@@ -18,7 +18,7 @@ struct CommandTests {
     }
 
     @Test(
-        "the default timeout of raftctl wait grows with the election timeout, but an explicit --timeout does not",
+        "the default timeout of raftctl wait grows with the election timeout",
         arguments: [
             ([200, 400], "wait", "500 ms"), ([300, 600], "wait", "500 ms"),
             ([400, 700], "wait", "700 ms"), ([3_000, 4_500], "wait --timeout 50", "50 ms"),
@@ -34,7 +34,8 @@ struct CommandTests {
     }
 
     @Test(
-        "raftctl state only reads from the peers, and queries the leader's lease only with --json")
+        "raftctl state prints the cluster's state, and asks for the leader's lease only with --json"
+    )
     func state() throws {
         try withPeers { peers in
             let table = peers.run("state")
@@ -54,7 +55,7 @@ struct CommandTests {
     }
 
     @Test(
-        "raftctl leader prints the leader, and with --here silently succeeds only if the local peer holds the lease"
+        "raftctl leader prints the leader, and leader --here tests whether the local peer holds the lease"
     )
     func leader() throws {
         try withPeers { peers in
@@ -187,7 +188,7 @@ struct CommandTests {
     }
 
     @Test(
-        "raftctl watch stamps each leader with the time of its election, not the time when it was first seen"
+        "raftctl watch prints the time when a leader was elected, not the time when the watch first saw it"
     )
     func watch() throws {
         try withPeers { peers in
@@ -269,7 +270,7 @@ struct CommandTests {
         }
     }
 
-    @Test("a command that names an unknown peer fails without sending anything but state queries")
+    @Test("a command given an unknown peer id fails without changing the cluster")
     func unknownPeer() throws {
         try withPeers { peers in
             for line in ["transfer --to 9", "drain 9", "wait --not 9", "leader --here 9"] {

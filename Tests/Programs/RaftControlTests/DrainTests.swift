@@ -58,7 +58,7 @@ struct DrainTests {
     }
 
     @Test(
-        "a failed drain of an already drained peer is not undone, and the error says how to move the service back"
+        "a failed drain does not undrain a peer that was already drained beforehand"
     )
     func earlierDrain() throws {
         try withPeers(successor: Self.exited(1)) { peers in
@@ -86,7 +86,7 @@ struct DrainTests {
     }
 
     @Test(
-        "a drain is not undone if the service starts slowly elsewhere, and only drain --all reports an error",
+        "a peer stays drained if the service is merely slow to start on the new leader",
         arguments: [false, true])
     func slowStart(all: Bool) throws {
         try withPeers(successor: Self.starting) { peers in
@@ -98,7 +98,7 @@ struct DrainTests {
     }
 
     @Test(
-        "moving the service counts as failed once it has failed on every eligible peer, or three times on one"
+        "a drain counts as failed once the service has failed on every eligible peer, or three times on one peer"
     )
     func status() throws {
         var failsCheck = Self.idle
@@ -131,7 +131,7 @@ struct DrainTests {
     }
 
     @Test(
-        "a peer must miss two polls in a row before a drain stops counting on it to take over the service"
+        "a drain gives up on a possible successor only after that peer has missed two polls in a row"
     )
     func silentPeer() throws {
         var move = ServiceMoveTracker(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)

@@ -38,7 +38,7 @@ struct ExecStartLineTests {
     }
 
     @Test(
-        "a quoted word reaches the shell unchanged, even if its apostrophe is part of a larger Unicode character"
+        "shell quoting preserves an apostrophe that is part of a larger grapheme cluster"
     )
     func shellWords() throws {
         for word in ["it's", "a'\u{301} b", "\u{600}' b", "'\u{200d}$HOME'\u{200d}"] {
@@ -47,7 +47,7 @@ struct ExecStartLineTests {
     }
 
     @Test(
-        "arguments that combine any byte with a special character survive a round trip through the drop-in"
+        "arguments with arbitrary bytes are unchanged after being written to a systemd drop-in and read back"
     )
     func roundTrip() throws {
         let partners = Array("%$\\\"'{ x".utf8)
@@ -96,7 +96,7 @@ struct ExecStartLineTests {
     }
 
     @Test(
-        "the drop-in grants no privileges for a command, two capabilities for a floating IP, and root for a unit"
+        "the systemd drop-in grants raftd only the privileges that its type of service needs"
     )
     func rights() throws {
         let start = "ExecStart=/usr/bin/raftd --data-dir %S/raft/%i"
@@ -120,7 +120,7 @@ struct ExecStartLineTests {
         #expect(try dropIn(["--grace", "2m", "--", "app"]).last == "TimeoutStopSec=170")
     }
 
-    @Test("a witness, which is a peer with priority 0, is set up without the service's arguments")
+    @Test("the ExecStart line of a witness (a peer with priority 0) omits the service's arguments")
     func witness() throws {
         let service = try ServiceDefinition(["--unit", "nginx"])
         #expect(try service.forPeer(withPriority: 0).raftdArguments == [])

@@ -74,7 +74,7 @@ struct FindingTests {
     }
 
     @Test(
-        "a peer with no service configured fails raftctl check, but blocks a rolling restart only if it leads"
+        "raftctl check fails if a peer that is eligible to lead has no service configured"
     )
     func withoutCommand() throws {
         let view = try servingView { $0[2].command = nil }
@@ -107,7 +107,7 @@ struct FindingTests {
     }
 
     @Test(
-        "two followers that cannot reach each other are not ready in a cluster of three, but are in one of five"
+        "a broken path between two followers makes them not ready in a cluster of three, but not in a cluster of five"
     )
     func cutMajority() throws {
         let three = try servingView { $0[1].silentMembers = [NodeID(3)] }
@@ -121,7 +121,7 @@ struct FindingTests {
     }
 
     @Test(
-        "if no follower has the service configured, the leader cannot be drained, but a rolling restart may go on"
+        "the leader cannot be drained if no follower has the service configured"
     )
     func onlyLeaderHasCommand() throws {
         let view = try servingView {
@@ -133,7 +133,7 @@ struct FindingTests {
     }
 
     @Test(
-        "a service that has failed on every follower counts as a fault for 10 s, and as a warning after that"
+        "raftctl check fails for 10 s after the service has failed on every follower, and then only warns"
     )
     func failedFollowers() throws {
         func view(_ indices: Int..., status: UInt64 = 1, ago seconds: Int) throws -> ClusterView {
@@ -174,7 +174,7 @@ struct FindingTests {
     }
 
     @Test(
-        "a peer whose datagrams are all dropped as replays is reported as possibly reverted to a VM snapshot"
+        "raftctl check suspects a restored VM snapshot if all of a peer's datagrams are dropped as replays"
     )
     func revertedPeer() throws {
         func view(of count: Int, unheard silentMembers: [UInt64], replayed replayingPeers: [UInt64])
@@ -242,7 +242,7 @@ struct FindingTests {
     }
 
     @Test(
-        "a peer whose release predates membership records is reported, and does not add to the fault tolerance"
+        "a peer whose release is too old to join the cluster is reported, and does not add to the fault tolerance"
     )
     func earlierVersion() throws {
         let view = try servingView { reports in
@@ -258,7 +258,7 @@ struct FindingTests {
     }
 
     @Test(
-        "when only one peer still runs the old release, the health verdict advises that upgrading it is irreversible",
+        "before the last peer is upgraded, the health verdict warns that the upgrade cannot be undone",
         arguments: 1...2)
     func lastUpgrade(earlier: Int) throws {
         let view = try servingView { reports in
@@ -275,7 +275,7 @@ struct FindingTests {
     }
 
     @Test(
-        "raftctl check fails if one follower's standby is still warming up and the other follower has no standby"
+        "raftctl check fails if the only standby process on any follower is still warming up"
     )
     func warmingAndMissingStandby() throws {
         let view = try servingView { $0[1].command?.standby = .warming }
@@ -295,7 +295,7 @@ struct FindingTests {
     }
 
     @Test(
-        "raftctl check needs one follower with a ready standby, but a rolling restart needs all standbys ready"
+        "a rolling restart waits for every follower's standby process to warm up, while raftctl check needs only one"
     )
     func warming() throws {
         #expect(try checkAndReadiness(standbys(.ready, .ready)) == [true, true])
@@ -308,7 +308,7 @@ struct FindingTests {
     }
 
     @Test(
-        "drained followers pass raftctl check, and block a rolling restart only if all followers are drained"
+        "a rolling restart is blocked if all followers are drained, although raftctl check passes"
     )
     func drained() throws {
         func view(draining indices: Int...) throws -> ClusterView {
@@ -324,7 +324,7 @@ struct FindingTests {
     }
 
     @Test(
-        "a peer that may not vote yet fails raftctl check only if the cluster cannot lose another peer"
+        "raftctl check fails if a peer cannot vote yet and the remaining voters are a bare majority"
     )
     func withoutVote() throws {
         #expect(try checkAndReadiness(servingView { $0[2].mayVote = false }) == [false, false])
@@ -407,7 +407,7 @@ struct FindingTests {
     }
 
     @Test(
-        "hearing from a second cluster fails raftctl check and wait --ready, although the leader is still agreed"
+        "raftctl check and wait --ready fail if a peer hears from a second cluster, even though there is a leader"
     )
     func secondCluster() throws {
         let view = try servingView {
@@ -421,7 +421,7 @@ struct FindingTests {
     }
 
     @Test(
-        "cluster files that differ in the \"bootstrap\" setting cause only a piece of advice, not a fault"
+        "raftctl check still passes if the peers' cluster files differ in the \"bootstrap\" setting"
     )
     func mixedBootstrap() throws {
         let view = try servingView { $0[0].mayBootstrap = false }
@@ -433,7 +433,7 @@ struct FindingTests {
     }
 
     @Test(
-        "if peers have no leader and may not bootstrap a cluster, the health verdict tells the operator what to do",
+        "the health verdict tells the operator what to do if there is no leader and bootstrapping is disabled",
         arguments: [false, true])
     func bootstrapForbidden(hasRecord: Bool) throws {
         let view = try servingView { reports in

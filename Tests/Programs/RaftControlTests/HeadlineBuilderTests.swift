@@ -143,7 +143,7 @@ struct HeadlineBuilderTests {
     }
 
     @Test(
-        "the headline says whether a service that is not running is failing its check, unable to start, or moving",
+        "the headline says why the service is not running",
         arguments: [
             (
                 CommandReport.State.failingCheck,
@@ -178,7 +178,7 @@ struct HeadlineBuilderTests {
         #expect(machines.list([NodeID(1), NodeID(3)], "or") == "peer 1 or peer 3")
     }
 
-    @Test("network jitter does not change the headline's start time")
+    @Test("network jitter does not shift the time from which the headline counts its duration")
     func steady() {
         let last = Headline(text: "a", tone: .good, since: instant(5_000))
         var next = last

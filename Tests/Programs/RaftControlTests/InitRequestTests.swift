@@ -48,7 +48,7 @@ struct InitRequestTests {
     }
 
     @Test(
-        "raftctl init says how long a freeze the service survives, and how long a failover takes after a power cut",
+        "raftctl init prints how long a machine may freeze without a service restart, and how long a failover takes",
         arguments: [
             ("db3", "The service survives a pause of 2.0 s; it moves about 3.0 s"),
             (
@@ -79,7 +79,7 @@ struct InitRequestTests {
     }
 
     @Test(
-        "the first machine bootstraps from a file that lists only itself, and init prints commands to invite the rest"
+        "raftctl init bootstraps a one-machine cluster, and prints the commands that invite the other machines"
     )
     func bootstrappingMachine() throws {
         let request = try initRequest("web db1 db2 db3 --port 7005")
@@ -93,7 +93,7 @@ struct InitRequestTests {
     }
 
     @Test(
-        "raftctl init gives a service the option --on-exit resign unless another --on-exit is specified",
+        "raftctl init configures the service with --on-exit resign by default",
         arguments: [
             ("-- app --port 1", "--on-exit resign -- app --port 1"),
             ("--on-exit restart -- app", "--on-exit restart -- app"), ("", ""),
@@ -106,7 +106,7 @@ struct InitRequestTests {
     }
 
     @Test(
-        "if the service is only a floating address, all machines run its health check unless the check uses the address",
+        "by default, a floating address's health check runs on all machines unless the check mentions that address",
         arguments: [
             ("localhost", "all"), ("10.0.1.99", "all"), ("110.0.1.9", "all"), ("[fd00::99]", "all"),
             ("http://10.0.1.9:80/", "leader"), ("http://[FD00:0::9]:80/", "leader"),
@@ -137,7 +137,7 @@ struct InitRequestTests {
     }
 
     @Test(
-        "raftctl init proceeds only if the other machines refuse connections, or stay silent and --force is given",
+        "raftctl init stops if another machine already runs a peer, and needs --force if a machine does not reply",
         arguments: [
             (Saying.refuses, true, true), (.nothing, false, true), (.follows(nil, 0), false, false),
         ])
@@ -150,7 +150,7 @@ struct InitRequestTests {
     }
 
     @Test(
-        "raftctl init waits until the service has either failed, or run for 500 ms and passed its health check"
+        "raftctl init considers the service started once it has run for 500 ms and passed its health check"
     )
     func firstStart() {
         func start(_ command: CommandReport?) -> FirstStartStatus {

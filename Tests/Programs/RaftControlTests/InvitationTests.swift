@@ -34,7 +34,9 @@ struct InvitationTests {
             owner: NodeID(1), record: record)
     }
 
-    @Test("an invitation and a setup note are unchanged after being encoded and parsed again")
+    @Test(
+        "an invitation and a machine's saved setup state are unchanged after being encoded and parsed again"
+    )
     func roundTrip() throws {
         #expect(try Invitation(Array(invitation.text.utf8)) == invitation)
         let note = SetupNote(accepting: invitation)
@@ -55,7 +57,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "an invitation is parsed even if other output surrounds it, or it has a byte order mark or is in UTF-16",
+        "an invitation is parsed despite surrounding text, a byte order mark or UTF-16 encoding",
         arguments: ["", "\u{feff}", "Welcome {db1}\r\n"], ["", "\r\nConnection {1} closed.\r\n"])
     func noise(_ before: String, _ after: String) throws {
         let text = before + invitation.text.dropLast() + after
@@ -80,7 +82,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "leave --undo is allowed only on a removed peer or the sole member, and after a recovery only with --force",
+        "leave --undo is refused while both this machine and another one are members of the cluster",
         arguments: [
             (.voter, false, false), (.joining, false, false), (.leaving, false, false),
             (.removed, true, true), (.lost, false, true),
@@ -102,7 +104,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "a machine accepts an invitation only from its own cluster, or from a cluster that continues its own",
+        "a member accepts an invitation only from its own cluster, or from a successor of that cluster",
         arguments: [
             ([5, 7], true), ([5], true), ([5, 7, 8], false), ([5, 6], false), ([9], false),
         ])
@@ -111,7 +113,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "a machine that has joined but has no membership record yet rejects other clusters' invitations until it leaves"
+        "a machine that is still joining one cluster rejects an invitation from another"
     )
     func withoutRecord() {
         var installed = member()
@@ -125,7 +127,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "an invitation is rejected if its files are older than the installed ones, or equally old but issued earlier",
+        "a machine rejects an invitation that is older than the one it has installed",
         arguments: [(100, 200, true), (100, 199, false), (99, 300, false), (101, 150, true)])
     func age(_ changed: UInt64, _ issued: UInt64, _ isAccepted: Bool) {
         var other = invitation
@@ -134,7 +136,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "an invitation's change time advances only when its files change, and does so even if the clock is behind"
+        "an invitation gets a later change timestamp whenever its files change, even if the clock has gone back"
     )
     func issuing() {
         var note = SetupNote(accepting: invitation)
@@ -177,7 +179,7 @@ struct InvitationTests {
     }
 
     @Test(
-        "raftctl join asks for a restart only if the peer was already running and a restart would apply the change"
+        "raftctl join asks for a restart only if a running peer needs one to apply the new settings"
     )
     func restart() {
         var outcome = SetupOutcome(

@@ -37,7 +37,7 @@ struct JoinProgressTests {
     }
 
     @Test(
-        "raftctl join reports a machine that has not joined yet as the next one to invite, not as a problem",
+        "raftctl join suggests inviting a machine that has not joined yet, instead of reporting a problem",
         arguments: ["peer 3 does not answer", "peer 2 is getting the log"])
     func newMachine(leaderSays: String) throws {
         let progress = try progress(members: [1], answering: [1, 2], leaderSays: leaderSays)
@@ -45,7 +45,7 @@ struct JoinProgressTests {
     }
 
     @Test(
-        "raftctl join reports a machine that still has the old cluster file as the next one to invite"
+        "raftctl join suggests inviting a machine that still has the old cluster file"
     )
     func oldFile() throws {
         let progress = try progress(members: [1, 2, 3, 4], answering: [1, 2, 3], outdated: 3)
@@ -65,7 +65,7 @@ struct JoinProgressTests {
     }
 
     @Test(
-        "after the last join, a machine that is still receiving the log is reported as progress, not as a problem"
+        "raftctl join says that the cluster is getting ready while a new member is still receiving the log"
     )
     func catchingUp() throws {
         let slow = try progress(

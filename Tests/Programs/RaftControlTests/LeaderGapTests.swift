@@ -45,7 +45,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "after a leader hangs, the times without a leader and without the service are shown as upper bounds"
+        "after a leader hangs, the leaderless gap and the service's downtime are shown as upper bounds"
     )
     func hang() throws {
         let follower = history(of: 2, end: 1_000, "silent", next: 1_200)
@@ -59,7 +59,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "after a leader crashes, the gap until the next leader is exact only if its guard process ordered the election"
+        "after a leader crashes, the leaderless gap is exact only if that leader's guard process triggered the election"
     )
     func crash() {
         let ordered = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_200)
@@ -105,7 +105,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "the longest leaderless gap that a follower measured is reported, unless it learned of the new leader late"
+        "the leaderless gap is the longest that any follower measured, ignoring followers that saw the new leader late"
     )
     func severalVoters() {
         let busy = history(of: 3, end: 1_030, "handover", isOrdered: true, next: 1_037)
@@ -115,7 +115,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "the leaderless gap is unknown if the only peer that remembers the old leader is a follower that was frozen"
+        "the leaderless gap is unknown if only a frozen follower witnessed the old leader's end"
     )
     func pausedFollower() {
         let successor = RememberedChanges(
@@ -125,7 +125,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "the outage shown on the web page has the same length as the leaderless gap, and is also an upper bound"
+        "the web page shows an outage with the same upper bound as the leaderless gap"
     )
     func outage() {
         let timeline = LeaderTimeline([
@@ -139,7 +139,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "the leaderless gap is unknown if the only peer that remembers it is the leader that hung",
+        "the leaderless gap is unknown if only the hung leader itself reports the leader change",
         arguments: [5_000, 5_003] as [UInt64])
     func woken(next: UInt64) {
         let cells = cells(history(of: 1, end: 5_000, "lostQuorum", next: next))
@@ -148,7 +148,7 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "a leader that lost its majority gives a lower bound for the leaderless gap, and a follower makes it exact"
+        "the leaderless gap is only a lower bound if the sole report comes from a leader that lost its majority"
     )
     func alone() {
         let leader = history(of: 1, end: 1_000, "lostQuorum", next: 5_000)

@@ -32,7 +32,7 @@ struct LeaderTimelineTests {
     }
 
     @Test(
-        "each row of the history shows a leader, when and how long it led, the preceding gap, and the election's cause"
+        "the history table merges the reports of all peers into one row per leader"
     )
     func merged() {
         let story = tableText(
@@ -83,7 +83,7 @@ struct LeaderTimelineTests {
     }
 
     @Test(
-        "the service's downtime at a leader change lasts until the new leader starts the service, or until now"
+        "the service's downtime after a leader change lasts until the new leader has started the service"
     )
     func service() {
         #expect(services().tenures.map(\.gap) == [nil, .milliseconds(55), .milliseconds(10)])
@@ -182,7 +182,7 @@ struct LeaderTimelineTests {
         ])
 
     @Test(
-        "a leader's time in office is shown as a lower bound if only peers that started after its election remember it"
+        "the length of a leader's tenure is shown as a lower bound if no reporting peer saw its election"
     )
     func beganEarlier() throws {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (500, 1, nil)]), newcomer])
@@ -211,7 +211,7 @@ struct LeaderTimelineTests {
     }
 
     @Test(
-        "a leader is not shown as lost on the basis of a peer's history whose later pages are missing"
+        "a peer's incomplete history does not make the cluster appear leaderless"
     )
     func missingPage() {
         func timeline(hasMore: Bool) -> LeaderTimeline {
@@ -265,7 +265,7 @@ struct LeaderTimelineTests {
     }
 
     @Test(
-        "the ages of the leader changes that a peer reports are converted to times on the local clock"
+        "the age that a peer reports for a leader change is converted to a time on the local clock"
     )
     func ages() {
         let change = LeaderChange(
@@ -308,7 +308,7 @@ struct LeaderTimelineTests {
     }
 
     @Test(
-        "durations are printed in their largest units",
+        "a duration is printed in units that suit its size, from milliseconds to days",
         arguments: [
             (0, "0 ms"), (999, "999 ms"), (1_000, "1.0 s"), (59_999, "59.9 s"),
             (60_000, "1 min 0 s"), (3_600_000, "1 h 0 min"), (86_400_000, "1 d 0 h"), (-5, "0 ms"),

@@ -51,7 +51,7 @@ struct MultiClusterTests {
     }
 
     @Test(
-        "reading a directory of cluster files reports an invalid file, loads the rest, and skips a link to a loaded file"
+        "an invalid cluster file is reported, and the other files in its directory are each loaded once"
     )
     func files() throws {
         try withDirectory(["a.json": "{", "b.json": file("mail", port: 1), "key": "x"]) { path in
@@ -116,7 +116,7 @@ struct MultiClusterTests {
         #expect(error?.description == "--config has several values: /a and /b")
     }
 
-    @Test("the placement check reports two clusters that have the same name or use the same port")
+    @Test("checking all clusters together reports two that have the same name or use the same port")
     func clashes() throws {
         let files = [
             file("a", port: 1, "100"), file("a", port: 2, "010"), file("b", port: 2, "001"),
@@ -128,7 +128,7 @@ struct MultiClusterTests {
     }
 
     @Test(
-        "the placement check reports priorities that put too many services on one machine, if that is avoidable"
+        "checking all clusters together reports priorities that needlessly put too many services on one machine"
     )
     func piles() throws {
         let fine = ["✓ names, ports and priorities fit together"]
@@ -144,7 +144,7 @@ struct MultiClusterTests {
     }
 
     @Test(
-        "the overview of all clusters has a column for each machine, and adds a verdict only if there is a problem"
+        "the overview table has a row for each cluster and a column for each machine, and lists problems below"
     )
     func table() throws {
         let service = try withDirectory(["a.json": file("mail", port: 1)]) {

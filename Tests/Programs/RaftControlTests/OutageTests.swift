@@ -44,7 +44,7 @@ struct OutageTests {
     }
 
     @Test(
-        "after a hand-over caused by a service failure, the history names the machine and counts from the failure"
+        "if a service failure causes a hand-over, the history names the machine and measures downtime from the failure"
     )
     func failure() {
         func timeline(_ cause: ServiceGap.Cause) -> LeaderTimeline {
@@ -78,7 +78,7 @@ struct OutageTests {
     }
 
     @Test(
-        "a single outage continues through the tenure of a leader whose service fails immediately",
+        "an outage is not split in two by an intermediate leader whose service fails immediately",
         arguments: [false, true])
     func severalLeaders(starts: Bool) {
         let timeline = LeaderTimeline([

@@ -21,7 +21,7 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "the rules that say which finding causes which contain no cycle",
+        "the cause-and-effect relation between health findings has no cycle",
         arguments: Finding.Code.allCases)
     func noCircle(code: Finding.Code) {
         let clusterWideCauses = Finding.Code.clusterWideCauses.merging(
@@ -34,7 +34,7 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "the first finding shown is as severe as the worst hidden finding, and every finding has a remedy"
+        "the first health finding shown has the highest severity, and every finding has a remedy"
     )
     func severity() throws {
         for verdict in try faultyViews().prefix(300).map(\.verdict) {
@@ -93,7 +93,7 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "a follower whose round trip is too slow blocks a rolling restart in a cluster of three, but not of five"
+        "one follower with a slow round trip blocks a rolling restart of three peers, but not of five"
     )
     func tooFar() throws {
         let view = try servingView {
@@ -110,7 +110,7 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "service interruptions by expired leases cause a warning that names the machine and suggests a timeout"
+        "if expired leases keep interrupting the service, a warning suggests a longer election timeout"
     )
     func interrupted() throws {
         let view = try servingView {
@@ -154,7 +154,7 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "a truncated state reply blocks a rolling restart, and is not mistaken for a peer without a service"
+        "a peer whose state reply was truncated blocks a rolling restart, and is not reported as lacking a service"
     )
     func shortened() throws {
         let view = try servingView {
@@ -166,7 +166,7 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "a service stopped by its health check is shown as failed instead of idle, and without an exit status"
+        "a service that was stopped for failing its health check is shown as failed, not as idle"
     )
     func failedCheck() throws {
         var command = CommandReport(state: .backingOff, timeInState: .zero, lastStatus: 0)

@@ -60,7 +60,7 @@ struct QuerySchedulerTests {
     }
 
     @Test(
-        "a result that does not depend on the missing replies is delivered at once, and cached for one heartbeat"
+        "a query's result is delivered early if the outstanding replies cannot change it"
     )
     func known() {
         var scheduler = QueryScheduler(
@@ -99,7 +99,7 @@ struct QuerySchedulerTests {
         #expect(harness.scheduler.activeKinds == [.state])
     }
 
-    @Test("a repeating query has no deadline after its first result is delivered")
+    @Test("the timeout of a repeating query applies only to its first result")
     func noDeadline() {
         var harness = Harness()
         harness.scheduler.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
@@ -110,7 +110,7 @@ struct QuerySchedulerTests {
         #expect(!harness.scheduler.isNeeded(.state, at: instant(9_000)))
     }
 
-    @Test("no new state query is needed while a repeating query runs for the event stream")
+    @Test("a repeating state query also answers one-time requests, so no second query is started")
     func repetition() {
         var harness = Harness()
         harness.scheduler.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
@@ -140,7 +140,7 @@ struct QuerySchedulerTests {
     }
 
     @Test(
-        "polling stops when the last event stream closes, but not before waiting clients have their result"
+        "polling stops once the last event stream has closed and the pending result is delivered"
     )
     func noViewers() {
         var harness = Harness()

@@ -67,7 +67,7 @@ struct ReadinessCommandTests {
     }
 
     @Test(
-        "drain --all does not rely on a peer whose service or health check is still marked as failing"
+        "drain --all does not count on a peer to take over if its service or health check is failing"
     )
     func failing() throws {
         let view = try servingView {

@@ -103,7 +103,7 @@ struct RecordedVerdictTests {
         """.filter { !$0.isNewline }
 
     @Test(
-        "state, check, wait --ready, /ready and drain --all judge 900 faulty clusters as version 0.3.0 did"
+        "raftctl gives the same health results as version 0.3.0 for 900 faulty clusters"
     )
     func statuses() throws {
         let views = try faultyViews()

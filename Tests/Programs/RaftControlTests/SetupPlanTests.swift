@@ -78,7 +78,7 @@ struct SetupPlanTests {
     }
 
     @Test(
-        "raftctl init first saves its undo commands, and restricts the unit to the leader before it starts the peer"
+        "raftctl init saves its undo commands first, and makes the unit require the lease before it starts raftd"
     )
     func initializing() throws {
         let plan = SetupPlan.initializing(initRequest, try setup(), on: plainMachine)
@@ -116,7 +116,7 @@ struct SetupPlanTests {
     }
 
     @Test(
-        "rolling back a failed join or update only restores files, and never lets the unit start without the lease"
+        "rolling back a failed join or update restores the old files, but keeps the unit's lease check"
     )
     func undoingChanges() throws {
         let new = try setup("--port 7002 --check-command true")
@@ -146,7 +146,7 @@ struct SetupPlanTests {
     }
 
     @Test(
-        "the first raftctl join makes its files permanent and starts the peer, while a later join only reloads the peer"
+        "the first raftctl join on a machine starts raftd, while a later join only reloads it"
     )
     func joining() throws {
         let new = try setup()
@@ -158,7 +158,7 @@ struct SetupPlanTests {
     }
 
     @Test(
-        "a dry run of update determines whether anything changes or needs a restart, and does not reveal the key"
+        "a dry run of raftctl update says whether a restart is needed, and does not print the secret key"
     )
     func outcomes() throws {
         let cases = [
@@ -178,7 +178,7 @@ struct SetupPlanTests {
     }
 
     @Test(
-        "raftctl leave stops the service's unit before it removes the unit's lease check, and has no rollback"
+        "raftctl leave stops the service's systemd unit before it removes the unit's lease check"
     )
     func leaving() throws {
         let facts = try member()
@@ -204,7 +204,7 @@ struct SetupPlanTests {
     }
 
     @Test(
-        "a new health check gets a trial run only if a correct check would be able to pass on this machine"
+        "setup skips the trial run of a new health check if the check could not pass on this machine"
     )
     func trials() throws {
         func isTried(_ check: String, _ change: (inout HealthCheckTrial) -> Void = { _ in }) throws

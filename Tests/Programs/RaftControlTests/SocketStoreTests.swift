@@ -72,7 +72,9 @@ struct SocketStoreTests {
         try withStore(answer) { store in #expect(throws: StoreProblem.self) { try body(store) } }.0
     }
 
-    @Test("the error message says so if the directory of RAFT_SOCKET is not visible to the process")
+    @Test(
+        "if the directory of RAFT_SOCKET is not visible to the process, the error names that directory"
+    )
     func hidden() {
         let store = SocketStore(path: "/no/such/7", timeout: .zero)
         let problem = #expect(throws: StoreProblem.self) {
@@ -111,7 +113,7 @@ struct SocketStoreTests {
     }
 
     @Test(
-        "a write is not retried if too little time would remain to receive its outcome",
+        "a write to a busy store is not retried if the timeout is too close to wait for the result",
         arguments: [11, 21])
     func busyUntilTheEnd(retryDelay: Int) throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
@@ -175,7 +177,7 @@ struct SocketStoreTests {
         #expect(try problem(part) { _ = try $0.read(.value(key, unless: nil)) }?.kind == .busy)
     }
 
-    @Test("a write fails as fenced if the socket is gone, as it is once the leadership has ended")
+    @Test("a write fails with a fencing error if the leader's store socket no longer exists")
     func fenced() throws {
         let store = SocketStore(path: "/no/such/socket", timeout: .seconds(20))
         let problem = #expect(throws: StoreProblem.self) {

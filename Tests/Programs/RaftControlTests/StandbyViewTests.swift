@@ -27,7 +27,7 @@ struct StandbyViewTests {
     }
 
     @Test(
-        "the health verdict reports a standby that is still warming up on the leader, or on every follower"
+        "the health verdict reports a standby process that is warming up only if it delays the service or a failover"
     )
     func warnings() throws {
         #expect(try view([.answered, .ready, .warming]).texts == [])

@@ -233,7 +233,7 @@ struct StateTests {
     }
 
     @Test(
-        "the JSON shows how a peer's cluster file differs from the majority's file and from the local file"
+        "state --json shows whether a peer's cluster file differs from the majority's and from the local copy"
     )
     func otherFiles() throws {
         func digest(_ ids: ClosedRange<UInt64>, _ layout: [String] = []) -> ConfigurationDigest {

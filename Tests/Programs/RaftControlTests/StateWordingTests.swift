@@ -99,7 +99,7 @@ struct StateWordingTests {
     }
 
     @Test(
-        "the summary does not repeat any finding, but the last line of raftctl check adds the worst one"
+        "the summary line repeats no finding, except that raftctl check appends the worst one"
     )
     func summaries() throws {
         for verdict in try faultyViews().map(\.verdict) {
@@ -110,7 +110,7 @@ struct StateWordingTests {
     }
 
     @Test(
-        "the summary starts with the name of the service's unit, and says where it runs or that it is down"
+        "the summary line names the service's unit, and says where the service runs or that it is down"
     )
     func service() throws {
         func summary(_ view: ClusterView) throws -> String {
@@ -139,7 +139,7 @@ struct StateWordingTests {
     }
 
     @Test(
-        "the summary says only that the service may be down if the leader refuses raftctl but still has followers"
+        "the summary says \"may be down\" if the leader refuses raftctl's connection but still has followers"
     )
     func rejectedByLeader() throws {
         var view = try named(servingView())
@@ -191,7 +191,7 @@ struct StateWordingTests {
     }
 
     @Test(
-        "an election cause that all peers share is printed once, and not while they name an unreachable leader"
+        "the cause of the last election is printed only once if all peers agree on it"
     )
     func sharedReason() throws {
         func lines(naming leader: UInt64?) throws -> [String] {

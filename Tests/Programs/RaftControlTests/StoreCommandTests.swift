@@ -79,7 +79,7 @@ struct StoreCommandTests {
     }
 
     @Test(
-        "a write that fails its condition, has an old term or overflows the store exits with a distinct status"
+        "a rejected write has a different exit status for a failed condition, an old term and a full store"
     )
     func refusals() throws {
         try withPeers { peers in
@@ -202,7 +202,7 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("an import rejects an endless file instead of truncating it")
+    @Test("raftctl import fails on endless input such as /dev/zero")
     func longImport() throws {
         try withPeers { peers in
             let rejected = peers.run("import /dev/zero")
@@ -212,7 +212,7 @@ struct StoreCommandTests {
     }
 
     @Test(
-        "a write by the service is fenced with the term in RAFT_TERM, unless --term or --unfenced overrides it"
+        "raftctl put uses RAFT_TERM as its fencing term, unless --term or --unfenced is given"
     )
     func inheritedTerm() throws {
         try withPeers { peers in

@@ -74,7 +74,7 @@ struct StoreDiagnosticsTests {
     }
 
     @Test(
-        "get --watch warns only once that the store does not reply, and reports when the key is deleted"
+        "get --watch warns once when the store stops replying, and reports when the key is deleted"
     )
     func watch() throws {
         var watch = KeyWatch(try #require(StoreKey("a")), silenceTimeout: .seconds(5))

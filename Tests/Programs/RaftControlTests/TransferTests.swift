@@ -16,7 +16,8 @@ struct TransferTests {
     }
 
     @Test(
-        "a transfer succeeds if the requested peer leads, or any other peer if none was requested")
+        "a leadership transfer counts as successful only if the new leader is the requested peer, if one was named"
+    )
     func done() {
         let new = Self.leadership(of: 2, in: 5)
         #expect(new.transferFailureMessage(after: old, target: nil) == nil)
@@ -67,7 +68,7 @@ struct TransferTests {
     }
 
     @Test(
-        "the default timeout is extended by the service's longest stop and longest start, but not by repeated starts"
+        "raftctl transfer extends its default timeout by the time that the service takes to stop and to start once"
     )
     func extendedTimeout() throws {
         #expect(try secondsWaited([(.running, 5)]) == 60)
@@ -82,7 +83,7 @@ struct TransferTests {
     }
 
     @Test(
-        "raftctl transfer warns that a preferred peer will take over again, unless that peer is unable to"
+        "raftctl transfer warns if a peer with a higher priority will soon take over the leadership"
     )
     func preemption() throws {
         let json = """

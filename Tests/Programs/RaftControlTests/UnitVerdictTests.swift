@@ -6,7 +6,7 @@ import Testing
 @Suite("The health verdict for paused peers and for services that are systemd units")
 struct UnitVerdictTests {
     @Test(
-        "a paused leader blocks a rolling restart, and fails raftctl check only if the service is not running",
+        "raftctl pause blocks a rolling restart, but fails raftctl check only if the service is not running",
         arguments: [CommandReport.State.running, .idle])
     func aPauseHoldsARolloutAndFailsTheCheckOnlyWithoutTheService(state: CommandReport.State) throws
     {

@@ -56,7 +56,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "a machine keeps its id if it is listed under another name, or was removed from the cluster file by hand"
+        "raftctl update reuses a machine's id if the machine has a new name or appears only in the membership record"
     )
     func otherSources() throws {
         var layout = try ClusterFileEditor(files("").configuration)
@@ -69,7 +69,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "raftctl update changes priorities only for --prefer and --witness, or when --without removes them",
+        "raftctl update keeps the peers' priorities unless --prefer, --witness or --without changes them",
         arguments: [
             ("--witness db3; db1 db2 db3 db4", [1, 1, 0, 1], false),
             ("--witness db3; --without witness --witness db2", [1, 0, 1], false),
@@ -109,7 +109,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "a service option given to raftctl update replaces the old value, and dependent defaults are chosen again",
+        "raftctl update replaces a service option, and recomputes the defaults that depend on it",
         arguments: [
             ("--unit a --unit b --grace 5; --unit c", "--unit c --on-exit resign --grace 5"),
             ("--unit a.service; --unit a", "--unit a.service --on-exit resign"),
@@ -156,7 +156,7 @@ struct UpdateTests {
         #expect(#expect(throws: UsageError.self) { try files(steps) }?.command == "update")
     }
 
-    @Test("raftctl join lists the machines and options that an invitation removes and adds")
+    @Test("raftctl join lists which machines and options an invitation adds or removes")
     func differences() throws {
         #expect(
             try files("--unit a; db1 db2 db4").differences(from: files("--unit a --grace 5"))
@@ -186,7 +186,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "if a member is down, the commands that update prints wait only for a leader, not for full readiness"
+        "while a member is down, the rollout commands wait only for a leader, not for full readiness"
     )
     func oneDown() throws {
         #expect(
@@ -194,7 +194,7 @@ struct UpdateTests {
                 == "db2 join; db3 join; db2 restart && wait; restart && wait")
     }
 
-    @Test("after a change of the service, the commands that update prints restart the leader last")
+    @Test("the rollout commands for a changed service restart the leader last")
     func newService() throws {
         #expect(
             try commands("", outdated: [1, 2, 3]) == """
@@ -203,7 +203,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "the leader gets the new files first, so that it can reject a bad health check before other peers have it"
+        "the rollout commands update the leader first, so that a bad health check is rejected before it spreads"
     )
     func leaderFirst() throws {
         #expect(
@@ -212,7 +212,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "the followers are drained while a preferred leader restarts, but not while any other leader restarts",
+        "the rollout commands drain the followers during the leader's restart only if the leader is the preferred peer",
         arguments: [
             ("db2", "drain db1; drain db3; db2 restart && wait; undrain db1; undrain db3; wait"),
             ("db3", "db2 restart && wait"),
@@ -225,7 +225,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "after a timing change, the leader restarts when that completes a majority, and new members are added later"
+        "the rollout commands for a new election timeout restart the leader as soon as it would complete a majority"
     )
     func newTiming() throws {
         #expect(
@@ -236,7 +236,7 @@ struct UpdateTests {
     }
 
     @Test(
-        "update prints leave for a removed machine that is up, and recover only if no majority is reachable"
+        "the rollout commands remove a machine with raftctl leave, or with raftctl recover if no majority is reachable"
     )
     func removal() throws {
         #expect(

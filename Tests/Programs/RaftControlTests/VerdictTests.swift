@@ -10,7 +10,7 @@ import Testing
 @Suite("The verdict of raftctl state")
 struct VerdictTests {
     @Test(
-        "the verdict names the leader and how many peers the cluster can lose, or else the problem and its remedy",
+        "the health verdict describes a healthy cluster, or else states the problem and its remedy",
         arguments: [
             (
                 [Saying.leads(4), .follows(1, 4), .follows(1, 4)],
@@ -112,7 +112,7 @@ struct VerdictTests {
         #expect(view.tableLines(TextPainter(isOn: false))[3].contains("follower, no vote yet"))
     }
 
-    @Test("the health verdict names the peers that a peer is waiting for before it may vote")
+    @Test("if a peer may not vote yet, the health verdict says which other peers it is waiting for")
     func awaited() throws {
         let view = try changedView { reports in
             for index in 1...2 { reports[index].mayVote = false }
@@ -127,7 +127,7 @@ struct VerdictTests {
     }
 
     @Test(
-        "the health verdict reports a peer whose cluster file has different ids or a different layout"
+        "the health verdict reports a peer whose cluster file differs in its peer ids or in other settings"
     )
     func otherFiles() throws {
         let other = try changedView { reports in

@@ -124,7 +124,7 @@ struct WebEventsTests {
     }
 
     @Test(
-        "a new client of /events is noticed even if a HEAD request arrives in the same event loop iteration"
+        "a HEAD request for /events does not hide a new subscriber that arrives at the same time"
     )
     func watcherAndHead() throws {
         var harness = try WebHarness()
@@ -153,7 +153,7 @@ struct WebEventsTests {
     }
 
     @Test(
-        "the headline says how long there has been no leader only if a client was watching the whole time"
+        "the headline gives the duration of a leaderless period only if a client has watched since it began"
     )
     func downtime() throws {
         var harness = try WebHarness()
@@ -172,7 +172,7 @@ struct WebEventsTests {
     }
 
     @Test(
-        "a client of /events first gets the configured timing, and then election timers between state events"
+        "a client of /events gets the timing settings first, and then regular updates of the election timers"
     )
     func timers() throws {
         var harness = try WebHarness()
@@ -220,7 +220,7 @@ struct WebEventsTests {
     }
 
     @Test(
-        "the age of a frozen leader's last reply is sent to clients of /events before its successor's state"
+        "/events reports how long a frozen leader has been silent before it announces the new leader"
     )
     func answers() throws {
         var harness = try WebHarness()
@@ -244,7 +244,7 @@ struct WebEventsTests {
     }
 
     @Test(
-        "the history event carries a timestamp, and a client that connects later gets no stale history"
+        "a history event has a timestamp, and is not replayed to a client that connects later"
     )
     func history() throws {
         var harness = try WebHarness()

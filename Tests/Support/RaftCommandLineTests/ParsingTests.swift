@@ -132,7 +132,7 @@ struct ParsingTests {
     }
 
     @Test(
-        "when parsed flags are turned back into a command line, no value can be mistaken for a flag"
+        "when a command line is rebuilt from parsed flags, a value that looks like a flag stays a value"
     )
     func words() throws {
         let arguments = try parse("run a --quiet --file=b --file=--quiet --file==c", Self.launcher)

@@ -12,7 +12,7 @@ struct ClientTests {
     }
 
     @Test(
-        "each IP address is a separate client, and IPv6 addresses are grouped by /64 unless they are link-local",
+        "clients are identified by IP address, and IPv6 clients other than link-local ones are grouped by /64",
         arguments: [
             ("10.0.0.1", "10.0.0.1", true), ("10.0.0.1", "10.0.0.2", false),
             ("::ffff:10.0.0.1", "10.0.0.1", true),

@@ -88,7 +88,7 @@ struct HTTPSocketsTests {
     private let get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 
     @Test(
-        "each iteration of the event loop accepts and reads only up to its limits, and the next one continues"
+        "accepts and reads beyond the limit of one event loop iteration are left for the next iteration"
     )
     func shares() throws {
         let fixture = try Fixture(readBytes: get.utf8.count - 1, acceptances: 2)
@@ -104,7 +104,7 @@ struct HTTPSocketsTests {
     }
 
     @Test(
-        "a response that fills the socket buffer wakes the event loop only after the client has read some of it"
+        "a full send buffer does not wake the event loop until the client reads from it"
     )
     func longResponse() throws {
         let fixture = try Fixture()
@@ -173,7 +173,7 @@ struct HTTPSocketsTests {
     }
 
     @Test(
-        "when descriptors run out, the server evicts a client, or stops accepting for 100 ms if it has no client"
+        "when file descriptors run out, the server evicts a client or else stops accepting for 100 ms"
     )
     func noRoom() throws {
         let fixture = try Fixture()

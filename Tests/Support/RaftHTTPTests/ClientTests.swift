@@ -4,7 +4,7 @@ import Testing
 @Suite("The client's side of HTTP")
 struct ClientTests {
     @Test(
-        "an encoded request is parsed by the server with the same target, header fields and content"
+        "a request that the client encodes is parsed back unchanged by the server"
     )
     func request() throws {
         var limits = Limits()

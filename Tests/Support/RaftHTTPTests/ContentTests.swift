@@ -25,7 +25,7 @@ struct ContentTests {
     ]
 
     @Test(
-        "a request's content is parsed however its bytes are split, and so is the request that follows"
+        "a request with a body and the request after it are parsed correctly wherever the input is split"
     )
     func pieces() {
         for (text, request) in Self.samples {

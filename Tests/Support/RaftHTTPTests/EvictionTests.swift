@@ -18,7 +18,7 @@ struct EvictionTests {
     }
 
     @Test(
-        "a client that fills the server does not lock out others, whatever its connections do",
+        "a client that uses up all connection slots cannot lock out other clients",
         arguments: ClientBehaviour.allCases)
     func full(behaviour: ClientBehaviour) {
         var server = HTTPServer.limited(to: 8)
@@ -32,7 +32,7 @@ struct EvictionTests {
     }
 
     @Test(
-        "among the connections of a single client, new connections and event streams are evicted last"
+        "a client's connections with unread responses are evicted before its new connections and event streams"
     )
     func fullOfOne() {
         var server = HTTPServer.limited(to: 6)
@@ -42,7 +42,9 @@ struct EvictionTests {
         #expect(server.connectionNumbers.filter { server.isClosed($0) } == [5, 6])
     }
 
-    @Test("the server evicts a connection of the busiest address in the busiest network")
+    @Test(
+        "a full server evicts from the network with the most connections, and there from the busiest address"
+    )
     func networks() {
         var server = HTTPServer.limited(to: 6)
         func open(_ numbers: ClosedRange<Int>, _ client: ClientIdentity) {
@@ -70,7 +72,7 @@ struct EvictionTests {
     }
 
     @Test(
-        "at the stream limit, the client with the most event streams loses one, and a single stream is kept"
+        "at the limit of event streams, a stream is evicted from the client that has the most"
     )
     func manyStreams() {
         var server = HTTPServer.limited(to: 100, streams: 4)
@@ -81,7 +83,7 @@ struct EvictionTests {
         #expect(server.openNumbers == [1, 20, 21, 22])
     }
 
-    @Test("new clients from many addresses can evict only the newer half of the event streams")
+    @Test("a flood of new clients cannot evict the older half of the event streams")
     func manyAddresses() {
         var server = HTTPServer.limited(to: 100, streams: 4)
         for number in 1...20 {
@@ -118,7 +120,7 @@ struct EvictionTests {
     }
 
     @Test(
-        "among the newer half of the event streams, a stalled stream is evicted first, and otherwise the oldest"
+        "a stalled event stream is evicted before an older one that is still being read"
     )
     func manyViewers() {
         var server = HTTPServer.limited(to: 100, streams: 4)
@@ -134,7 +136,7 @@ struct EvictionTests {
     }
 
     @Test(
-        "a request that would exceed the shared buffer limit gets 503, while another request still completes"
+        "a request gets 503 if it would overflow the receive memory that all connections share"
     )
     func receivedBytes() {
         var limits = Limits()

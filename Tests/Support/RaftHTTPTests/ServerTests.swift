@@ -135,7 +135,7 @@ struct ServerTests {
     }
 
     @Test(
-        "after an error the server keeps reading for a while, so that its response arrives (RFC 9112, §9.6)"
+        "the server delays closing after an error response, so that the client can read it (RFC 9112, §9.6)"
     )
     func lingers() {
         var server = HTTPServer()
@@ -163,7 +163,7 @@ struct ServerTests {
     }
 
     @Test(
-        "the server stops reading from a client that pipelines too many bytes, until it has answered a request"
+        "the server pauses reading from a client that has pipelined too many unanswered requests"
     )
     func excessivePipelining() {
         var server = HTTPServer()

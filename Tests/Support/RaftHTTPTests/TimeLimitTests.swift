@@ -68,7 +68,9 @@ struct TimeLimitTests {
         #expect(server.isClosed(1))
     }
 
-    @Test("the one-minute limit applies to each response separately, and not to event streams")
+    @Test(
+        "the one-minute limit for reading a response restarts with each response, and does not apply to event streams"
+    )
     func noTrickle() {
         var server = HTTPServer()
         for number in 1...2 {
@@ -88,7 +90,7 @@ struct TimeLimitTests {
     }
 
     @Test(
-        "a client that does not read its event stream is disconnected after ten seconds or a large backlog"
+        "a client that stops reading its event stream is disconnected after 10 s, or sooner if its backlog is large"
     )
     func slowStream() {
         var server = HTTPServer()

@@ -24,7 +24,7 @@ struct JSONTests {
         #expect(try JSONParser.parseValue(Array(text.quoted.utf8)) == .string(text))
     }
 
-    @Test("the writer puts commas between fields and list elements of every kind, and nowhere else")
+    @Test("the JSON writer puts commas only between fields and between list elements")
     func commas() {
         let line = JSONWriter.line { json in
             json.writeList(of: [] as [Int], "a") { _, _ in }

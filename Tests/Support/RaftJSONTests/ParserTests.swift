@@ -79,7 +79,7 @@ struct ParserTests {
     }
 
     @Test(
-        "looking up a field returns its first value, without converting between strings and numbers"
+        "looking up a duplicated key returns the first value, and lookups never convert between strings and numbers"
     )
     func fields() throws {
         let value = try JSONParser.parseValue(Array(#"{"a":"1","b":2,"b":3,"c":-1}"#.utf8))

@@ -131,7 +131,7 @@ struct ChildProcessTests {
     }
 
     @Test(
-        "a descriptor that is passed to a child process is open in the child and does not replace its standard input"
+        "a child process inherits an extra descriptor without it becoming the child's standard input"
     )
     func inherited() throws {
         SignalPipe.ignoreBrokenPipes()

@@ -27,7 +27,9 @@ struct PollTests {
         #expect(clock >= leastRaw / 1_000 + (mostSlept < 1_000_000_000 ? 0 : mostSlept / 1_001))
     }
 
-    @Test("a timer is set an eighth of its delay early, so that clock slewing never makes it late")
+    @Test(
+        "a timer is set to fire early by an eighth of its delay, so that clock slewing never makes it late"
+    )
     func timer() {
         let seconds: Int64 = 8_000_000_000
         let start = SystemClock.sinceBoot.nanoseconds
@@ -128,7 +130,7 @@ struct PipeTests {
     }
 
     @Test(
-        "writing to a full pipe reports that it would block, and writing without a reader reports the end"
+        "a write to a full pipe returns .wouldBlock, and a write to a pipe without a reader returns .ended"
     )
     func full() throws {
         SignalPipe.ignoreBrokenPipes()

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Processes")
 struct ProcessTests {
-    @Test("numbers that denote process groups are not valid process IDs", arguments: [0, -1, -7])
+    @Test("zero and negative numbers are not valid process IDs", arguments: [0, -1, -7])
     func numbers(number: CInt) {
         #expect(ProcessID(rawValue: number) == nil)
     }
@@ -120,7 +120,7 @@ struct ProcessTests {
     }
 
     @Test(
-        "a stopped process is found in a process tree, and a sleeping process does not count as stopped"
+        "searching a process tree finds a process stopped by SIGSTOP, but not one that is merely sleeping"
     )
     func stopped() throws {
         let family = try ProcessTree()
@@ -259,7 +259,7 @@ struct StandardStreamTests {
     }
 
     @Test(
-        "a standard stream reports whether it ends with a newline if it is a file, but not if it is a pipe"
+        "endsWithNewline reflects the last byte written to a file, and is nil for a pipe"
     )
     func endsLine() async {
         await #expect(processExitsWith: .exitCode(9)) {
@@ -281,7 +281,7 @@ struct StandardStreamTests {
     }
 
     @Test(
-        "the number of a closed standard descriptor is not reused, and reading or writing it still fails"
+        "a closed standard descriptor is reserved so that no new socket gets its number"
     )
     func missing() async {
         await #expect(processExitsWith: .exitCode(9)) {

@@ -20,7 +20,7 @@ struct ProgramProblemTests {
     }
 
     @Test(
-        "a script is reported if its interpreter is missing or its #! line ends with a carriage return",
+        "a script is diagnosed as unable to run if its interpreter is missing or its #! line ends with a carriage return",
         arguments: [
             ("#!/bin/sh\n", nil), ("#! /bin/sh -e\n", nil), ("#!/usr/bin/env sh\n", nil),
             ("#!/usr/bin/env -S sh -e\n", nil), ("no script", nil), ("", nil), ("#!", nil),

@@ -87,7 +87,8 @@ struct RefusalTests {
     }
 
     @Test(
-        "a port-unreachable error that is lost to a full receive buffer does not keep waking poll")
+        "poll stops reporting a socket error even if a full receive buffer dropped the port-unreachable message"
+    )
     func overflow() throws {
         let sender = try UDPSocket.local()
         let flooding = try UDPSocket.local()

@@ -75,7 +75,9 @@ struct SignalPipeTests {
         }
     }
 
-    @Test("an ignored SIGHUP stays ignored (nohup), but an ignored SIGINT (`&`) is handled")
+    @Test(
+        "a SIGHUP that was ignored at startup (as under nohup) stays ignored, but an ignored SIGINT is handled"
+    )
     func nohup() async {
         await #expect(processExitsWith: .exitCode(9)) {
             signal(SIGHUP, SIG_IGN)

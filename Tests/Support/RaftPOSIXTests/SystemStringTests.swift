@@ -17,7 +17,9 @@ struct SystemStringTests {
         #expect(String(systemBytes: bytes).systemBytes == bytes)
     }
 
-    @Test("valid UTF-8 is decoded, and an invalid byte becomes one character")
+    @Test(
+        "decoding system bytes keeps valid UTF-8, and maps each invalid byte to one placeholder character"
+    )
     func text() {
         #expect(String(systemBytes: "é".utf8) == "é")
         #expect(String(systemBytes: [0x61, 0xFF]).unicodeScalars.map(\.value) == [0x61, 0x10FFFF])
@@ -64,7 +66,9 @@ struct SystemStringTests {
 
 @Suite("Waiting for the reader of an output")
 struct HangUpTests {
-    @Test("waiting for a hang-up on a pipe reports an event only after the reader has closed it")
+    @Test(
+        "polling a pipe's write end for a hang-up reports an event only after the read end is closed"
+    )
     func reader() throws {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()

@@ -73,7 +73,7 @@ struct UDPSocketTests {
     }
 
     @Test(
-        "when two sockets share a port, the specific address gets its datagrams and the wildcard gets the rest"
+        "a socket bound to a specific address takes precedence over a wildcard socket on the same port"
     )
     func sharingPortWithWildcard() throws {
         for family in [SocketAddress.Family.ipv4, .ipv6] {
@@ -203,7 +203,7 @@ struct UDPSocketTests {
     }
 
     @Test(
-        "an address that sockets share cannot be bound by another socket, and still works after one of them closes"
+        "sharing an address between two sockets does not let an unrelated socket bind to it"
     )
     func sharedAddressStaysExclusive() throws {
         let first = try UDPSocket.local()

@@ -57,7 +57,8 @@ struct UnixSocketTests {
     }
 
     @Test(
-        "a socket directory is created in the first usable parent, and every user can traverse it")
+        "a socket directory is created under the first usable candidate path, and every user can traverse it"
+    )
     func directory() throws {
         let temporary = TemporaryDirectory()
         let long = temporary.path + "/" + String(repeating: "d", count: 80)
