@@ -39,7 +39,7 @@ struct AddressWatchTests {
     private static let other = "127.0.0.2:7001"
 
     @Test(
-        "after hearing from no peer for three seconds, a peer detects that its own address has changed"
+        "a peer notices that its own IP address has changed after three seconds without any message"
     )
     func moved() throws {
         let findings = Self.findings(
@@ -75,7 +75,7 @@ struct AddressWatchTests {
     }
 
     @Test(
-        "a peer keeps its listen address if the address still exists, or if there are no other peers"
+        "a peer keeps its listen address while that address exists, and always in a single-peer cluster"
     )
     func unchanged() throws {
         let here = try Self.listenAddresses(Self.here)
@@ -94,7 +94,7 @@ struct AddressWatchTests {
             currentAddresses: try Self.listenAddresses(address))
     }
 
-    @Test("when a peer is added to the cluster, a peer rechecks its own listen addresses at once")
+    @Test("a peer rechecks its listen addresses as soon as the cluster gains a member")
     func grown() throws {
         let changes: [(inout AddressWatch) throws -> Void] = [
             { $0.updatePeers(from: try Self.configuration(Self.here, Self.other)) },
@@ -113,7 +113,7 @@ struct AddressWatchTests {
     }
 
     @Test(
-        "after a reload of the cluster file, a new problem with the peers' addresses is reported only once"
+        "an IPv4/IPv6 mismatch in a reloaded cluster file is reported only once"
     )
     func newProblem() throws {
         var watch = try Self.watch(at: Self.here)

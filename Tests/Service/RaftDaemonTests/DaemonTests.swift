@@ -12,7 +12,7 @@ import Testing
 @Suite("Starting the daemon")
 struct DaemonTests {
     @Test(
-        "a peer whose address is in use does not run its cleanup command, because the service may be running"
+        "raftd skips its startup cleanup if its port is taken, since another raftd may be running the service"
     )
     func takenAddress() async {
         await #expect(processExitsWith: .success) {
@@ -88,7 +88,7 @@ struct DaemonTests {
     }
 
     @Test(
-        "a peer logs its startup warnings, a service that cannot start, and a failed cleanup command"
+        "raftd logs startup warnings, a failure to start the service, and a failure of the cleanup command"
     )
     func problems() async throws {
         let result = await #expect(

@@ -145,7 +145,7 @@ extension EventLoopTests {
         #expect(trace.suffix(2) == ["leaves", "fails with 71"])
     }
 
-    @Test("a failure to stop the service after a disk error is logged before the event loop fails")
+    @Test("if the service cannot be stopped after a disk error, raftd logs that before it exits")
     func survivors() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
         let trace = try run(

@@ -55,7 +55,7 @@ struct EventLoopTests {
         #expect(trace.contains("sends pre-vote to 2"))
     }
 
-    @Test("during a flood of datagrams, the event loop handles pending signals after 64 datagrams")
+    @Test("a flood of datagrams delays the handling of a signal by at most 64 datagrams")
     func flood() throws {
         let trace = try run([
             { script in

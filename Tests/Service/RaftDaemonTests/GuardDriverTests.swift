@@ -69,7 +69,7 @@ private final class ScriptedGuard {
 @Suite("How raftd supervises its guard process")
 struct GuardDriverTests {
     @Test(
-        "when the guard process dies, raftd kills the service before reporting the loss, and starts a new guard"
+        "if the guard process dies, raftd kills the service and starts a new guard"
     )
     func lost() async {
         await #expect(processExitsWith: .success) {
@@ -97,7 +97,7 @@ struct GuardDriverTests {
     }
 
     @Test(
-        "if the guard process hangs, raftd kills the service at the end of the lease, even in another session"
+        "if the guard process hangs, raftd itself kills the service when the lease ends"
     )
     func overdue() async {
         await #expect(processExitsWith: .success) {
@@ -115,7 +115,8 @@ struct GuardDriverTests {
     }
 
     @Test(
-        "a guard process that stops reading its orders is treated as lost once its channel is full")
+        "raftd gives up on a guard process that stops reading orders until the socket buffer is full"
+    )
     func fullChannel() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
@@ -131,7 +132,7 @@ struct GuardDriverTests {
     }
 
     @Test(
-        "at shutdown, raftd waits for its guard to quit, and keeps only reports of unkillable processes"
+        "at shutdown, raftd orders the guard process to quit and learns of any process that it could not kill"
     )
     func shutdown() async {
         await #expect(processExitsWith: .success) {

@@ -57,7 +57,7 @@ struct GuardProcessTests {
     }
 
     @Test(
-        "the guard gives a service that runs behind a shell time to save its data before reporting its exit"
+        "the guard gives a service time to save its data even if a wrapper shell exits first"
     )
     func grace() async {
         await #expect(processExitsWith: .success) {
@@ -163,7 +163,9 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("a guard that cannot monitor raftd's process treats a closed channel as raftd's death")
+    @Test(
+        "a guard that cannot watch raftd's process detects raftd's death when their connection closes"
+    )
     func endOfChannel() async {
         await #expect(processExitsWith: .success) {
             var pair = try SocketPair()
@@ -181,7 +183,7 @@ struct GuardProcessTests {
     }
 
     @Test(
-        "after raftd dies, the guard kills the service and sends raftd's last will (its death notice) to the peers"
+        "after raftd dies, the guard kills the service and sends raftd's prepared death notice to the peers"
     )
     func lastWill() async {
         await #expect(processExitsWith: .success) {

@@ -264,7 +264,7 @@ struct GuardTasksTests {
     }
 
     @Test(
-        "the report that the service has not exited names the remaining process, if one can be found"
+        "if the service does not exit, the guard's report names the process that is still running"
     )
     func remainder() async {
         await #expect(processExitsWith: .success) {

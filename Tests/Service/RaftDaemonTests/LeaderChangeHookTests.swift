@@ -27,7 +27,8 @@ struct LeaderChangeHookTests {
         #expect(hook.process == nil)
     }
 
-    @Test("if no hook command is configured, a change of leader is reported as handled at once")
+    @Test(
+        "if no hook is configured, a leader change is treated as if its hook had already finished")
     func withoutCommand() {
         var hook = LeaderChangeHook(command: nil, environment: .inherited)
         let input = hook.run(notice)

@@ -27,7 +27,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "if its host name resolves to the address that reaches the other peers, a peer listens only there"
+        "a peer listens on a single address if the other peers can be reached from its host name's address"
     )
     func usual() {
         let addresses = Self.selectedAddresses(
@@ -36,7 +36,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "if its host name resolves to 127.0.1.1, a peer also listens on the address that reaches the other peers"
+        "a peer whose host name resolves to 127.0.1.1 also listens on its network address"
     )
     func debian() {
         let addresses = Self.selectedAddresses(
@@ -49,7 +49,7 @@ struct ListenAddressesTests {
         .first { $0.family == .ipv4 && !$0.isLoopback && !$0.isLinkLocal }?.withPort(7)
 
     @Test(
-        "a source address that the routes to several peers share is listened on only once",
+        "a peer listens only once on a local address that leads to several other peers",
         .enabled(if: outer != nil, "needs an IPv4 address that is not a loopback address"))
     func routes() throws {
         let peers = (1...3).map { #"{"id":\#($0),"address":"db\#($0):7"}"# }
@@ -81,7 +81,7 @@ struct ListenAddressesTests {
         #expect(both == ["10.0.0.1:7"])
     }
 
-    @Test("a peer also listens on its second network only if it hears from no peer on the first")
+    @Test("a peer on two networks listens on the second one only while it is isolated on the first")
     func twoNetworks() {
         for (isAlone, expected) in [(false, ["10.0.0.1:7"]), (true, ["10.0.0.1:7", "10.1.0.1:7"])] {
             let addresses = Self.selectedAddresses(
@@ -112,7 +112,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "a host name that resolves to loopback causes no warning if the peer also listens on a reachable address"
+        "a loopback host name causes no warning if the peer also listens on its network address"
     )
     func ownName() throws {
         let json = """
@@ -132,7 +132,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "if a host name has only loopback or link-local addresses, the first is used along with the routed address",
+        "if its host name has only loopback or link-local addresses, a peer also listens on its network address",
         arguments: [["127.0.1.1:7", "127.0.0.1:7"], ["[fe80::1]:7", "127.0.0.1:7"]])
     func severalLoopbacks(own: [String]) {
         let addresses = Self.selectedAddresses(
@@ -141,7 +141,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "a host name that resolves to no address of this machine is used anyway, so that bind fails"
+        "if its host name resolves only to other machines, a peer still tries to bind the first address"
     )
     func foreignName() {
         let own = ["10.0.0.8:7", "10.0.0.9:7"]
@@ -162,7 +162,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "a wildcard listen address is displayed alone, and an IPv6 first or wildcard address enables IPv6",
+        "the listen addresses determine which addresses are displayed and whether IPv6 is used",
         arguments: [
             (["10.0.0.1:7"], ["10.0.0.1:7"], SocketAddress.Family.ipv4),
             (["10.0.0.1:7", "[fd00::1]:7"], ["10.0.0.1:7", "[fd00::1]:7"], .ipv4),
@@ -179,7 +179,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "listen addresses count as available if the first one belongs to this machine or is a wildcard"
+        "a peer's listen addresses are usable only if the first is a local or wildcard address"
     )
     func isHere() {
         let candidates = [["10.0.0.1:7"], ["0.0.0.0:7"], ["10.0.0.2:7", "10.0.0.1:7"]]
@@ -188,7 +188,9 @@ struct ListenAddressesTests {
         #expect(candidates.map { $0.isAvailable(among: machine) } == [true, true, false])
     }
 
-    @Test("a host name may resolve differently on each machine, unlike an IP address or localhost")
+    @Test(
+        "only a host name other than localhost is assumed to resolve differently on different machines"
+    )
     func names() throws {
         let hosts = ["db1:7", "10.0.0.1:7", "localhost:7"]
         #expect(
@@ -205,7 +207,7 @@ struct ListenAddressesTests {
     }
 
     @Test(
-        "--listen overrides the configured address, which keeps its own socket only if --listen is a wildcard"
+        "a specific --listen address replaces the configured address, and a wildcard is added to it"
     )
     func listening() {
         func selected(_ listening: String, _ machine: String = "10.0.0.1:0") -> [String] {

@@ -29,7 +29,7 @@ extension LocalDaemonHostTests {
     }
 
     @Test(
-        "if a guard dies while the service runs, only the next guard is asked to clean up after that term"
+        "if a guard process dies while the service runs, its replacement is told to clean up, but later guards are not"
     )
     func lostTerm() async {
         await #expect(processExitsWith: .success) {
@@ -54,7 +54,7 @@ extension LocalDaemonHostTests {
     }
 
     @Test(
-        "after the service exits, one newline is written before the next log line, to end any unfinished line"
+        "raftd's log starts a new line after the service exits, in case the service left a line unfinished"
     )
     func lineFeed() async {
         await #expect(processExitsWith: .success) {
@@ -80,7 +80,7 @@ extension LocalDaemonHostTests {
     }
 
     @Test(
-        "the store's socket is opened along with the order to start the service, and its clients get responses"
+        "starting the service opens the store's Unix socket, which then answers requests"
     )
     func store() async {
         await #expect(processExitsWith: .success) {
@@ -105,7 +105,7 @@ extension LocalDaemonHostTests {
     }
 
     @Test(
-        "an unrelated process is not taken for a descendant of the guard, even after the guard has died"
+        "an unrelated process is never mistaken for a descendant of the guard process"
     )
     func unrelatedProcess() async {
         await #expect(processExitsWith: .success) {

@@ -220,7 +220,7 @@ struct LocalDaemonHostTests {
     }
 
     @Test(
-        "without a free file descriptor, a snapshot is taken synchronously, and a name lookup fails"
+        "when file descriptors run out, snapshots are taken synchronously and name lookups fail"
     )
     func noDescriptor() async {
         await #expect(processExitsWith: .success) {
@@ -238,7 +238,9 @@ struct LocalDaemonHostTests {
         }
     }
 
-    @Test("a log level from a reloaded cluster file applies as soon as the host is asked to set it")
+    @Test(
+        "a new log level in a reloaded cluster file takes effect only when the event loop applies it"
+    )
     func logLevel() async {
         await #expect(processExitsWith: .success) {
             defer { Self.killDescendants() }

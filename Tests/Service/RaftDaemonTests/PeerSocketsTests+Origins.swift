@@ -48,7 +48,7 @@ extension PeerSocketsTests {
     }
 
     @Test(
-        "a reply comes from the address that the client sent to, even if a later client used another address"
+        "each client gets its reply from the local address that it contacted"
     )
     func twoClients() throws {
         let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
@@ -66,7 +66,8 @@ extension PeerSocketsTests {
         #expect(try outsider.receive(maximumBytes: 9)?.source == asked)
     }
 
-    @Test("a datagram from ::ffff:127.0.0.1 to [::] is not trusted as coming from this machine")
+    @Test(
+        "an IPv4 loopback datagram that arrives on an IPv6 wildcard socket is not trusted as local")
     func mappedLoopback() throws {
         let everywhere = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))
         let port = everywhere.localAddress.port
@@ -83,7 +84,7 @@ extension PeerSocketsTests {
     }
 
     @Test(
-        "once another peer sends to a second local address, datagrams to that peer come from that address"
+        "datagrams to a peer are sent from the local address that the peer has contacted"
     )
     func knownByAnother() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -130,7 +131,7 @@ extension PeerSocketsTests {
     }
 
     @Test(
-        "after the listen addresses change, the old source address is kept only for a peer that has responded to it",
+        "a source address that a peer has responded to stays in use after the listen addresses change",
         arguments: [(true, true), (true, false), (false, true)])
     func changedAddresses(hasAnswered: Bool, keepingOrigins: Bool) throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -161,7 +162,7 @@ extension PeerSocketsTests {
         #expect(taken.localAddress.port == first.port)
     }
 
-    @Test("a datagram to a client that has not sent anything comes from the first listen address")
+    @Test("a datagram to an unknown client is sent from the first listen address")
     func firstListener() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress
@@ -174,7 +175,7 @@ extension PeerSocketsTests {
     }
 
     @Test(
-        "an additional listen address is skipped if it is in use, and a wildcard address is listed last"
+        "an additional listen address is skipped if it is already in use"
     )
     func addresses() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))

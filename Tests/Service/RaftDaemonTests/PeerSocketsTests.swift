@@ -44,7 +44,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "a flood from outside does not delay a peer's datagram, because the sockets are read in turn"
+        "a flood from a non-member does not delay a peer's datagram, because the sockets are read in turn"
     )
     func fairness() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -83,7 +83,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "a flood from outside does not delay a peer's datagram when listening on a wildcard address",
+        "a flood from a non-member does not delay a peer's datagram on a wildcard listen address",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
     func wildcard(family: SocketAddress.Family) throws {
         let common = try UDPSocket(boundTo: .wildcard(family, port: 0))
@@ -101,7 +101,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "with a wildcard address, a per-peer socket that receives nothing is closed, and later reopened"
+        "when listening on a wildcard address, an idle per-peer socket is closed and later reopened"
     )
     func deaf() throws {
         let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
@@ -176,7 +176,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "if a per-peer socket cannot send, the listening socket takes over only if it has a wildcard address",
+        "a failed send on a per-peer socket falls back to the listening socket only if that is a wildcard socket",
         arguments: [false, true])
     func cannotSend(isWildcard: Bool) throws {
         var sockets = PeerSockets(
@@ -191,7 +191,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "a per-peer socket that cannot receive is closed, and datagrams to that peer are still delivered"
+        "after a receive error closes a per-peer socket, datagrams can still be sent to that peer"
     )
     func cannotReceive() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -232,7 +232,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "without a free file descriptor, datagrams to a peer are sent from the listening socket for a second"
+        "when file descriptors run out, datagrams to a peer are sent from the listening socket instead"
     )
     func noDescriptor() async {
         await #expect(processExitsWith: .success) {

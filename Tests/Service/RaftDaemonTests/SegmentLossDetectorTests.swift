@@ -57,7 +57,7 @@ struct SegmentLossDetectorTests {
     }
 
     @Test(
-        "batching stays on if the peer is silent altogether, if the batches are small, or if nothing is lost"
+        "datagram batching is not turned off without evidence that batching causes losses"
     )
     func noEvidence() {
         #expect(!stopsBatching(rounds(0..<20), isHeard: false))

@@ -60,7 +60,7 @@ struct SettingsFilesTests {
     }
 
     @Test(
-        "polling reports a changed key file once, and a reload request reports both the cluster and key files"
+        "a changed key file is reported once, and an explicit reload rereads the cluster file too"
     )
     func watchedKeys() throws {
         let directory = try DaemonDirectory()

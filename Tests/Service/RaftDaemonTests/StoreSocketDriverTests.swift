@@ -40,7 +40,7 @@ struct StoreSocketDriverTests {
     private static func start(_ term: Term) -> [GuardOrder] { [.start(term, leaseUntil: .now)] }
 
     @Test(
-        "the leader has one store socket per term, which closes when a new term begins or the peer steps down"
+        "the store's Unix socket is closed when the leader's term ends"
     )
     func leadership() async {
         await #expect(processExitsWith: .success) {
@@ -114,7 +114,7 @@ struct StoreSocketDriverTests {
     }
 
     @Test(
-        "the service gets RAFT_CONFIG as RAFT_SOCKET_CONFIG, and RUNTIME_DIRECTORY without raftd's own directory"
+        "the service's environment names the cluster file and omits raftd's own runtime directory"
     )
     func environment() {
         let driver = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")

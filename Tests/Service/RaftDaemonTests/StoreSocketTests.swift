@@ -70,7 +70,7 @@ struct StoreSocketTests {
         return received
     }
 
-    @Test("a read is answered only after the server has confirmed that the store may be read")
+    @Test("a read on the store's socket is answered only after the Raft server has allowed it")
     func answer() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -101,7 +101,7 @@ struct StoreSocketTests {
     }
 
     @Test(
-        "an unauthorized client gets status 403 and no connection reset, whenever it sends its request",
+        "an unauthorized client gets status 403 instead of a connection reset",
         arguments: [true, false])
     func unauthorizedClient(asksFirst: Bool) async {
         // A child that another test is starting would keep a closed connection open.
@@ -124,7 +124,7 @@ struct StoreSocketTests {
         }
     }
 
-    @Test("at most the last 16 unauthorized clients stay connected, and only for five seconds")
+    @Test("at most 16 unauthorized clients stay connected, each for at most five seconds")
     func manyUnauthorizedClients() async {
         await #expect(processExitsWith: .success) {
             SignalPipe.ignoreBrokenPipes()

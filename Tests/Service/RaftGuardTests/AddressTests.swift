@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test(
-        "an early renewal of the address happens at once, but at most every 50 ms and not after the lease ends"
+        "requests to renew the floating address early are served at most once every 50 ms"
     )
     func earlyRenewal() {
         var rig = holder(until: 300)
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test(
-        "the floating address is released after the service has ended and before its end is reported"
+        "the guard releases the floating address before it reports that the service has ended"
     )
     func releaseOrder() {
         var rig = holder(until: 300)

@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test(
-        "if the grace period is kept after a pass, failed checks are reported but count only once it is over",
+        "when the guard is told to keep the full grace period, a passing health check does not end it",
         arguments: Kind.allCases)
     mutating func keptGracePeriod(kind: Kind) {
         start(kind, keepingGrace: true)
@@ -90,7 +90,7 @@ import Testing
     }
 
     @Test(
-        "a restarted unit gets a new grace period, but is no longer reported as passing while its check fails",
+        "a restarted unit gets a new grace period for its health check",
         arguments: [true, false])
     mutating func restartedUnit(staysActive: Bool) {
         start(.unit)

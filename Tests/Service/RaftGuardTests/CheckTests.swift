@@ -27,7 +27,7 @@ struct CheckTests {
     }
 
     @Test(
-        "the health check runs at each interval, and only the first of consecutive passes is reported"
+        "the health check runs at each interval, and a repeated pass is not reported again"
     )
     func passing() {
         var rig = started()

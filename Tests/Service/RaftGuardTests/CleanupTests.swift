@@ -48,7 +48,7 @@ struct CleanupTests {
     }
 
     @Test(
-        "a cleanup retry may run for 10 s, and the service cannot start until the retry's processes are gone"
+        "the service cannot start during a cleanup retry, which is killed after 10 s"
     )
     func repeated() {
         var rig = afterFailure()
@@ -73,7 +73,8 @@ struct CleanupTests {
     }
 
     @Test(
-        "after raftd dies, the guard retries a failed cleanup once, without delaying the last will")
+        "after raftd dies, the guard retries a failed cleanup once, without delaying raftd's death notice"
+    )
     func lastAttempt() {
         var rig = afterFailure()
         #expect(rig.handle(.daemonDied).first == .spawn(.cleanup, Term(7)))
@@ -111,7 +112,7 @@ struct CleanupTests {
     }
 
     @Test(
-        "the guard reserves the end of the lease for the cleanup, and kills the cleanup 10 ms before expiry"
+        "the guard stops the service early enough to run the cleanup before the lease expires"
     )
     func lease() {
         var rig = GuardRig(GuardPlan(hasCleanup: true))
@@ -150,7 +151,7 @@ struct CleanupTests {
         #expect(!rig.subject.isBusy)
     }
 
-    @Test("the last will does not release the lease until a killed cleanup has exited")
+    @Test("raftd's death notice does not release the lease until a killed cleanup has exited")
     func will() {
         var rig = killedCleanup()
         rig.handle(.daemonDied)

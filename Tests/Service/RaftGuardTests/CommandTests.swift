@@ -49,7 +49,7 @@ struct CommandTests {
     }
 
     @Test(
-        "SIGKILL is sent by the end of the lease despite a longer grace period, and no later order postpones it"
+        "neither a long grace period nor a second stop order postpones SIGKILL"
     )
     func graceAndLease() {
         var rig = GuardRig()
@@ -65,7 +65,7 @@ struct CommandTests {
         #expect(other.time(of: .killAll) == 200)
     }
 
-    @Test("lease extensions let the grace period last longer than one lease")
+    @Test("a stopping service gets its whole grace period if the lease keeps being extended")
     func leaseDuringGrace() {
         var rig = GuardRig()
         rig.startService(leaseUntil: 300)

@@ -56,7 +56,7 @@ struct GraceTests {
     }
 
     @Test(
-        "child processes get a grace period when lease expiry or a failed health check stops the service"
+        "the service's child processes also get a grace period after a lease expiry or a failed health check"
     )
     func otherReasons() {
         var lease = GuardRig()

@@ -46,7 +46,8 @@ struct LastWillTests {
         #expect(rig.sent == ["103: free to 2", "108: free to 2", "143: free to 3"])
     }
 
-    @Test("the last will does not release the lease while any process of the service is alive")
+    @Test(
+        "raftd's death notice does not release the lease while any process of the service is alive")
     func survivor() {
         var rig = makeRig(runsCommand: true)
         rig.handle(.daemonDied)
@@ -57,7 +58,7 @@ struct LastWillTests {
     }
 
     @Test(
-        "the last will does not release a lease that was reported to a client until that lease expires"
+        "raftd's death notice does not cut short a lease that was promised to a client"
     )
     func reportedLease() {
         var rig = makeRig(.example(freeFrom: 104))

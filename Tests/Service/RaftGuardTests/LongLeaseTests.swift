@@ -32,7 +32,7 @@ struct LongLeaseTests {
     }
 
     @Test(
-        "the guard resends the last will and releases the lease when a killed service exits after 500 ms"
+        "if the service is slow to die, the guard resends raftd's death notice to release the lease"
     )
     func slowDeath() {
         var rig = running()
@@ -45,7 +45,7 @@ struct LongLeaseTests {
     }
 
     @Test(
-        "when raftd quits, a service that ignores the stop signal is killed after 600 ms despite a longer lease"
+        "when raftd quits, the service has only 600 ms to stop, even under a longer lease"
     )
     func quit() {
         var rig = running()
@@ -54,7 +54,7 @@ struct LongLeaseTests {
         #expect(rig.time(of: .killAll) == 600)
     }
 
-    @Test("the last will does not release the lease if the cleanup was killed for taking too long")
+    @Test("raftd's death notice does not release the lease if the cleanup timed out")
     func slowCleanup() {
         var rig = GuardRig(GuardPlan(hasCleanup: true, electionTimeout: .seconds(3)))
         rig.order(.lastWill(.example()))
@@ -83,7 +83,7 @@ struct LongLeaseTests {
     }
 
     @Test(
-        "raftd waits one election timeout for an overdue renewal of the address, but never beyond the lease",
+        "raftd gives the guard at most one election timeout to make an overdue renewal of the floating address",
         arguments: [(60_000, 4_000), (3_000, 2_995)] as [(UInt64, UInt64)])
     func lateRenewal(lease: UInt64, deadline: UInt64) {
         var supervisor = GuardSupervisor(withAddress, at: .zero)
@@ -107,7 +107,9 @@ struct LongLeaseTests {
         #expect(rig.time(of: .terminateAll) == nil)
     }
 
-    @Test("a freeze of only 150 ms excuses a health check whose timeout is 100 ms")
+    @Test(
+        "a health check with a 100 ms timeout does not count as failed if the machine froze for 150 ms"
+    )
     func shortTimeout() {
         let check = HealthCheckPlan(timeout: .milliseconds(100), failures: 1, grace: .zero)
         var rig = running(check: check, until: 60_000)
@@ -118,7 +120,7 @@ struct LongLeaseTests {
         #expect(rig.time(of: .terminateAll) == nil)
     }
 
-    @Test("freezes of the machine excuse at most five failed health checks after each pass")
+    @Test("at most five health check failures in a row are ignored because the machine was frozen")
     func stalls() {
         var rig = running(check: HealthCheckPlan(failures: 1, grace: .zero), until: 60_000)
         for status: UInt32 in [1, 0, 1, 1, 1, 1, 1, 1] {

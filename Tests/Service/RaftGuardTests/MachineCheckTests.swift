@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test(
-        "with --check-on all, slow checks start at a fixed rate, and the guard only reports their failures"
+        "with --check-on all, health checks start at a fixed rate even if they are slow and fail"
     )
     func fixedRate() {
         var rig = holder()
@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test(
-        "a health check that is killed by a hand-over is not reported, and the next check runs on schedule"
+        "a health check that is killed during a leadership hand-over does not count as a failure"
     )
     func killedByHandOver() {
         var rig = holder()
@@ -51,7 +51,7 @@ import Testing
     }
 
     @Test(
-        "the order to turn machine checks on or off survives encoding and decoding",
+        "the order to run health checks on every peer survives encoding and decoding",
         arguments: [GuardOrder.checkMachine(true), .checkMachine(false)])
     func orderCoding(order: GuardOrder) {
         #expect(GuardOrder(line: order.line[...]) == order)

@@ -17,7 +17,7 @@ struct StandbyTests {
         return rig
     }
 
-    @Test("the standBy and lead orders survive encoding and decoding")
+    @Test("the orders to start and to promote a standby survive encoding and decoding")
     func lines() {
         for order in [GuardOrder.standBy(run: 9), .lead(Term(7), leaseUntil: instant(300))] {
             #expect(GuardOrder(line: order.line[...]) == order)
@@ -25,7 +25,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "the guard runs no health check or cleanup for a standby, but polls every second whether it is suspended"
+        "the guard runs no health check or cleanup for a standby process"
     )
     func unchecked() {
         var rig = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
@@ -42,7 +42,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "a promoted standby gets health checks, is stopped at the end of its lease, and is cleaned up"
+        "a promoted standby is supervised like an ordinary service"
     )
     func leads() {
         var rig = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
@@ -70,7 +70,9 @@ struct StandbyTests {
         #expect(ended.order(.lead(Term(7), leaseUntil: instant(300))) == [])
     }
 
-    @Test("when raftd dies, the guard kills the standby and sends the last will without waiting")
+    @Test(
+        "when raftd dies, the guard kills the standby and notifies the peers without waiting for its exit"
+    )
     func will() {
         var rig = standingBy()
         #expect(rig.handle(.daemonDied).first == .killAll)
@@ -78,7 +80,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "if the service ends after the last will was sent, the guard sends it again to release the lease"
+        "if a promoted standby exits after raftd's death notice, the guard resends the notice to release the lease"
     )
     func laterWill() {
         var rig = standingBy()
@@ -121,7 +123,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "if the guard hangs, raftd kills a standby only if the standby was promoted and its lease is ending"
+        "if the guard hangs, raftd kills a promoted standby at lease expiry, but spares an unpromoted one"
     )
     func watchdog() {
         var supervisor = GuardSupervisor(GuardPlan(), at: .zero)

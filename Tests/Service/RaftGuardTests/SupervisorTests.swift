@@ -104,7 +104,7 @@ struct SupervisorTests {
     }
 
     @Test(
-        "the processes that a dead guard left behind are killed repeatedly, and no new guard starts meanwhile"
+        "raftd keeps killing the orphans of a dead guard process, and starts no new guard meanwhile"
     )
     func clearing() {
         var supervisor = supervisor(start)
@@ -139,7 +139,7 @@ struct SupervisorTests {
     }
 
     @Test(
-        "if the guard hangs, raftd kills the service before the lease ends, and the guard 500 ms later"
+        "if the guard hangs, raftd kills the service before the lease ends, and kills the guard 500 ms later"
     )
     func standsStill() {
         var supervisor = supervisor(start)
@@ -188,7 +188,7 @@ struct SupervisorTests {
     }
 
     @Test(
-        "a guard that does not quit is killed 2 s after the lease ends, and raftd stops waiting 1 s later"
+        "at shutdown, raftd kills an unresponsive guard process 2 s after the lease ends"
     )
     func doesNotQuit() {
         var supervisor = supervisor()

@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test(
-        "an active unit with an empty control group counts as exited only if it had a daemon or long-lived process"
+        "an active unit that loses all its processes counts as exited only if it was running a daemon"
     )
     mutating func emptyControlGroup() {
         let cases: [(UnitStatus.ProcessSummary, isForking: Bool, lifetime: UInt64, isExit: Bool)] =
@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test(
-        "with a health check, an empty control group counts as an exit only if the unit's daemon was long-lived",
+        "if a unit has a health check, the death of a short-lived daemon does not count as an exit",
         arguments: [(500, false), (11_000, true)] as [(UInt64, Bool)])
     mutating func emptyControlGroupWithCheck(lifetime: UInt64, isExit: Bool) {
         rig = GuardRig(GuardPlan(check: HealthCheckPlan(), service: .units))
@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test(
-        "a unit whose main process succeeds after 30 s is treated as a setup script, not as a dead daemon"
+        "an active unit whose setup script finishes after 30 s does not count as exited"
     )
     mutating func setupScript() {
         var status = active(.other, isForking: false)
@@ -100,7 +100,7 @@ import Testing
     }
 
     @Test(
-        "an empty control group is tolerated while a unit restarts, but counts as an exit afterwards"
+        "a unit that has no processes while it restarts does not count as exited"
     )
     mutating func emptyDuringRestart() {
         reportStatus(active(.daemon))
@@ -117,7 +117,7 @@ import Testing
         #expect(hasEnded)
     }
 
-    @Test("the death of a unit's daemon does not count as an exit until the operator's pause ends")
+    @Test("while supervision is paused, the death of a unit's daemon does not count as an exit")
     mutating func deadDaemonDuringPause() {
         reportStatus(active(.daemon))
         rig.order(.pause(true))
@@ -170,7 +170,8 @@ import Testing
         }
     }
 
-    @Test("a crash is counted even if systemd has restarted the unit before it reports the status")
+    @Test(
+        "a unit's crash is counted even if systemd restarts the unit before the guard sees it down")
     mutating func quickRestart() {
         var status = UnitStatus("app.service", .active)
         status.restartsOnlyAfterFailure = true
@@ -188,7 +189,7 @@ import Testing
     }
 
     @Test(
-        "the last will is not sent until a unit that must not be killed has stopped",
+        "raftd's death notice waits for the stop of a unit that the guard must not kill",
         arguments: [true, false])
     mutating func lastWillWaitsForSparedUnit(stopsInTime: Bool) {
         rig.handle(.unit(.replied([spared(.active)])))

@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test(
-        "if a stop stays deadlocked, the guard bypasses systemd's ordering but stops its own units in order"
+        "the guard breaks a deadlock of systemd's stop jobs by stopping the service's units one by one"
     )
     mutating func lastingDeadlock() {
         var database = stopping("db.service", isDeadlocked: true)
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test(
-        "a waiting stop job counts as deadlocked if the only running stop jobs are those of raftd units"
+        "a unit's stop counts as deadlocked if systemd is only waiting for raftd instances to stop"
     )
     func deadlockDetection() {
         let cases: [(running: [String], isDeadlocked: Bool)] = [
@@ -103,7 +103,7 @@ import Testing
     }
 
     @Test(
-        "a queued stop job is reported as the service stopping only if the machine is shutting down"
+        "a queued systemd stop job marks the service as stopping only during a machine shutdown"
     )
     mutating func stopAtShutdown() {
         for isShuttingDown in [false, true] {

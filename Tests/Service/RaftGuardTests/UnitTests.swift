@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test(
-        "a paused guard still kills the unit when the lease ends, and does not start it under the next lease"
+        "a paused guard still kills the unit when the lease ends, and does not restart it"
     )
     mutating func leaseEndDuringPause() {
         rig.order(.pause(true))
@@ -145,7 +145,7 @@ import Testing
         #expect(rig.time(of: .report(.lingers(Term(7)))) == nil)
     }
 
-    @Test("a restart whose job systemd has already queued is counted only once")
+    @Test("a unit restart that systemd has queued but not yet run is not counted twice")
     mutating func queuedRestart() {
         reportStatus(.active, restarts: 1)
         reportStatus(.awaitingRestart, hasJob: true, restarts: 2)
@@ -167,7 +167,7 @@ import Testing
     }
 
     @Test(
-        "a killed unit counts as gone only after it is inactive and its control group is then found empty"
+        "a killed unit counts as gone only when it is inactive and its control group is empty"
     )
     mutating func killedUnit() {
         #expect(
@@ -187,7 +187,7 @@ import Testing
     }
 
     @Test(
-        "a status that was requested before the stop order does not count as proof that the unit has stopped"
+        "an outdated status reply from systemd is not taken as proof that the unit has stopped"
     )
     mutating func staleReply() {
         rig.handle(.unit(.changed))

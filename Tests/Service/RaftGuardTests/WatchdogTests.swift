@@ -27,7 +27,7 @@ struct WatchdogTests {
     }
 
     @Test(
-        "if the guard hangs, raftd kills the service 100 ms after the grace period and then replaces the guard"
+        "if the guard hangs during a stop, raftd kills the service 100 ms after the grace period"
     )
     func grace() {
         var watchdog = watchdog(
@@ -71,7 +71,7 @@ struct WatchdogTests {
         #expect(watchdog.deadline == instant(10_302))
     }
 
-    @Test("a cleanup is killed at lease expiry, even if the lease is extended just afterwards")
+    @Test("a lease extension that arrives too late does not save a cleanup from being killed")
     func cleanupEnds() {
         var watchdog = watchdog(.stop(by: instant(100)))
         watchdog.recordReport(.cleaning(Term(7)), at: instant(101))
@@ -91,7 +91,7 @@ struct WatchdogTests {
     }
 
     @Test(
-        "a guard that reports the service's end just after raftd has killed the service is not replaced"
+        "a slow guard is not replaced if it responds just after raftd has killed the service"
     )
     func late() {
         var watchdog = watchdog()

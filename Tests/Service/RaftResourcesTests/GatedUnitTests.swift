@@ -51,7 +51,7 @@ extension GatedUnit {
 /// Tests of the gate, which is an `ExecCondition=` that lets a systemd unit start only on the
 /// leader.
 struct GatedUnitTests {
-    @Test("the gate's ExecCondition= runs as the unit's user if the unit's sandbox allows that")
+    @Test("the ExecCondition= that gates a unit runs as the unit's user if the sandbox allows that")
     func unprivileged() throws {
         let harmless: [Settings] = [
             [:],
@@ -72,7 +72,9 @@ struct GatedUnitTests {
         }
     }
 
-    @Test("the gate's ExecCondition= runs as root if the unit's sandbox could make it fail")
+    @Test(
+        "the ExecCondition= that gates a unit runs as root if the unit's sandbox could make it fail"
+    )
     func privileged() throws {
         let blocking: [Settings] = [
             sandbox,
@@ -95,7 +97,7 @@ struct GatedUnitTests {
     }
 
     @Test(
-        "an installed gate is outdated if it runs as root needlessly, or as a user whom the sandbox blocks"
+        "a unit's installed ExecCondition= gate is outdated if it runs as the wrong user for the sandbox"
     )
     func outdated() throws {
         #expect(try unit(loadedGate(asRoot: true)).hasOutdatedGate)
@@ -105,7 +107,7 @@ struct GatedUnitTests {
     }
 
     @Test(
-        "a gate that runs as root is flagged if another user can control what its dynamic loader loads"
+        "a warning is given if another user could inject a library into an ExecCondition= that runs as root"
     )
     func exposure() throws {
         // Everybody may write to /tmp, and only root to /etc and /usr.

@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test(
-        "only an announcement from another machine counts as evidence that the address is in use",
+        "only another machine's ARP or NDP announcement shows that the floating address is in use",
         arguments: ["10.0.1.99", "fd00::99"])
     func otherHolder(host: String) throws {
         let address = try #require(SocketAddress(host: host, port: 0))

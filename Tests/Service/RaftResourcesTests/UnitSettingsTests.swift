@@ -14,7 +14,7 @@ struct UnitSettingsTests {
     }
 
     @Test(
-        "a oneshot or timer-driven job is refused as the service, but a server that a timer starts is accepted"
+        "a unit that runs a one-off or scheduled job is refused as the service, unlike a long-running server"
     )
     func timer() {
         let timer = Self.texts("app.timer")
@@ -29,7 +29,7 @@ struct UnitSettingsTests {
     }
 
     @Test(
-        "a unit that only groups other units is accepted if its worker units are also part of the service"
+        "an umbrella unit is accepted as the service if the units that do its work are listed too"
     )
     func umbrella() throws {
         let settings = unitSettings([
@@ -42,7 +42,7 @@ struct UnitSettingsTests {
     }
 
     @Test(
-        "a unit is refused if SuccessExitStatus= includes both 1 and 254, because no gate could block it",
+        "a unit is refused if its SuccessExitStatus= would keep ExecCondition= from blocking a start",
         arguments: [[1], [254], [1, 254]])
     func statuses(_ statuses: [UInt64]) {
         let rules = unitSettings([

@@ -104,7 +104,7 @@ struct CommandEndTests {
     }
 
     @Test(
-        "repeated lease expiries delay each restart by only 100 ms and do not increase the crash backoff"
+        "repeated lease expiries do not increase the service's restart backoff"
     )
     func endedByLeaseAgain() {
         var rig = Rig.running()
@@ -123,7 +123,7 @@ struct CommandEndTests {
     }
 
     @Test(
-        "a service that crashed twice is reported as failing until a run lasts twice as long, and at least 5 s",
+        "a service that crashed twice is reported as failing until it has run for twice as long as before",
         arguments: [(1, 5), (4, 8)])
     func keepsFailing(length: Int, probation: Int) {
         var rig = Rig.running()
@@ -143,7 +143,7 @@ struct CommandEndTests {
     }
 
     @Test(
-        "a leader that cannot create the store's socket hands over once, but runs the service if re-elected"
+        "a leader that cannot create the store's socket hands over, but runs the service anyway if re-elected"
     )
     func withoutSocket() {
         var rig = Rig.running()

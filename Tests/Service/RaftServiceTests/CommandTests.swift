@@ -97,7 +97,7 @@ struct CommandTests {
     }
 
     @Test(
-        "the server's deadline stays at the end of the restart backoff until a tick restarts the service"
+        "the server asks to be woken when the restart backoff ends, and then restarts the service"
     )
     func endOfBackoff() {
         var rig = Rig.running()
@@ -161,7 +161,7 @@ struct CommandTests {
     }
 
     @Test(
-        "the history of leader changes records when the service first started in the peer's own term"
+        "a leader's history records when its service first started in the term"
     )
     func firstStart() {
         var rig = Rig.withService()

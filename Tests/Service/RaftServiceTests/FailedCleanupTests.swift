@@ -65,7 +65,7 @@ struct FailedCleanupTests {
     }
 
     @Test(
-        "a cleanup that failed at startup is retried with term 0 as soon as the guard process is ready"
+        "a cleanup that failed at startup is retried as soon as the guard process is ready"
     )
     func atStart() {
         var rig = Rig.withService(hasCleanup: true)
@@ -78,7 +78,7 @@ struct FailedCleanupTests {
     }
 
     @Test(
-        "a failed cleanup is retried once before the service restarts, which happens even if the retry fails"
+        "a failed cleanup is retried once before the service restarts, but cannot prevent the restart"
     )
     func beforeCommand() {
         var rig = crashed()
@@ -126,7 +126,7 @@ struct FailedCleanupTests {
     }
 
     @Test(
-        "at shutdown, a failed cleanup delays the exit for one retry, but does not delay the hand-over",
+        "at shutdown, a leader hands over at once but retries a failed cleanup before it exits",
         arguments: [false, true])
     func stopping(isHurried: Bool) {
         var rig = Rig.running(hasCleanup: true)

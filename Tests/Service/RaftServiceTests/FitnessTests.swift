@@ -39,7 +39,7 @@ struct FitnessTests {
     }
 
     @Test(
-        "with --check-on all, every peer except a witness orders each new guard process to run the health check"
+        "with --check-on all, every peer except a witness runs the health check"
     )
     func machineCheckOrder() {
         #expect(peerWithMachineCheck(Rig.peers(0, 1, 1)).orders == [])
@@ -114,7 +114,7 @@ struct FitnessTests {
     }
 
     @Test(
-        "a new leader that resigns waits to hear from its other follower instead of choosing a failing one"
+        "a resigning leader waits for a healthy follower to respond instead of handing over to a failing one"
     )
     func resignSoonAfterElection() {
         var rig = Rig.withService(.resign)
@@ -161,7 +161,7 @@ struct FitnessTests {
     }
 
     @Test(
-        "a passing health check does not end the grace period early if the service has failed on a follower",
+        "the leader's health check keeps its full grace period if the service has failed on a follower",
         arguments: [
             (Fitness.Failure(.run, in: Term(4)), 1, true), (.init(.start, in: Term(4)), 1, true),
             (.init(.start, in: Term(4)), 0, false), (.init(.start), 1, false),
@@ -176,7 +176,7 @@ struct FitnessTests {
     }
 
     @Test(
-        "after a failed run, the next run keeps its whole grace period, but a failing health check is still shown"
+        "after the service has failed, its next run gets the health check's full grace period"
     )
     func gracePeriodAfterOwnFailure() {
         var rig = checkedLeader()
@@ -194,7 +194,7 @@ struct FitnessTests {
     }
 
     @Test(
-        "with --on-exit exit, a leader that takes over by a transfer keeps the health check's whole grace period",
+        "with --on-exit exit, the health check keeps its full grace period after a leadership transfer",
         arguments: [ExitPolicy.exit, .resign])
     func gracePeriodAfterHandOver(policy: ExitPolicy) {
         let plan = GuardPlan(check: HealthCheckPlan())
@@ -219,7 +219,7 @@ struct FitnessTests {
     }
 
     @Test(
-        "a drained leader that found no successor leads again each time that it regains its majority"
+        "a drained leader without a successor is re-elected after a temporary loss of its quorum"
     )
     func drainWithoutSuccessor() {
         var rig = cutOff()
@@ -232,7 +232,7 @@ struct FitnessTests {
     }
 
     @Test(
-        "a drained peer does not lead again if the drain is repeated or if another peer may have led",
+        "a drained leader without a successor is not re-elected after a second drain or a later term",
         arguments: [true, false])
     func finalDrain(isRepeated: Bool) {
         var rig = cutOff()

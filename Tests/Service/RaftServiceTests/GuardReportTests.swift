@@ -170,7 +170,7 @@ struct GuardReportTests {
     }
 
     @Test(
-        "a leader whose guard process died hands over only after a new guard has cleaned up or failed to start"
+        "after its guard process dies, a leader waits for the next guard's cleanup before it hands over"
     )
     func cleansUpBeforeHandingOver() {
         for input in [ServiceInput.guardReport(.ready), .guardFailed("clone: no room")] {

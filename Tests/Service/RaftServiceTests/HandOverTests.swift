@@ -25,7 +25,7 @@ struct HandOverTests {
     }
 
     @Test(
-        "an operator's request that is shorter than its reply would be is dropped and has no effect"
+        "an operator's request is dropped if it is not padded to the size of its reply"
     )
     func short() {
         for query in [Query.drain, .undrain, .vouch, .transfer(to: NodeID(2))] {
@@ -69,7 +69,7 @@ struct HandOverTests {
     }
 
     @Test(
-        "a leader that is already handing over accepts a transfer request only for the same successor"
+        "a leader that is already handing over refuses a transfer to a different peer"
     )
     func directedWhileGivingWay() {
         var rig = leader()
@@ -97,7 +97,7 @@ struct HandOverTests {
     }
 
     @Test(
-        "a leader that receives no replies hands over only after the lease expiry has stopped its service"
+        "a leader that hears no replies waits for its service to stop before it hands over"
     )
     func deafLeader() {
         var rig = leader()
@@ -143,7 +143,7 @@ struct HandOverTests {
     }
 
     @Test(
-        "a leader does not yield to a higher-priority peer while a changed service setting awaits a restart"
+        "a leader is not preempted while a change to the service's settings still needs a restart"
     )
     func preemptionWaitsForTheRestart() {
         var rig = leader(Rig.peers(1, 1, 2), isPreempting: true)
@@ -155,7 +155,9 @@ struct HandOverTests {
         #expect(rig.messages(of: "givesWay").count == 1)
     }
 
-    @Test("the time before a peer may preempt the leader doubles each time that its service fails")
+    @Test(
+        "each failure of a peer's service doubles the time that the peer waits before preempting the leader"
+    )
     func failsAgain() {
         var rig = Rig.running(.resign)
         var delays: [Duration] = []

@@ -28,7 +28,7 @@ struct HookTests {
     }
 
     @Test(
-        "if three leader changes occur while the hook runs, the hook then runs for the first and the last"
+        "of the leader changes that queue up behind a running hook, only the first and the last are delivered"
     )
     func queue() {
         var rig = rig()

@@ -11,7 +11,7 @@ struct InterruptionTests {
     private let metric = "raft_command_interruptions_total"
 
     @Test(
-        "a lease expiry that stops the service is reported for an hour, with a suggested election timeout"
+        "an interruption of the service by a lease expiry stays in the state report for an hour"
     )
     func counted() {
         var rig = Rig.running()
@@ -31,7 +31,7 @@ struct InterruptionTests {
     }
 
     @Test(
-        "a freeze that costs the leadership counts as an interruption, however the service ends",
+        "losing leadership during a freeze of the machine counts as an interruption of the service",
         arguments: [CommandEnd.Reason.lease, .ordered, .itself], [1, 10])
     func frozen(reason: CommandEnd.Reason, seconds: Int) {
         var rig = Rig.running()
@@ -56,7 +56,9 @@ struct InterruptionTests {
         #expect(rig.metric(metric) == "0")
     }
 
-    @Test("neither a crash nor a start that was ordered too late counts as a lease interruption")
+    @Test(
+        "a crash or a missed start of the service does not count as an interruption by lease expiry"
+    )
     func others() {
         var crashed = Rig.running()
         var late = Rig.withService()

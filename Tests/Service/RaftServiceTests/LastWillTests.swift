@@ -9,7 +9,8 @@ import Testing
 @Suite("The last will, which the guard process sends if the leader's raftd dies")
 struct LastWillTests {
     @Test(
-        "a leader's last will is addressed to its best successor, and a follower has no last will")
+        "only a leader prepares a last will (a death notice), which is addressed to its best successor"
+    )
     func successors() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -23,7 +24,9 @@ struct LastWillTests {
             ], "the guard then closes the socket, which the other peers detect by probing")
     }
 
-    @Test("with probing off, the last will also notifies the second-best successor after a delay")
+    @Test(
+        "if peers do not probe the leader, its last will also goes to the second-best successor after a delay"
+    )
     func nextBest() {
         var leader = Rig(Rig.settings(timing: Timing(isProbing: false)))
         leader.lead()
@@ -37,7 +40,7 @@ struct LastWillTests {
     }
 
     @Test(
-        "each version of the last will is a TimeoutNow for the current term that says that the leader is dead"
+        "the last will is a TimeoutNow message that marks the leader as dead"
     )
     func content() throws {
         var rig = Rig()
@@ -67,7 +70,7 @@ struct LastWillTests {
     }
 
     @Test(
-        "a leader that reports its lease to a client updates its last will so as not to release that lease early"
+        "a leader that promises lease time to a client updates its last will to honour the promise"
     )
     func reportedLease() throws {
         var rig = Rig()
@@ -83,7 +86,8 @@ struct LastWillTests {
         #expect(rig.wills.count == before + 1, "many queries do not mean many wills")
     }
 
-    @Test("the last will never releases a lease early, however often a client polls for the lease")
+    @Test(
+        "the last will honours all promised lease time, however often a client asks for the lease")
     func polledLease() throws {
         var rig = Rig()
         rig.lead()
@@ -95,7 +99,7 @@ struct LastWillTests {
         }
     }
 
-    @Test("a new leader's last will releases the lease only after all earlier leases have expired")
+    @Test("a new leader's last will does not cut short the leases of earlier leaders")
     func earlierLeader() throws {
         var rig = Rig()
         rig.lead()
@@ -104,7 +108,7 @@ struct LastWillTests {
         #expect(free.validFrom == rig.server.node.leaseFreeFrom)
     }
 
-    @Test("a plain state query is not promised any lease time, and leaves the last will unchanged")
+    @Test("a state query gets no promise of lease time, so the last will stays unchanged")
     func onlyAsked() {
         var rig = Rig()
         rig.lead()
@@ -115,7 +119,9 @@ struct LastWillTests {
         #expect(rig.wills.count == before)
     }
 
-    @Test("a leader that hands over says how long clients may still rely on its lease")
+    @Test(
+        "a leader that hands over tells its successor how long clients may still rely on the old lease"
+    )
     func transfer() throws {
         for isLeaseReported in [false, true] {
             var rig = Rig()

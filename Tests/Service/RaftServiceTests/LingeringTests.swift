@@ -31,7 +31,7 @@ struct LingeringTests {
     }
 
     @Test(
-        "the log says why a killed process has not exited only if the guard process has reported a reason"
+        "if a killed process does not exit, the log includes any reason that the guard process has found"
     )
     func reason() {
         let explanation = "process 815 (svc) is held by a debugger"
@@ -70,7 +70,7 @@ struct LingeringTests {
     }
 
     @Test(
-        "a transfer waits for a stuck service for the grace period, the cleanup timeout and one more second",
+        "a leadership transfer proceeds after a timeout if the service does not stop",
         arguments: [false, true])
     func transfer(hasCleanup: Bool) {
         var rig = Rig.running(hasCleanup: hasCleanup)

@@ -35,7 +35,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "a network problem stops the service after 5/6 of the election timeout, even if its description changes"
+        "a network problem that lasts for 5/6 of the election timeout stops the service"
     )
     mutating func lasting() {
         rig.take(loss)
@@ -48,7 +48,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "a floating address is reported as stray after it has been assigned for a second without the guard process"
+        "a floating address that the guard process does not hold is reported as stray after a second"
     )
     mutating func stray() {
         rig.take(.addressChanged(isPresent: true))
@@ -68,7 +68,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "a network problem makes the peer unfit to lead at once if the floating address is no longer held"
+        "a peer with a network problem is unfit to lead as soon as it has released the floating address"
     )
     mutating func released() {
         rig.take(loss)

@@ -59,7 +59,7 @@ import Testing
     }
 
     @Test(
-        "a peer forgets its earlier crashes when a leader on which the service works hands over to it",
+        "a peer resets its service's crash count when it takes over from a healthy leader",
         arguments: [
             (Fitness(), true), (Fitness(.ready), true), (Fitness(.warming), false), (failed, false),
         ])
@@ -75,7 +75,8 @@ import Testing
         #expect(rig.state()?.command?.timeUntilRestart == .milliseconds(isForgotten ? 100 : 400))
     }
 
-    @Test("a peer forgets its earlier crashes when a healthy leader hands over to a third peer")
+    @Test(
+        "a peer resets its service's crash count when a healthy leader hands over to a third peer")
     mutating func handOverBetweenOtherPeers() {
         rig.fitness[3] = Self.failed
         follow(2, seconds: 3)
@@ -84,7 +85,9 @@ import Testing
         #expect(rig.state()?.command?.failures == nil)
     }
 
-    @Test("a peer forgets its earlier crashes a minute after the last crash", arguments: [50, 61])
+    @Test(
+        "a peer resets its service's crash count a minute after the last crash",
+        arguments: [50, 61])
     mutating func crashesExpire(seconds: Int) {
         follow(2, seconds: seconds)
         takeOver(from: nil)
@@ -94,7 +97,7 @@ import Testing
     }
 
     @Test(
-        "a peer keeps its crash count and backoff beyond a minute if the service fails on every peer"
+        "a peer does not reset its crash count while the service is failing on every peer"
     )
     mutating func crashesEverywhere() {
         rig.fitness = [2: Self.failed, 3: Self.failed]
@@ -107,7 +110,7 @@ import Testing
     }
 
     @Test(
-        "the delay before a peer may preempt the leader keeps growing after its crashes are forgotten"
+        "resetting a peer's crash count does not reset its delay before preempting the leader"
     )
     mutating func preemptionDelayIsKept() {
         follow(2, seconds: 61)

@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test(
-        "a paused peer that becomes a follower ends the pause, and refuses requests to pause or resume"
+        "a paused peer resumes when it becomes a follower, and cannot be paused again as a follower"
     )
     func follower() {
         var rig = peer { $0.isPaused = true }
@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test(
-        "a leader that is drained while paused keeps renewing its lease while the unit takes its time to stop"
+        "a paused leader that is drained keeps renewing its lease while its unit stops"
     )
     func drainDuringPause() {
         var rig = paused()

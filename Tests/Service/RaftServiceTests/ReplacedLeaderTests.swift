@@ -28,7 +28,7 @@ struct ReplacedLeaderTests {
     private func count(_ order: GuardOrder) -> Int { rig.orders.count { $0 == order } }
 
     @Test(
-        "a leader that hears from a successor releases the address at once and gives the service 500 ms to stop",
+        "a leader that hears from a newer leader releases the floating address at once",
         arguments: [false, true])
     mutating func replaced(duringPlannedStop: Bool) {
         if duringPlannedStop { rig.take(.signal(.terminate)) }
@@ -41,7 +41,7 @@ struct ReplacedLeaderTests {
     }
 
     @Test(
-        "a leader that sees a later term lets the service use the rest of the lease until a successor appears"
+        "a deposed leader lets its service use the rest of the lease unless a new leader appears"
     )
     mutating func laterTerm() {
         let digest = rig.server.peer.settings.digest
@@ -53,7 +53,7 @@ struct ReplacedLeaderTests {
     }
 
     @Test(
-        "a leader that sees a later term during shutdown releases the address and sends a message to every peer"
+        "a leader that is deposed while shutting down releases the floating address"
     )
     mutating func laterTermDuringShutdown() {
         rig.take(.signal(.terminate))

@@ -32,7 +32,7 @@ struct ServiceServerTests {
     }
 
     @Test(
-        "a state reply drops optional fields so that it is no larger than its query, but keeps the members"
+        "a state reply omits optional fields to stay within the size of its query"
     )
     func room() throws {
         let command = CommandSettings(
@@ -66,7 +66,7 @@ struct ServiceServerTests {
     }
 
     @Test(
-        "an order to the guard process is sent at once and only once, while other actions wait for the disk"
+        "orders to the guard process do not wait for a disk write, unlike other actions"
     )
     func guardOrders() {
         var commit = GroupCommit<ServiceActions>()

@@ -105,7 +105,7 @@ struct ShutdownTests {
     }
 
     @Test(
-        "a follower whose disk is full reports a recent failure, so that it does not preempt the leader"
+        "a follower whose disk is full does not preempt the leader"
     )
     func fullFollower() {
         var rig = Rig()
@@ -221,7 +221,7 @@ struct ShutdownTests {
     }
 
     @Test(
-        "a stopping leader that is waiting for its hook hands over if a follower becomes willing to lead"
+        "a leader that is shutting down still hands over if a follower becomes willing to lead before it exits"
     )
     func lateSuccessor() {
         var rig = rig(hasHook: true)

@@ -66,7 +66,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "a standby is reported as ready only while it is asking to lead and is neither suspended nor drained"
+        "a standby is reported as ready while it is asking to lead, unless it is suspended or drained"
     )
     func readiness() {
         var rig = warming()
@@ -86,7 +86,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "a standby is fenced if it withdraws its request to lead just before the request is granted"
+        "a standby that withdraws its request to lead at the last moment is not allowed to lead"
     )
     func lateWithdrawal() {
         var rig = warming()

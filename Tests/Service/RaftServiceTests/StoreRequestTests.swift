@@ -95,7 +95,7 @@ struct StoreRequestTests {
     }
 
     @Test(
-        "a new leader reports the store's log position only after it has applied the entries of earlier terms"
+        "a new leader answers a query for the store's log position only after applying earlier terms' entries"
     )
     func positionAfterRestart() {
         let request = StoreTransaction(term: nil, changes: [.put(Self.key, value: [7])])
@@ -117,7 +117,7 @@ struct StoreRequestTests {
     }
 
     @Test(
-        "key listings are built in the background one at a time, in order of arrival, for UDP and socket clients"
+        "listings of the store's keys are built in the background, one at a time and in order of arrival"
     )
     func listing() throws {
         var leader = peer()
@@ -240,7 +240,7 @@ struct StoreRequestTests {
     }
 
     @Test(
-        "without keys, the store serves only the cluster's machines, and drops a query shorter than its reply"
+        "without authentication, the store serves only clients on the cluster's own machines"
     )
     func outsiders() {
         var leader = peer()
@@ -254,7 +254,9 @@ struct StoreRequestTests {
         #expect(leader.dropped(.shortQuery) == "1")
     }
 
-    @Test("with keys, one challenge authenticates many queries, and a replayed read gets no data")
+    @Test(
+        "an authenticated client needs only one challenge for many reads, and a replayed read gets no data"
+    )
     func keys() {
         var keyed = KeyedRig()
         keyed.rig.server = ServiceServer(

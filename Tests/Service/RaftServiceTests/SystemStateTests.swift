@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test(
-        "a follower's wait during a machine shutdown restarts for a new leader, and ends at a second SIGTERM"
+        "during a machine shutdown, a follower keeps waiting if the leader changes, until a second SIGTERM"
     )
     func newLeaderAndSecondSignal() {
         var rig = Rig.withService()
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test(
-        "with keys, a follower that is shutting down signs its query to the leader and ignores an unsigned reply"
+        "with authentication on, a follower that is shutting down ignores an unsigned reply from the leader"
     )
     func signedQuery() throws {
         var keyed = KeyedRig()
@@ -108,7 +108,7 @@ import Testing
     }
 
     @Test(
-        "a follower whose machine is booting is willing to lead, but does not preempt for up to 150 s"
+        "a follower whose machine is still booting waits up to 150 s before it preempts the leader"
     )
     func booting() {
         let cases: [(SystemState, after: Int, isHeldBack: Bool)] = [

@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test(
-        "a unit that systemd keeps restarting is reported as failing until a run lasts twice as long as the last"
+        "a repeatedly crashing unit is reported as failing until it has run for twice as long as before"
     )
     func repeatedCrashes() {
         var rig = leader()

@@ -106,7 +106,7 @@ struct StoreConversationTests {
     }
 
     @Test(
-        "a request that is sent to a single peer ends as declined if that peer is busy or is not the leader"
+        "a request to one specific peer is declined if that peer is busy or is not the leader"
     )
     mutating func declined() {
         for (report, attempts) in [
@@ -125,7 +125,7 @@ struct StoreConversationTests {
         }
     }
 
-    @Test("a request ends as refused as soon as all peers have replied that it is forbidden")
+    @Test("a request is refused once every peer has denied access")
     mutating func refused() {
         var conversation = conversation(10, to: [0, 1])
         let requests = conversation.requests(at: instant(0))

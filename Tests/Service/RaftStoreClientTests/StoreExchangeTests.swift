@@ -34,7 +34,7 @@ struct StoreExchangeTests {
     }
 
     @Test(
-        "the client finds the leader first, and sends the change with the log position that the leader reported"
+        "the client asks for the leader's log position before it sends a change"
     )
     mutating func position() throws {
         var exchange = try change()
@@ -51,7 +51,7 @@ struct StoreExchangeTests {
     }
 
     @Test(
-        "a change that the leader declined is reported as undecided, because a duplicate may still be applied",
+        "a declined change is reported as undecided, because a duplicate datagram may still apply it",
         arguments: [StoreReply.busy, .notLeader(nil)])
     mutating func lateCopy(refusal: StoreReply) throws {
         var exchange = try change()
@@ -65,7 +65,8 @@ struct StoreExchangeTests {
     }
 
     @Test(
-        "a client that a majority forbids reports the refusal, even if the remaining peer is down")
+        "a client reports that access is denied if a majority says so and the remaining peer is down"
+    )
     mutating func forbidden() throws {
         for (refusals, end) in [
             (1, StoreExchange.Failure.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),

@@ -24,7 +24,7 @@ struct LeadTests {
     }
 
     @Test(
-        "POST /lead waits without a timeout until leadership is granted, and a repeat gets the same term"
+        "POST /lead blocks until leadership is granted, and a second request returns the same term"
     )
     mutating func waits() {
         let first = rig.send("POST /lead")
@@ -39,7 +39,7 @@ struct LeadTests {
     }
 
     @Test(
-        "a standby's request to lead is withdrawn when the last connection with a POST /lead is closed"
+        "a standby withdraws its request to lead by closing all of its POST /lead connections"
     )
     mutating func withdrawn() {
         let first = rig.send("POST /lead")
@@ -62,7 +62,7 @@ struct LeadTests {
     }
 
     @Test(
-        "POST /lead returns 409 once the term that was granted on this socket is over",
+        "POST /lead returns 409 once the standby's term as leader is over",
         arguments: [LeadResponse.fenced, .granted(Term(4))])
     mutating func fenced(answer: LeadResponse) {
         grant()
@@ -112,7 +112,7 @@ struct LeadTests {
     }
 
     @Test(
-        "a stale read that is still pending when the standby is promoted is repeated as a leader read"
+        "a standby's pending read is retried as a leader read after the standby is promoted"
     )
     mutating func asksAgain() {
         let number = rig.send("GET /store/a")

@@ -98,7 +98,7 @@ struct StandardTests {
     }
 
     @Test(
-        "a + in a URL is not decoded as a space, and the response gives a hint if a space would have matched"
+        "a + in a URL stays literal, and the response suggests %20 if a space would have matched a key"
     )
     func plus() {
         var rig = StoreHTTPRig()

@@ -62,7 +62,7 @@ struct WaitingTests {
     }
 
     @Test(
-        "a wait that times out after leadership was lost gets 409, because the key may have changed"
+        "a GET that waits for a change gets 409 instead of 304 if leadership was lost meanwhile"
     )
     func frozen() {
         var rig = StoreHTTPRig()
@@ -117,7 +117,7 @@ struct LeaderTests {
         #expect(answer?.error == "fenced")
     }
 
-    @Test("a write that is committed in a later term gets 409 and changes nothing")
+    @Test("a write from the service of an earlier term gets 409 and changes nothing")
     func fenced() {
         var rig = StoreHTTPRig()
         rig.term = Term(4)

@@ -44,7 +44,7 @@ func put(_ key: StoreKey, _ value: String) -> StoreChange { .put(key, value: Arr
 @Suite("The store")
 struct StoreTests {
     @Test(
-        "a key's revision is the log index that wrote it, and the store's revision is that of its last change"
+        "the revision of a key, or of the whole store, is the log index of its last change"
     )
     func revisions() {
         var run = StoreRig()
@@ -79,7 +79,7 @@ struct StoreTests {
     }
 
     @Test(
-        "a transaction that names an earlier term than that of its log entry is fenced and changes nothing"
+        "a transaction that carries an outdated term is fenced off and changes nothing"
     )
     func fencing() {
         var run = StoreRig()
@@ -120,7 +120,9 @@ struct StoreTests {
         #expect(run.store.entries["a"]?.value == Array("2".utf8))
     }
 
-    @Test("a duplicate transaction that arrives after its outcome was evicted changes nothing")
+    @Test(
+        "a duplicate transaction changes nothing even after the store has forgotten the original outcome"
+    )
     func forgotten() {
         var run = StoreRig()
         let first = run.token(0)
@@ -155,7 +157,7 @@ struct StoreTests {
     }
 
     @Test(
-        "a snapshot restores an equal store, and a truncated snapshot decodes only at the boundary of a key"
+        "a snapshot restores an equal store, and is rejected if it is cut off in the middle of an entry"
     )
     func snapshots() throws {
         var run = StoreRig()
@@ -169,7 +171,7 @@ struct StoreTests {
     }
 
     @Test(
-        "a transaction survives encoding and decoding, and a truncated one decodes only between changes"
+        "a transaction survives encoding and decoding, and is rejected if it is cut off within a change"
     )
     func coding() {
         let request = StoreTransaction(
