@@ -48,7 +48,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "a floating address that the guard process does not hold is reported as stray after a second"
+        "a floating address that is assigned without the guard's knowledge is reported as stray after a second"
     )
     mutating func stray() {
         rig.take(.addressChanged(isPresent: true))
