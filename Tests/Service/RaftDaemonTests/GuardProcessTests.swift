@@ -183,7 +183,7 @@ struct GuardProcessTests {
     }
 
     @Test(
-        "after raftd dies, the guard kills the service and sends raftd's prepared death notice to the peers"
+        "after raftd dies, the guard kills the service and sends raftd's prepared last-will datagram to the peers"
     )
     func lastWill() async {
         await #expect(processExitsWith: .success) {

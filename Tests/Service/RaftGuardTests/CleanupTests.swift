@@ -73,7 +73,7 @@ struct CleanupTests {
     }
 
     @Test(
-        "after raftd dies, the guard retries a failed cleanup once, without delaying raftd's death notice"
+        "after raftd dies, the guard retries a failed cleanup once, without delaying raftd's last-will datagram"
     )
     func lastAttempt() {
         var rig = afterFailure()
@@ -151,7 +151,7 @@ struct CleanupTests {
         #expect(!rig.subject.isBusy)
     }
 
-    @Test("raftd's death notice does not release the lease until a killed cleanup has exited")
+    @Test("raftd's last-will datagram does not release the lease until a killed cleanup has exited")
     func will() {
         var rig = killedCleanup()
         rig.handle(.daemonDied)

@@ -47,7 +47,8 @@ struct LastWillTests {
     }
 
     @Test(
-        "raftd's death notice does not release the lease while any process of the service is alive")
+        "raftd's last-will datagram does not release the lease while any process of the service is alive"
+    )
     func survivor() {
         var rig = makeRig(runsCommand: true)
         rig.handle(.daemonDied)
@@ -58,7 +59,7 @@ struct LastWillTests {
     }
 
     @Test(
-        "raftd's death notice does not cut short a lease that was promised to a client"
+        "raftd's last-will datagram does not cut short a lease that was promised to a client"
     )
     func reportedLease() {
         var rig = makeRig(.example(freeFrom: 104))

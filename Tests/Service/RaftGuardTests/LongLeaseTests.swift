@@ -32,7 +32,7 @@ struct LongLeaseTests {
     }
 
     @Test(
-        "if the service is slow to die, the guard resends raftd's death notice to release the lease"
+        "if the service is slow to die, the guard resends raftd's last-will datagram to release the lease"
     )
     func slowDeath() {
         var rig = running()
@@ -54,7 +54,7 @@ struct LongLeaseTests {
         #expect(rig.time(of: .killAll) == 600)
     }
 
-    @Test("raftd's death notice does not release the lease if the cleanup timed out")
+    @Test("raftd's last-will datagram does not release the lease if the cleanup timed out")
     func slowCleanup() {
         var rig = GuardRig(GuardPlan(hasCleanup: true, electionTimeout: .seconds(3)))
         rig.order(.lastWill(.example()))

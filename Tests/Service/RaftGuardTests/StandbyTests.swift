@@ -80,7 +80,7 @@ struct StandbyTests {
     }
 
     @Test(
-        "if a promoted standby exits after raftd's death notice, the guard resends the notice to release the lease"
+        "if a promoted standby exits after raftd's last-will datagram, the guard resends the notice to release the lease"
     )
     func laterWill() {
         var rig = standingBy()

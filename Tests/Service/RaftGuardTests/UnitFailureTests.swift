@@ -189,7 +189,7 @@ import Testing
     }
 
     @Test(
-        "raftd's death notice waits for the stop of a unit that the guard must not kill",
+        "raftd's last-will datagram waits for the stop of a unit that the guard must not kill",
         arguments: [true, false])
     mutating func lastWillWaitsForSparedUnit(stopsInTime: Bool) {
         rig.handle(.unit(.replied([spared(.active)])))

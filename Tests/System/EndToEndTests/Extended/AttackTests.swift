@@ -133,7 +133,7 @@ extension RealProcesses {
             }
             try attack.send(reflected, expecting: first)
             // The dead leader's heartbeats must not prevent an election, and its last will (the
-            // death notice that its guard process sends) must work only once.
+            // last-will datagram that its guard process sends) must work only once.
             try cluster[first.leader].kill()
             let second = try attack.settle(after: first.term)
             #expect(second.term == first.term.next)
