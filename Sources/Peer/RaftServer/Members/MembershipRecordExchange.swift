@@ -89,28 +89,28 @@ extension RaftServer {
     /// If either peer has an outdated membership record, this also starts the exchange that updates
     /// it.
     mutating func admitMessage(
-        _ message: Message, from peer: NodeID, _ standing: MembershipHeader?,
+        _ message: Message, from peer: NodeID, _ membershipHeader: MembershipHeader?,
         _ step: inout ServerStep
     ) throws(DropReason) -> Bool {
         guard node.disk != nil else { return true }
-        membersPolicy.observeMessage(message, from: peer, standing, node, step.now)
-        let isAdmitted = node.admits(message, from: peer, standing)
+        membersPolicy.observeMessage(message, from: peer, membershipHeader, node, step.now)
+        let isAdmitted = node.admits(message, from: peer, membershipHeader)
         guard let version = node.record?.version else {
-            guard standing?.clusterID != nil else { return isAdmitted }
+            guard membershipHeader?.clusterID != nil else { return isAdmitted }
             if node.isEmpty, let source = membersPolicy.contacts[peer]?.source {
-                observeForeignPeer(peer, at: source, standing, &step)
+                observeForeignPeer(peer, at: source, membershipHeader, &step)
             }
             requestRecord(of: peer, &step)
             return isAdmitted && !membersPolicy.hasConflict(with: peer, at: step.now)
         }
         guard !node.awaitsRecordSave else { return isAdmitted }
-        guard let standing else {
+        guard let membershipHeader else {
             if mismatches.versions.insert(peer).inserted { step.log(.peerNeedsUpgrade(peer)) }
             guard isAdmitted else { throw .otherConfiguration }
             return true
         }
-        let peerVersion = standing.version ?? version
-        if standing.clusterID != node.record?.clusterID || peerVersion < version {
+        let peerVersion = membershipHeader.version ?? version
+        if membershipHeader.clusterID != node.record?.clusterID || peerVersion < version {
             offerRecord(to: peer, &step)
         } else if peerVersion > version {
             requestRecord(of: peer, &step)
@@ -173,15 +173,17 @@ extension RaftServer {
     /// Adds a piece of another peer's membership record, and processes the record once all pieces
     /// have arrived.
     mutating func receiveRecordPiece(
-        _ piece: Piece, from peer: NodeID, _ standing: MembershipHeader?, _ step: inout ServerStep
+        _ piece: Piece, from peer: NodeID, _ membershipHeader: MembershipHeader?,
+        _ step: inout ServerStep
     ) {
-        guard let standing, recordExchange.transfers[peer] != nil else { return }
+        guard let membershipHeader, recordExchange.transfers[peer] != nil else { return }
         var incoming = recordExchange.transfers[peer]?.incoming.take()
-        if incoming?.clusterID != standing.clusterID || incoming?.version != standing.version
+        if incoming?.clusterID != membershipHeader.clusterID
+            || incoming?.version != membershipHeader.version
             || incoming?.pieces.totalBytes != piece.totalBytes
         {
             incoming = MembershipRecordExchange.PartialRecord(
-                clusterID: standing.clusterID, version: standing.version,
+                clusterID: membershipHeader.clusterID, version: membershipHeader.version,
                 pieces: PieceAssembler(
                     totalBytes: piece.totalBytes, in: MembershipRecord.pieceBytes))
         }

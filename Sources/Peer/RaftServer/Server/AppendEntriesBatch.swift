@@ -96,7 +96,8 @@ extension RaftServer {
     /// Only entries from the known leader of the current term are batched, so batching never delays
     /// a change of term or role.
     mutating func deliver(
-        _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
+        _ message: Message, from peer: NodeID, _ membershipHeader: MembershipHeader?,
+        sequence: UInt64,
         in datagram: IncomingDatagram,
         _ proof: SenderProof, _ step: inout ServerStep
     ) {
@@ -105,11 +106,11 @@ extension RaftServer {
             request.snapshot == nil, request.term == node.durable.term, node.leader == peer,
             step.appendEntriesBatch?.add(request, sequence: sequence, input: inputIndex) != false
         else {
-            return stepNode(message, from: peer, standing, sequence: sequence, &step)
+            return stepNode(message, from: peer, membershipHeader, sequence: sequence, &step)
         }
         if step.appendEntriesBatch == nil {
             step.appendEntriesBatch = AppendEntriesBatch(
-                request, standing, sequence: sequence, inputIndex: inputIndex)
+                request, membershipHeader, sequence: sequence, inputIndex: inputIndex)
         }
         step.appendEntriesBatch?.setTemplate(datagram, proof)
     }

@@ -309,13 +309,15 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// Passes a peer's message to the Raft node, and processes the node's output.
     mutating func stepNode(
-        _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
+        _ message: Message, from peer: NodeID, _ membershipHeader: MembershipHeader?,
+        sequence: UInt64,
         _ step: inout ServerStep
     ) {
         distantFollowers.measureRoundTrip(
             message, from: peer, sequence: sequence, node, at: step.now)
         stepNode(for: .received(message, from: peer, sequence: sequence), &step) {
-            $0.receive(message, from: peer, standing, sequence: sequence, at: $1, using: &$2)
+            $0.receive(
+                message, from: peer, membershipHeader, sequence: sequence, at: $1, using: &$2)
         }
     }
 
