@@ -104,7 +104,7 @@ struct LongTimeoutTests {
         cluster.cut(leader, others)
         cluster.run(for: .seconds(2))
         #expect(cluster[leader].node?.successors(at: cluster.now) == [])
-        #expect(cluster[leader].node?.successorsAfterDeath(at: cluster.now) == others)
+        #expect(cluster[leader].node?.successorsIfLeaderDies(at: cluster.now) == others)
     }
 
     @Test(

@@ -315,7 +315,7 @@ struct MembershipRecordTests {
         replacing.replaceDisk(of: 2, by: 999)
         let newMemberLists: [[NodeID]] = [[0], [2, 3], [0, 1, 2, 3, 4], [2, 3, 4]]
         for joint in newMemberLists.map(first.changing) + [replacing] {
-            for (old, new) in [(first, joint), (joint, joint.settled(keepingNew: true))] {
+            for (old, new) in [(first, joint), (joint, joint.recordAfterChange(keepingNew: true))] {
                 #expect(old.canBeFollowed(by: new))
                 #expect(!quorums(of: new).isEmpty)
                 for one in quorums(of: old) {

@@ -183,7 +183,9 @@ struct PersistenceTests {
         var cluster = Cluster(seed.isMultiple(of: 2) ? 3 : 5, seed: seed)
         cluster.flush = .zero ... .milliseconds(400)
         for round in 0..<200 {
-            cluster.run(for: generator.draw(from: Duration.milliseconds(1) ... .milliseconds(300)))
+            cluster.run(
+                for: generator.randomDuration(from: Duration.milliseconds(1) ... .milliseconds(300))
+            )
             let id = cluster.membership.members[
                 Int(generator.next() % UInt64(cluster.machines.count))]
             switch (generator.next() % 4, cluster[id].node) {

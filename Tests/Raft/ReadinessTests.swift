@@ -78,11 +78,11 @@ struct ReadinessTests {
     func warmingLeader() {
         var leader = Scenario.leading()
         answer(&leader, [.cold, .ready])
-        #expect(leader.node.warmSuccessor(at: leader.now) == nil)
+        #expect(leader.node.successorWithReadyService(at: leader.now) == nil)
         leader.setReadiness(.warming)
-        #expect(leader.node.warmSuccessor(at: leader.now) == 2)
+        #expect(leader.node.successorWithReadyService(at: leader.now) == 2)
         lead(&leader, rounds: 1, [.cold, .warming])
-        #expect(leader.node.warmSuccessor(at: leader.now) == nil)
+        #expect(leader.node.successorWithReadyService(at: leader.now) == nil)
     }
 
     @Test(
@@ -94,9 +94,9 @@ struct ReadinessTests {
         peer.receive(.timeoutNow(5, from: 1), from: 1)
         peer.receive(.voted(true, 6), from: 2)
         lead(&peer, rounds: 9, [.ready, .ready])
-        #expect(peer.node.warmSuccessor(at: peer.now) == nil)
+        #expect(peer.node.successorWithReadyService(at: peer.now) == nil)
         lead(&peer, rounds: 1, [.ready, .ready])
-        #expect(peer.node.warmSuccessor(at: peer.now) == 1)
+        #expect(peer.node.successorWithReadyService(at: peer.now) == 1)
     }
 
     @Test(
@@ -203,7 +203,7 @@ struct ReadinessTests {
             let request = AppendEntries(
                 term: 5, leader: 1, previous: .zero, entries: entries, commit: commit)
             peer.receive(.appendEntries(request), from: 1)
-            return peer.node.hasAllCommitted(asOf: request)
+            return peer.node.hasAllCommittedEntries(asOf: request)
         }
         #expect(isCurrent([], commit: 0))
         #expect(isCurrent([4, 5], commit: 2))

@@ -23,7 +23,9 @@ struct RollbackTests {
         var memory = started
         _ = memory.checkForRollback(
             .voted(true, 7), from: 1, disk: disk, 0, to: peer.node, at: peer.now)
-        #expect(memory.annotate(.probe(9), to: 1, at: peer.now) == probe(remembering: remembered))
+        #expect(
+            memory.attachRememberedTerm(to: .probe(9), for: 1, at: peer.now)
+                == probe(remembering: remembered))
     }
 
     @Test(
@@ -32,7 +34,7 @@ struct RollbackTests {
             as [(Term, Term, Bool)])
     func proves(remembered: Term, answered: Term, isProof: Bool) {
         var memory = started
-        _ = memory.annotate(.voted(false, answered), to: 1, at: peer.now)
+        _ = memory.attachRememberedTerm(to: .voted(false, answered), for: 1, at: peer.now)
         let rollback = memory.checkForRollback(
             probe(remembering: remembered), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
         #expect(rollback == (isProof ? .ownDisk(5, 1, remembers: remembered) : nil))
@@ -44,7 +46,7 @@ struct RollbackTests {
     )
     func olderAnswer() {
         var memory = started
-        _ = memory.annotate(.voted(false, 6), to: 1, at: peer.now)
+        _ = memory.attachRememberedTerm(to: .voted(false, 6), for: 1, at: peer.now)
         var reply = Probe.Reply(term: 6, isLeader: false, isEmpty: false, lastLog: .zero)
         reply.rememberedTerm = 6
         reply.rememberedSpan = .seconds(1)

@@ -8,7 +8,7 @@ struct TimingChangeTests {
     )
     func shorterTimeout() {
         var peer = Scenario()
-        var saved = SavedPromiseDuration(.seconds(2))
+        var saved = ElectionTimeoutSaver(.seconds(2))
         peer.restoreEarlierPromise(savedTimeout: .seconds(2))
         peer.wait(.milliseconds(1_999))
         let refusal = peer.receive(.vote(6, for: 1), from: 1).observations.last
@@ -23,7 +23,7 @@ struct TimingChangeTests {
         "a peer restarted with a longer election timeout saves that timeout at once, and only once")
     func longerTimeout() {
         let node = Scenario().node
-        var saved = SavedPromiseDuration(.milliseconds(1))
+        var saved = ElectionTimeoutSaver(.milliseconds(1))
         #expect(
             saved.changeToSave(for: node)?.promiseDuration == node.timing.electionTimeout.lowerBound
         )

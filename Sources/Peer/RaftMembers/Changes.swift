@@ -140,7 +140,7 @@ extension MembershipPlanner {
         let stays = record.nextIDs.contains(node.id)
         guard !stays, !isRemovalReverted(from: record) else {
             return MembershipChangeStep(
-                decision: .write(record.settled(keepingNew: stays)), now: now)
+                decision: .write(record.recordAfterChange(keepingNew: stays)), now: now)
         }
         let hasSuccessor = !node.successors(at: now).isEmpty
         // Keep leading while the successors lag. A leader that gave up its priority too early could

@@ -57,8 +57,8 @@ struct PeerThread: Host, ~Copyable {
         else { return }
         var settings = files.settings
         var generator = SystemGenerator()
-        settings.timing.leaseNotice = Timing.stopTime(
-            at: settings.timing.electionTimeout.lowerBound)
+        settings.timing.leaseNotice = Timing.serviceStopAllowance(
+            forTimeout: settings.timing.electionTimeout.lowerBound)
         settings.usesFencingTokens = true
         var loop = EventLoop(
             EmbeddedServer(

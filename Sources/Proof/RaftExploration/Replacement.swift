@@ -32,7 +32,10 @@ extension Explorer.Replacement {
     /// record from being written too early.
     func recordsToWrite(after record: MembershipRecord, lastPeer: NodeID) -> [MembershipRecord] {
         guard record.phase == .settled else {
-            return [record, record.settled(keepingNew: true), record.settled(keepingNew: false)]
+            return [
+                record, record.recordAfterChange(keepingNew: true),
+                record.recordAfterChange(keepingNew: false),
+            ]
         }
         guard record.version.number == 1 else { return [record] }
         var joint = record

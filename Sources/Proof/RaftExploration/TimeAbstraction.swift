@@ -57,7 +57,7 @@ struct TimeAbstraction {
     ///
     /// There is one copy for each combination of times that the node can distinguish.
     func timedVariants(of node: RaftNode) -> [RaftNode] {
-        var uses: [InstantUse] = []
+        var uses: [InstantPurpose] = []
         _ = node.mappingInstants { use, instant in
             uses.append(use)
             return instant
@@ -83,7 +83,7 @@ struct TimeAbstraction {
     /// Two kinds of instant can share a time without hiding any behaviour. The instants that decide
     /// when a follower starts an election matter only as one combined deadline. Retransmissions can
     /// all be sent whenever one of them is due, because none of them has to arrive.
-    private func sharesOneTime(_ use: InstantUse) -> Bool {
+    private func sharesOneTime(_ use: InstantPurpose) -> Bool {
         switch use {
         case .electionStart, .resend: !isThorough
         case .deadline, .lastContact, .contact, .request: false
@@ -112,7 +112,7 @@ struct TimeAbstraction {
         ]
     }
 
-    private func timesToTry(for use: InstantUse) -> [Instant] {
+    private func timesToTry(for use: InstantPurpose) -> [Instant] {
         switch use {
         case .deadline, .electionStart, .resend: [Self.now, Self.nearFuture]
         case .lastContact: leaderContactAges.map { Self.now - $0 }

@@ -103,7 +103,7 @@ extension RaftNode {
         // "2. If votedFor is null or candidateId, ..."
         if hasAlreadyGranted(request) { return nil }
         if let vote = durable.vote { return .alreadyVoted(for: vote) }
-        return refusalByRightsOrLog(of: request)
+        return refusalDueToLogOrVotingRights(of: request)
     }
 
     /// Returns a refusal if the candidate's log is out of date or this peer has no right to vote,
@@ -111,7 +111,7 @@ extension RaftNode {
     ///
     /// `LogPosition` defines "up-to-date" and gives an example. The voting rights add a restriction
     /// only in special cases, such as after the loss of a disk.
-    func refusalByRightsOrLog(of request: RequestVote) -> VoteRefusal? {
+    func refusalDueToLogOrVotingRights(of request: RequestVote) -> VoteRefusal? {
         guard let rights = rightsToVote(in: request.term) else { return .noVotingRights }
         // "... and candidate's log is at least as up-to-date as receiver's log, ..."
         let needed = max(log.last, rights.log)

@@ -108,7 +108,7 @@ extension RaftNode {
         guard var candidate = role.candidate, reply.term == durable.term,
             sendTime >= candidate.campaign.requests.firstSendTime
         else { return }
-        candidate.recordEarlierLease(from: reply, of: peer, at: step.now, timing)
+        candidate.recordFormerLeaderLease(from: reply, of: peer, at: step.now, timing)
         candidate.campaign.recordVote(reply.isGranted, from: peer, after: step.now - sendTime)
         if !reply.isGranted { candidate.shortenElectionTimeout(failedElections, step.now) }
         role = .candidate(candidate)
@@ -153,7 +153,7 @@ extension RaftNode {
         let backoff = electionBackoff(for: candidate, at: step.now)
         failedElections += 1
         becomeFollower(&step)
-        role.follower?.timer.slot = step.now + step.draw(from: backoff)
+        role.follower?.timer.slot = step.now + step.randomDuration(from: backoff)
     }
 }
 

@@ -3,7 +3,7 @@
 ///
 /// The state-space explorer uses this to try only those values of an instant that can lead to
 /// different behaviour.
-package enum InstantUse: Hashable, Sendable {
+package enum InstantPurpose: Hashable, Sendable {
     /// The time at which some action becomes due, which is compared with the clock.
     case deadline
     /// One of the three times that determine when a follower starts an election.
@@ -31,7 +31,7 @@ package enum InstantUse: Hashable, Sendable {
 
 /// A function that returns the replacement for an instant in a node's state, given how that instant
 /// is used.
-package typealias InstantMapping = (InstantUse, Instant) -> Instant
+package typealias InstantMapping = (InstantPurpose, Instant) -> Instant
 
 extension RaftNode {
     /// Returns a copy of the node in which every stored instant is replaced by the result of
@@ -51,14 +51,16 @@ extension RaftNode {
         node.lastAcknowledgementTime = nil
         if unsavedChanges.isEmpty { node.changeCount = 0 }
         node.incarnation = Incarnation(epoch: 0)
-        for round in heartbeats.rounds { node.heartbeats.next[round].replace(.resend, mapping) }
+        for round in heartbeats.rounds {
+            node.heartbeats.next[round].applyMapping(for: .resend, mapping)
+        }
         node.role.follower?.mapInstants(mapping)
         node.role.candidate?.mapInstants(mapping)
         node.role.leader?.mapInstants(mapping)
         node.recovery?.requests.mapInstants(mapping)
         node.recovery?.reportedMissingPeers = []
         node.recovery?.refusingPeers = []
-        node.roster?.forgetEarlierRecords(hasOwnRecord: hasOwnRecord)
+        node.roster?.discardStaleRecordConfirmations(hasOwnRecord: hasOwnRecord)
         if durable.vote == nil { node.isVoteRepeatable = true }
         return node
     }
@@ -69,7 +71,7 @@ extension Roster {
     /// decision.
     ///
     /// Only a leader reads these confirmations, and only those of its current membership record.
-    fileprivate mutating func forgetEarlierRecords(hasOwnRecord: Bool) {
+    fileprivate mutating func discardStaleRecordConfirmations(hasOwnRecord: Bool) {
         if !hasOwnRecord { lastWritten = nil }
         for index in senders.indices where senders[index].confirmedVersion != lastWritten?.version {
             senders[index].confirmedVersion = nil
@@ -78,7 +80,7 @@ extension Roster {
 }
 
 extension Instant {
-    fileprivate mutating func replace(_ use: InstantUse, _ mapping: InstantMapping) {
+    fileprivate mutating func applyMapping(for use: InstantPurpose, _ mapping: InstantMapping) {
         self = mapping(use, self)
     }
 }
@@ -90,14 +92,14 @@ extension Follower {
         following?.cause = nil
         following?.leaderCommit = .zero
         following?.missingCommittedEntry = nil
-        following?.gap?.deadline.replace(.deadline, mapping)
-        lastContact?.replace(.lastContact, mapping)
-        timer.deadline.replace(.electionStart, mapping)
+        following?.gap?.deadline.applyMapping(for: .deadline, mapping)
+        lastContact?.applyMapping(for: .lastContact, mapping)
+        timer.deadline.applyMapping(for: .electionStart, mapping)
         failureDetector.mapInstants(mapping)
-        timer.slot?.replace(.electionStart, mapping)
-        timer.yieldedUntil?.replace(.electionStart, mapping)
+        timer.slot?.applyMapping(for: .electionStart, mapping)
+        timer.yieldedUntil?.applyMapping(for: .electionStart, mapping)
         preVote?.mapInstants(mapping)
-        restartQuery?.requests.mapInstants(mapping)
+        postRestartProbing?.requests.mapInstants(mapping)
     }
 }
 
@@ -106,7 +108,7 @@ extension Candidate {
         leaseFreeFrom = .zero
         roundTrip = .zero
         campaign.mapInstants(mapping)
-        electionDeadline.replace(.deadline, mapping)
+        electionDeadline.applyMapping(for: .deadline, mapping)
     }
 }
 
@@ -114,8 +116,8 @@ extension Leader {
     fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         cause = .timeout
         lateRounds = 0
-        electionTime.replace(.contact, mapping)
-        leaseFreeFrom.replace(.deadline, mapping)
+        electionTime.applyMapping(for: .contact, mapping)
+        leaseFreeFrom.applyMapping(for: .deadline, mapping)
         for follower in followers.map(\.peer) { self[follower]?.mapInstants(mapping) }
         failureDetector.mapInstants(mapping)
         transfer?.mapInstants(mapping)
@@ -124,9 +126,9 @@ extension Leader {
 
 extension LeadershipTransfer {
     fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
-        firstRequestTime.replace(.deadline, mapping)
-        giveUpTime.replace(.deadline, mapping)
-        nextRequestTime.replace(.deadline, mapping)
+        firstRequestTime.applyMapping(for: .deadline, mapping)
+        giveUpTime.applyMapping(for: .deadline, mapping)
+        nextRequestTime.applyMapping(for: .deadline, mapping)
     }
 }
 
@@ -140,8 +142,8 @@ extension Campaign {
 
 extension RequestSchedule {
     fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
-        firstSendTime.replace(.request, mapping)
-        nextSendTime.replace(.resend, mapping)
+        firstSendTime.applyMapping(for: .request, mapping)
+        nextSendTime.applyMapping(for: .resend, mapping)
         backoff = RequestSchedule.initialBackoff
     }
 }

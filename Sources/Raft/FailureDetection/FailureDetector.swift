@@ -145,7 +145,7 @@ extension Follower {
     mutating func recordLeaderContact(at now: Instant, _ timing: Timing) {
         if let lastContact { updateJitter(from: now - lastContact, timing.heartbeatPeriod) }
         lastContact = now
-        restartQuery = nil
+        postRestartProbing = nil
         isNeededAsCandidate = false
         failureDetector =
             timing.isProbing ? .trusting(until: heartbeatDeadline(timing, after: now)) : .off

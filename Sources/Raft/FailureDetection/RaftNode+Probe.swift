@@ -24,7 +24,8 @@ extension RaftNode {
         guard let follower = role.follower, reply.term == durable.term,
             let sendTime = step.requestSendTime
         else { return }
-        handleRestartReply(from: peer, isLeaderless: reply.isLeaderless, sentAt: sendTime, &step)
+        handlePostRestartProbeReply(
+            from: peer, isLeaderless: reply.isLeaderless, sentAt: sendTime, &step)
         let isRecent = step.now < sendTime + timing.electionTimeout.lowerBound
         // A peer that has just started can follow the leader without waiting for the next
         // heartbeat.
@@ -73,7 +74,7 @@ extension RaftNode {
         // until a heartbeat is late.
         let lastInterval = max(
             follower.lastProbeTimeout, follower.roundTrip == nil ? due - step.now : .zero)
-        var probing = follower.failureDetector.afterNextProbe(
+        var probing = follower.failureDetector.detectorAfterNextProbe(
             at: step.now, interval: follower.probeInterval, lastInterval: lastInterval)
         if probing == nil, case let end = lastContact + timing.toleratedSilence, step.now < end {
             let next = min(step.now + timing.heartbeatPeriod, end)
@@ -102,11 +103,11 @@ extension RaftNode {
     /// During that time, this peer may request and grant pre-votes, because they change nothing. It
     /// neither votes nor starts an election.
     mutating func handleConnectionRefused(by peer: NodeID, _ step: inout Step) {
-        resetDeafnessDetector(&step)
+        resetReceiveFailureDetector(&step)
         handleRefusedTransfer(by: peer, &step)
-        excludeVoter(peer, &step)
+        stopExpectingVote(from: peer, &step)
         recovery?.refusingPeers.insert(peer)
-        handleRestartReply(from: peer, isLeaderless: true, sentAt: step.now, &step)
+        handlePostRestartProbeReply(from: peer, isLeaderless: true, sentAt: step.now, &step)
         guard timing.isProbing, let follower = role.follower, follower.leader == peer,
             follower.failureDetector.suspicion == nil,
             follower.following?.ignoresConnectionRefusals == false
@@ -133,7 +134,7 @@ extension RaftNode {
 extension FailureDetector {
     /// Returns the state after one more probe has been sent, or `nil` if the maximum number of
     /// probes has already gone unanswered.
-    func afterNextProbe(at now: Instant, interval: Duration, lastInterval: Duration)
+    func detectorAfterNextProbe(at now: Instant, interval: Duration, lastInterval: Duration)
         -> FailureDetector?
     {
         let sent = probesSent + 1
@@ -156,15 +157,15 @@ extension RaftNode {
     ///
     /// The leader needs a new one each time that it receives a message. The detector is off if
     /// probing is turned off, or if the other peers are too few to elect a new leader.
-    func makeDeafnessDetector(at now: Instant) -> FailureDetector {
+    func makeReceiveFailureDetector(at now: Instant) -> FailureDetector {
         guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
     }
 
     /// Restarts a leader's failure detector, because a message or a refused connection shows that
     /// the leader can still receive.
-    mutating func resetDeafnessDetector(_ step: inout Step) {
-        let detector = makeDeafnessDetector(at: step.now)
+    mutating func resetReceiveFailureDetector(_ step: inout Step) {
+        let detector = makeReceiveFailureDetector(at: step.now)
         role.leader?.failureDetector = detector
     }
 
@@ -178,7 +179,7 @@ extension RaftNode {
         guard let leader = role.leader else { return }
         let live = liveFollowers(of: leader, leader.lastContactTime)
         let slowest = live.compactMap(\.roundTrip).max() ?? .zero
-        let probing = leader.failureDetector.afterNextProbe(
+        let probing = leader.failureDetector.detectorAfterNextProbe(
             at: step.now, interval: FailureDetector.minProbeInterval,
             lastInterval: max(FailureDetector.minProbeInterval, slowest * 9 / 8))
         let isReplaceable = membership.isQuorum { voter in live.contains { $0.peer == voter } }

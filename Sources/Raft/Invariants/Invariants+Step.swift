@@ -20,7 +20,8 @@ extension Invariants {
             "a vote is cast for a member (§5.2)")
         expect(
             old.durable.votingRights == nil
-                || old.durable.votingRights?.allowAllVotes(of: new.durable.votingRights) == true,
+                || old.durable.votingRights?.areAtLeastAsPermissive(as: new.durable.votingRights)
+                    == true,
             "voting rights never grow")
         if !isSameTerm { checkTerm(from: old, to: new, by: event) }
         checkRole(from: old, to: new, by: event, isSameTerm)
@@ -126,7 +127,7 @@ extension VotingRights {
     /// Returns whether these rights allow every vote that `other` allows.
     ///
     /// A value of `nil` for `other` allows no votes at all.
-    fileprivate func allowAllVotes(of other: VotingRights?) -> Bool {
+    fileprivate func areAtLeastAsPermissive(as other: VotingRights?) -> Bool {
         other.map { $0.floor >= floor && $0.log >= log } ?? true
     }
 }

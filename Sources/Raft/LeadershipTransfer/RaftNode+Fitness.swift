@@ -5,7 +5,7 @@ extension RaftNode {
 
     /// Returns whether this peer has been asked not to start elections for a while, by
     /// ``Event/electionCooldown(for:)``.
-    package func isCoolingDown(at now: Instant) -> Bool { now < cooldownUntil }
+    package func isInElectionCooldown(at now: Instant) -> Bool { now < cooldownUntil }
 
     /// Returns a follower whose service is ready to take over while this leader's own service is
     /// still warming up.
@@ -17,7 +17,7 @@ extension RaftNode {
     /// that the leadership does not circle while the service fails everywhere. With `orCold`, a
     /// follower that has yet to start its service qualifies too, because peers that use the
     /// `RaftPeer` library are never better than cold.
-    package func warmSuccessor(at now: Instant, orCold: Bool = false) -> NodeID? {
+    package func successorWithReadyService(at now: Instant, orCold: Bool = false) -> NodeID? {
         guard fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer
                 || now >= leader.electionTime + Self.minFitnessHandOverInterval
@@ -123,7 +123,7 @@ extension RaftNode {
     ///
     /// A new leader's commit index is reliable only if its log is empty, or after it has committed
     /// an entry from its own term.
-    package func hasAllCommitted(asOf request: AppendEntries) -> Bool {
+    package func hasAllCommittedEntries(asOf request: AppendEntries) -> Bool {
         guard request.term == durable.term, request.leader == leader, commitIndex >= request.commit
         else { return false }
         return request.last == .zero || log.term(at: commitIndex) == durable.term

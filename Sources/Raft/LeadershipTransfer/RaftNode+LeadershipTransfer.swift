@@ -63,7 +63,7 @@ extension RaftNode {
     ///
     /// These are the current successors or, if there are none, the most recent ones. A follower
     /// that has just fallen silent may only be suspended, and receives the request when it resumes.
-    package func successorsAfterDeath(at now: Instant) -> [NodeID] {
+    package func successorsIfLeaderDies(at now: Instant) -> [NodeID] {
         let current = successors(at: now)
         guard current.isEmpty, let leader = role.leader else { return current }
         let heard = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(

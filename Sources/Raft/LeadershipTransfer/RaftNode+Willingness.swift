@@ -48,14 +48,14 @@ extension RaftNode {
     /// that right, and abandons its campaign.
     mutating func setDrained(_ isDrained: Bool, _ step: inout Step) {
         self.isDrained = isDrained
-        reserveNextTerm()
+        reserveNextTermIfDrained()
         if isDrained { abandonCampaign(&step) }
     }
 
     /// Lets a drained leader be re-elected in the next term, in case no other peer takes over.
     ///
     /// The leader must be able to run the service. In any other case, the reservation is cleared.
-    mutating func reserveNextTerm() {
+    mutating func reserveNextTermIfDrained() {
         let serves = isDrained && role.leader?.isCaretaker == false && durable.term < .last
         reservedTerm = serves ? durable.term.next : nil
     }
@@ -83,7 +83,7 @@ extension RaftNode {
         } else if isPreempting {
             successor = successors(at: now).first { peer in
                 membership.priority(of: peer) > membership.priority(of: id)
-                    && isSteady(peer, of: leader, at: now)
+                    && isStableEnoughToPreempt(peer, of: leader, at: now)
             }
         } else {
             successor = nil
@@ -136,7 +136,8 @@ extension RaftNode {
     ///
     /// Unless this leader's own readiness is `cold`, the follower's service must also be ready to
     /// take over.
-    private func isSteady(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool {
+    private func isStableEnoughToPreempt(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool
+    {
         guard let follower = leader[peer], let since = follower.steadySince else { return false }
         guard fitness.readiness == .cold || follower.fitness.readiness == .ready else {
             return false

@@ -2,7 +2,7 @@
 /// over.
 ///
 /// Both clients and the leader's work, such as the service, may rely on the lease.
-package enum LeaseUse: Hashable, Sendable {
+package enum LeaseUsageDeadline: Hashable, Sendable {
     /// A client has been informed of the lease, and may rely on it until the given time.
     case until(Instant)
     /// Work that began under the lease cannot be stopped, so the next leader must wait as long as
@@ -16,7 +16,7 @@ extension RaftNode {
     /// The request says how long this leader's lease, or an earlier one, may still be in use.
     func timeoutNowRequest(for transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
         let lease: Duration? =
-            switch leaseUse {
+            switch leaseUsageDeadline {
             case .until(let end): max(now, end, leaseFreeFrom ?? now) - now
             case .unbounded: nil
             }
@@ -48,7 +48,7 @@ extension RaftNode {
     ///
     /// The voters have reported how long earlier leases may last. If the former leader handed over,
     /// it may have reported that too. Either report is sufficient, so the earlier time applies.
-    func leaseFreeFrom(of candidate: Candidate, at now: Instant) -> Instant {
+    func earliestLeaseStart(for candidate: Candidate, at now: Instant) -> Instant {
         let endReportedByLeader = now + timing.leaseWait(after: candidate.transfer?.lease)
         return max(now, min(endReportedByLeader, candidate.leaseFreeFrom))
     }

@@ -2,7 +2,7 @@
 // configuration we call joint consensus; once the joint consensus has been committed, the system
 // then transitions to the new configuration."
 //
-//     settled ── replaceDisk, replaceMembers ──▶ joint ── settled(keepingNew:) ──▶ settled
+//     settled ── replaceDisk, replaceMembers ──▶ joint ── recordAfterChange(keepingNew:) ──▶ settled
 //
 // The functions in this file only compute records. `RaftNode+Record.swift` decides when a record
 // may take effect.
@@ -51,7 +51,7 @@ extension MembershipRecord {
     /// If `keepingNew` is false, the change is abandoned and the old members remain. Either choice
     /// is safe once the joint record is committed. A majority of the old members and a majority of
     /// the new members then both have every committed entry.
-    package func settled(keepingNew: Bool) -> MembershipRecord {
+    package func recordAfterChange(keepingNew: Bool) -> MembershipRecord {
         let dropped: Member.Status = keepingNew ? .leaving : .joining
         var next = self
         next.phase = .settled
@@ -71,7 +71,8 @@ extension MembershipRecord {
             return false
         }
         guard phase == .settled else {
-            return next == settled(keepingNew: true) || next == settled(keepingNew: false)
+            return next == recordAfterChange(keepingNew: true)
+                || next == recordAfterChange(keepingNew: false)
         }
         return !next.requiresUnanimity && next.ids == ids
             && ids.allSatisfy { next[$0]?.disk == self[$0]?.disk || next[$0]?.status == .replacing }

@@ -181,8 +181,8 @@ extension RaftNode {
         if !all.starts(with: previousPeers) { heartbeats.alignRounds() }
         if !hasSameQuorums {
             restartCampaign(&step)
-            role.follower?.restartQuery?.missing = others
-            earlierPromise?.query?.missing = others
+            role.follower?.postRestartProbing?.missing = others
+            earlierPromise?.timingProbes?.missing = others
             if durable.isEmpty {
                 recovery = VotingRightsRecovery(at: step.now)
                 isBootstrapping = false
@@ -192,7 +192,7 @@ extension RaftNode {
         if wantedToLead, !wantsToLead { loseElection(&step) }
         guard var leader = role.leader else { return }
         leader.followers = all.map { leader[$0] ?? newProgress(of: $0) }
-        if !hasSameQuorums { leader.failureDetector = makeDeafnessDetector(at: step.now) }
+        if !hasSameQuorums { leader.failureDetector = makeReceiveFailureDetector(at: step.now) }
         role = .leader(leader)
         let hasLostTransferTarget = leader.transfer.map { !others.contains($0.target) } ?? false
         guard next.contains(id), !hasLostTransferTarget else {
@@ -222,7 +222,7 @@ extension RaftNode {
         timing.isProbing = isProbing
         heartbeats.updateRoundCount(followers: others.count + learners.count, timing)
         if !isProbing { role.follower?.failureDetector = .off }
-        resetDeafnessDetector(&step)
+        resetReceiveFailureDetector(&step)
     }
 
     /// Steps down if this peer is the leader, and abandons any election that it has started.

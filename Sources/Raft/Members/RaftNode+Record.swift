@@ -139,7 +139,7 @@ extension RaftNode {
         roster?.forgetFormerSenders()
         if next.clusterID != old?.clusterID { enterCluster(of: next, after: old, &step) }
         updateQuorums(&step)
-        if mayHaveOutdatedMembers { grantRightsToOwnDisk() }
+        if mayHaveOutdatedMembers { grantVotingRightsIfMissing() }
     }
 
     /// Switches this peer to a new cluster id.
@@ -171,7 +171,7 @@ extension RaftNode {
         if awaitsRecordSave {
             guard roster?.savedClusterID == record.clusterID else { return }
             roster?.awaitsRecordSave = false
-            grantRightsToOwnDisk()
+            grantVotingRightsIfMissing()
             // Stop following any leader from a cluster that this peer bootstrapped before it joined
             // this one.
             enterFirstTermOfCluster(in: record.version.term, &step)
@@ -195,7 +195,7 @@ extension RaftNode {
     ///
     /// This is safe because the membership record identifies voters by their disks. An empty disk
     /// has a new id, so no earlier vote can be attributed to it.
-    private mutating func grantRightsToOwnDisk() {
+    private mutating func grantVotingRightsIfMissing() {
         recovery = nil
         isBootstrapping = false
         if durable.votingRights == nil { durable.grantVotingRights(.unlimited) }

@@ -37,7 +37,7 @@ struct Roster: Hashable, Sendable {
 
     /// The last membership record that this peer wrote as the leader, or `nil` if it has written
     /// none.
-    var lastWritten: WrittenRecord?
+    var lastWritten: RecordWrittenAsLeader?
 
     struct Sender: Hashable {
         let id: NodeID
@@ -56,7 +56,7 @@ struct Roster: Hashable, Sendable {
 
     /// What a leader remembers about a membership record that it wrote, in order to tell when the
     /// record is committed.
-    struct WrittenRecord: Hashable {
+    struct RecordWrittenAsLeader: Hashable {
         let version: MembershipRecord.Version
 
         /// The index of the leader's last entry when the record was written.

@@ -4,7 +4,7 @@ extension RaftNode {
     mutating func handleTimers(_ step: inout Step) {
         probeForVotingRights(&step)
         probeAfterRestart(&step)
-        checkEarlierPromise(&step)
+        handleLeasePromiseTimers(&step)
         reportGapIfOverdue(&step)
         switch role {
         case .follower(let follower): handleFollowerTimers(follower, &step)

@@ -7,14 +7,14 @@ extension RaftNode {
     mutating func dispatch(_ message: Message, from peer: NodeID, _ step: inout Step) {
         guard others.contains(peer) || learners.contains(peer) else { return }
         if let claimedSender = message.claimedSender, claimedSender != peer { return }
-        resetDeafnessDetector(&step)
+        resetReceiveFailureDetector(&step)
         if case .probe(let probe) = message { stopBootstrapIfPeerIsDamaged(probe, &step) }
         if case .probeReply(let reply) = message {
             // Handle the reply before adopting its term. Adopting a higher term would complete a
             // bootstrap and grant unlimited voting rights, although this reply may show that the
             // cluster is not new.
             handleRecoveryReply(reply, from: peer, &step)
-            recordSameTiming(of: peer, &step)
+            recordPeerWithSameTiming(peer, &step)
         }
         if mustAdoptTerm(of: message, step.now) { adoptHigherTerm(message, from: peer, &step) }
         switch message {

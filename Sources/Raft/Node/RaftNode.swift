@@ -146,7 +146,7 @@ public struct RaftNode: Hashable, Sendable {
     ///
     /// The wait is needed if the previous process may have supported a lease under a longer
     /// election timeout.
-    var earlierPromise: EarlierPromise?
+    var earlierPromise: EarlierLeasePromise?
 
     /// The identity of this run of the process.
     ///
@@ -157,7 +157,7 @@ public struct RaftNode: Hashable, Sendable {
     /// hands over.
     ///
     /// The caller keeps this value up to date.
-    package var leaseUse = LeaseUse.until(.zero)
+    package var leaseUsageDeadline = LeaseUsageDeadline.until(.zero)
 
     /// How well the service would work on this peer if the peer were the leader.
     ///
@@ -215,10 +215,11 @@ public struct RaftNode: Hashable, Sendable {
         heartbeats = HeartbeatSchedule(
             from: durable.isEmpty ? now : now + timing.heartbeatPeriod, followers: others.count,
             timing)
-        var follower = Follower(electionDeadline: now + random.draw(from: timing.electionTimeout))
+        var follower = Follower(
+            electionDeadline: now + random.randomDuration(from: timing.electionTimeout))
         follower.lastContact = durable.isEmpty ? nil : now
         if timing.isProbing, durable.votingRights != nil {
-            follower.restartQuery = RestartQuery(
+            follower.postRestartProbing = PostRestartProbing(
                 requests: RequestSchedule(at: now), missing: others)
         }
         role = .follower(follower)
@@ -290,7 +291,7 @@ public struct RaftNode: Hashable, Sendable {
             cooldownUntil = max(cooldownUntil, now + duration)
             if now < cooldownUntil { abandonCampaign(&step) }
         case .willingness(let isWilling): setDrained(!isWilling, &step)
-        case .firstRunVouched: grantVouchedVotingRights(&step)
+        case .firstRunVouched: grantVotingRightsVouchedByOperator(&step)
         case .promisesForgotten:
             resetVotingRightsAfterRollback(&step)
             alignStateWithRecord(&step)

@@ -51,7 +51,7 @@ struct Step {
     }
 
     /// Prepares this step to reply to a request that arrived in an earlier step.
-    mutating func resume(_ request: HeldRequest) {
+    mutating func prepareReply(to request: HeldRequest) {
         sequence = request.sequence
         holdTime = now - request.arrival
     }
@@ -82,7 +82,7 @@ struct Step {
     }
 
     /// Returns a uniformly distributed random duration from `range`, in whole microseconds.
-    mutating func draw(from range: ClosedRange<Duration>) -> Duration {
-        generator.draw(from: range)
+    mutating func randomDuration(from range: ClosedRange<Duration>) -> Duration {
+        generator.randomDuration(from: range)
     }
 }

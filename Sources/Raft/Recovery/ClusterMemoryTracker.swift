@@ -105,8 +105,9 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     /// That is the latest term in which the receiver has replied to this peer. Other messages are
     /// returned unchanged. The tracker also records the terms in which this process replies, so
     /// every outgoing message must pass through this method.
-    package mutating func annotate(_ message: Message, to peer: NodeID, at now: Instant) -> Message
-    {
+    package mutating func attachRememberedTerm(
+        to message: Message, for peer: NodeID, at now: Instant
+    ) -> Message {
         if message.hasSavedTerm, lastTermsSent[peer].map({ $0 < message.term }) ?? true {
             lastTermsSent[peer] = message.term
         }
@@ -144,10 +145,11 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
         }
         switch message {
         case .probe(let probe):
-            return checkOwnDisk(probe.rememberedTerm, for: .zero, by: peer, at: now)
+            return checkOwnDiskForRollback(probe.rememberedTerm, for: .zero, by: peer, at: now)
         case .probeReply(let reply):
             probeDeadlines[peer] = nil
-            return checkOwnDisk(reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
+            return checkOwnDiskForRollback(
+                reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
         case .appendEntries(let request):
             return checkForSecondLeader(.init(of: peer, in: request.term, sequence: sequence))
         default: return nil
@@ -160,7 +162,7 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     /// The remembered term must be later than the term that was on disk at startup, and the reply
     /// must have come from an earlier process. That is certain if this process has sent no reply in
     /// that term, or if the reply's `age` is greater than this process's uptime.
-    private mutating func checkOwnDisk(
+    private mutating func checkOwnDiskForRollback(
         _ remembered: Term?, for age: Duration, by peer: NodeID, at now: Instant
     ) -> Rollback? {
         guard !isRolledBack, let restoredTerm, let remembered, remembered > restoredTerm else {

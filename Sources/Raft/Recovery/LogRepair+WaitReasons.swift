@@ -31,7 +31,9 @@ extension LogRepair {
         let replies = validReplies(for: node)
         // It is enough that one member has every entry committed up to the damaged peer's term.
         guard
-            !replies.values.contains(where: { $0.message.hasAllCommitted(upTo: node.durable.term) })
+            !replies.values.contains(where: {
+                $0.message.hasAllCommittedEntries(upTo: node.durable.term)
+            })
         else { return [:] }
         // An entry can exist on this disk alone only during a recovery, or if this peer is the only
         // old or the only new member.
@@ -109,7 +111,7 @@ extension Probe.Reply {
     ///
     /// That is true if the sender has led that term or a later one, or if its log is whole and
     /// contains an entry from a later term (§5.4.3).
-    fileprivate func hasAllCommitted(upTo term: Term) -> Bool {
+    fileprivate func hasAllCommittedEntries(upTo term: Term) -> Bool {
         if let ledTerm, ledTerm >= term { return true }
         return hasWholeLog == true && lastLog.term > term
     }

@@ -11,7 +11,7 @@
 /// s, peers 2 and 3 restart with a timeout of 300 ms. They could elect peer 3, which would hold a
 /// lease within a second, while peer 1 still runs the service. Instead they read the old timeout
 /// from their disks, and do not vote before 3.1 s.
-struct EarlierPromise: Hashable, Sendable {
+struct EarlierLeasePromise: Hashable, Sendable {
     /// The time by which the promise has certainly expired.
     let end: Instant
 
@@ -20,9 +20,9 @@ struct EarlierPromise: Hashable, Sendable {
     /// They are sent if no election timeout was saved, so that the longest possible one had to be
     /// assumed. If all peers confirm, the wait ends early. The value is `nil` if the timeout was
     /// saved.
-    var query: RestartQuery?
+    var timingProbes: PostRestartProbing?
 
-    var deadline: Instant { end.orEarlier(query?.requests.nextSendTime) }
+    var deadline: Instant { end.orEarlier(timingProbes?.requests.nextSendTime) }
 }
 
 extension RaftNode {
@@ -36,11 +36,12 @@ extension RaftNode {
     ///
     /// Call this once at startup. Afterwards, never pass the node a message from a peer with a
     /// different timing.
-    package mutating func restoreEarlierPromise(savedTimeout saved: Duration?, at now: Instant) {
+    package mutating func restoreEarlierLeasePromise(savedTimeout saved: Duration?, at now: Instant)
+    {
         let duration = saved ?? Timing.longestMinimumTimeout
         guard duration > timing.electionTimeout.lowerBound else { return }
         guard saved == nil else {
-            earlierPromise = EarlierPromise(end: now + duration)
+            earlierPromise = EarlierLeasePromise(end: now + duration)
             return
         }
         guard durable.votingRights != nil, !others.isEmpty else { return }
@@ -49,8 +50,9 @@ extension RaftNode {
         var requests = RequestSchedule(at: now)
         requests.backoff = RequestSchedule.startupBackoff
         requests.scheduleRetry(after: now, maxBackoff: timing.heartbeatInterval)
-        earlierPromise = EarlierPromise(
-            end: now + duration, query: RestartQuery(requests: requests, missing: others))
+        earlierPromise = EarlierLeasePromise(
+            end: now + duration,
+            timingProbes: PostRestartProbing(requests: requests, missing: others))
     }
 
     /// Whether this peer neither votes nor starts elections, because it may have had a longer
@@ -62,17 +64,19 @@ extension RaftNode {
     ///
     /// Such a peer does not reply to probes. A peer without a saved timeout would take the reply as
     /// a sign that no such lease remains.
-    var knowsEarlierPromise: Bool { earlierPromise != nil && earlierPromise?.query == nil }
+    var knowsEarlierPromise: Bool { earlierPromise != nil && earlierPromise?.timingProbes == nil }
 
     /// Lets this peer vote again once no lease can rely on its acknowledgements from before the
     /// restart.
     ///
     /// Until then, it repeats any probes that are due.
-    mutating func checkEarlierPromise(_ step: inout Step) {
+    mutating func handleLeasePromiseTimers(_ step: inout Step) {
         guard let promise = earlierPromise else { return }
-        guard step.now < promise.end else { return endEarlierPromise(&step) }
-        guard let query = promise.query, step.now >= query.requests.nextSendTime else { return }
-        earlierPromise?.query?.requests.scheduleRetry(
+        guard step.now < promise.end else { return endWaitForEarlierLeasePromise(&step) }
+        guard let query = promise.timingProbes, step.now >= query.requests.nextSendTime else {
+            return
+        }
+        earlierPromise?.timingProbes?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
         for peer in query.missing { sendProbe(peer, &step) }
     }
@@ -83,12 +87,12 @@ extension RaftNode {
     /// If this peer is waiting only because no election timeout was saved, the wait ends once all
     /// other peers have replied. No leader with a longer lease can be left at that point. Replies
     /// to probes from before the restart do not count.
-    mutating func recordSameTiming(of peer: NodeID, _ step: inout Step) {
-        guard let query = earlierPromise?.query, let sendTime = step.requestSendTime,
+    mutating func recordPeerWithSameTiming(_ peer: NodeID, _ step: inout Step) {
+        guard let query = earlierPromise?.timingProbes, let sendTime = step.requestSendTime,
             sendTime >= query.requests.firstSendTime
         else { return }
-        earlierPromise?.query?.missing.removeAll { $0 == peer }
-        if query.missing == [peer] { endEarlierPromise(&step) }
+        earlierPromise?.timingProbes?.missing.removeAll { $0 == peer }
+        if query.missing == [peer] { endWaitForEarlierLeasePromise(&step) }
     }
 
     /// Stops waiting for a lease from before the restart, if that lease was only assumed to exist.
@@ -96,10 +100,12 @@ extension RaftNode {
     /// This peer has heard from a leader with the same timing. A majority has elected that leader,
     /// and each of those voters waited for its own earlier promises to expire. A peer whose disk
     /// shows that it really had a longer timeout keeps waiting.
-    mutating func endAssumedPromise() { if !knowsEarlierPromise { earlierPromise = nil } }
+    mutating func stopAssumingEarlierLeasePromise() {
+        if !knowsEarlierPromise { earlierPromise = nil }
+    }
 
     /// Lets this peer vote again, and schedules an election if there is no leader.
-    private mutating func endEarlierPromise(_ step: inout Step) {
+    private mutating func endWaitForEarlierLeasePromise(_ step: inout Step) {
         earlierPromise = nil
         guard !isLeaderAlive(at: step.now), role.follower?.timer.slot == nil else { return }
         let slot = electionSlot(after: nil, &step)

@@ -152,7 +152,7 @@ extension RaftNode {
     ///
     /// As long as the peer's disk is empty, the peer keeps reporting that to the other peers, just
     /// as a bootstrapping peer does.
-    mutating func grantVouchedVotingRights(_ step: inout Step) {
+    mutating func grantVotingRightsVouchedByOperator(_ step: inout Step) {
         guard recovery != nil else { return }
         recovery = nil
         isBootstrapping = durable.isEmpty

@@ -1,6 +1,6 @@
 /// Tracks the probes that a peer sends to all other peers after a restart, for example to learn
 /// whether they have a leader.
-struct RestartQuery: Hashable, Sendable {
+struct PostRestartProbing: Hashable, Sendable {
     /// The schedule for repeating the probes, which begins when the peer starts.
     var requests: RequestSchedule
 
@@ -16,15 +16,15 @@ extension RaftNode {
     /// to vote for a minimum election timeout. The probes can end that wait early, and they stop
     /// when the wait is over.
     mutating func probeAfterRestart(_ step: inout Step) {
-        guard let query = role.follower?.restartQuery, step.now >= query.requests.nextSendTime
+        guard let query = role.follower?.postRestartProbing, step.now >= query.requests.nextSendTime
         else {
             return
         }
         guard isLeaderAlive(at: step.now) else {
-            role.follower?.restartQuery = nil
+            role.follower?.postRestartProbing = nil
             return
         }
-        role.follower?.restartQuery?.requests.scheduleRetry(
+        role.follower?.postRestartProbing?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
         for peer in query.missing { sendProbe(peer, &step) }
         endRestartWaitIfLeaderless(&step)
@@ -32,14 +32,14 @@ extension RaftNode {
 
     /// Handles a reply to a probe sent after a restart, recording whether the sender has a leader
     /// and how long the round trip took.
-    mutating func handleRestartReply(
+    mutating func handlePostRestartProbeReply(
         from peer: NodeID, isLeaderless: Bool, sentAt: Instant, _ step: inout Step
     ) {
-        guard let follower = role.follower, let query = follower.restartQuery,
+        guard let follower = role.follower, let query = follower.postRestartProbing,
             sentAt >= query.requests.firstSendTime
         else { return }
         updateFollowerRoundTrip(max(follower.roundTrip ?? .zero, step.now - sentAt))
-        if isLeaderless { role.follower?.restartQuery?.missing.removeAll { $0 == peer } }
+        if isLeaderless { role.follower?.postRestartProbing?.missing.removeAll { $0 == peer } }
         endRestartWaitIfLeaderless(&step)
     }
 
@@ -48,7 +48,8 @@ extension RaftNode {
     ///
     /// If a leader were alive, it would be one of those peers and would have said so.
     private mutating func endRestartWaitIfLeaderless(_ step: inout Step) {
-        guard let follower = role.follower, follower.restartQuery?.missing.isEmpty ?? false else {
+        guard let follower = role.follower, follower.postRestartProbing?.missing.isEmpty ?? false
+        else {
             return
         }
         // Other peers that have restarted are probing at the same time, so the election slots are
@@ -57,7 +58,7 @@ extension RaftNode {
         let slot =
             electionSlot(after: nil, &step) + roundTrip
             * membership.electionRank(of: id, after: nil)
-        role.follower?.restartQuery = nil
+        role.follower?.postRestartProbing = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
         role.follower?.timer.slot = slot
     }

@@ -23,7 +23,7 @@ struct MissingCommittedEntry: Hashable, Sendable {
     let wasOverdue: Bool
 }
 
-extension FollowingState {
+extension PerLeaderFollowerState {
     /// Records the leader's commit index, and tracks how long this follower has been missing a
     /// committed entry.
     ///

@@ -78,17 +78,19 @@ package struct CongestionWindow: Hashable, Sendable {
     private func isHalfFull(with inFlight: Int) -> Bool { Double(inFlight * 2) >= size }
 
     /// Returns whether this stream is sending too little to cause a queue in the network.
-    func isQuiet(inFlight: Int, at now: Instant) -> Bool {
-        inFlight <= 1 || isStale(at: now)
+    func isNearlyIdle(inFlight: Int, at now: Instant) -> Bool {
+        inFlight <= 1 || hasStaleMeasurements(at: now)
     }
 
     /// Returns whether nothing has been sent for so long that the measurements of the link may be
     /// out of date.
-    package func isStale(at now: Instant) -> Bool { now >= lastSendTime + Self.halfLife }
+    package func hasStaleMeasurements(at now: Instant) -> Bool {
+        now >= lastSendTime + Self.halfLife
+    }
 
     /// Returns the queueing delay that this stream may be causing, in microseconds.
     func ownQueueDelay(inFlight: Int, at now: Instant) -> Int64 {
-        isQuiet(inFlight: inFlight, at: now) ? 0 : queueDelay
+        isNearlyIdle(inFlight: inFlight, at: now) ? 0 : queueDelay
     }
 
     /// Records a round-trip time, which must exclude any time for which the receiver held back its

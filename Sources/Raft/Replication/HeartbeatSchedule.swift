@@ -50,7 +50,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
     func isDue(_ round: Int, at now: Instant) -> Bool { now >= next[round] }
 
     /// Returns which round of heartbeats goes to the follower at `index` in the leader's list.
-    func round(of index: Int) -> Int { index % next.count }
+    func round(forFollowerAt index: Int) -> Int { index % next.count }
 
     /// Schedules the next heartbeats of a round that was sent just now.
     mutating func scheduleNext(_ round: Int, at now: Instant, _ period: Duration) {

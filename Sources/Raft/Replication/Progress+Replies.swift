@@ -19,7 +19,7 @@ extension Progress {
         _ reply: AppendEntries.Reply, sentAt sent: Instant, at now: Instant, _ last: LogIndex,
         linkQueueDelay: Int64, _ timing: Timing
     ) {
-        let isQuiet = window.isQuiet(inFlight: inFlight, at: now)
+        let isQuiet = window.isNearlyIdle(inFlight: inFlight, at: now)
         window.recordRoundTrip(
             now - sent - reply.held, delayFromOtherStreams: isQuiet ? linkQueueDelay : nil)
         updateRoundTrip(now - sent, sentAt: sent)

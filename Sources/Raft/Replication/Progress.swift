@@ -169,11 +169,12 @@ extension Progress {
         func request(_ entries: ArraySlice<LogEntry>) -> Request {
             Request(
                 firstSendTime: now, previous: previous, last: entries.last?.index ?? previous,
-                isAmbiguous: lastSendTime == now, isLong: limits.exceedHalfOfRequest(entries))
+                isAmbiguous: lastSendTime == now,
+                isLong: limits.entriesFillOverHalfOfRequest(entries))
         }
         func nextEntries() -> ArraySlice<LogEntry> {
             let entries = limits.entriesThatFit(log.suffix(after: previous))
-            return asHeartbeat && limits.exceedHalfOfRequest(entries) ? [] : entries
+            return asHeartbeat && limits.entriesFillOverHalfOfRequest(entries) ? [] : entries
         }
         switch mode {
         case .probe(var unanswered?) where asHeartbeat && unanswered.isLong:

@@ -26,7 +26,8 @@ extension RaftNode {
             // "1. Reply false if term < currentTerm (§5.1)."
             return replyToAppendEntries(false, to: peer, &step)
         }
-        guard !isLeader, leader == nil || leader == peer, !contradictsCommitted(request) else {
+        guard !isLeader, leader == nil || leader == peer, !contradictsCommittedEntries(request)
+        else {
             return step.observe(.contradicted(by: peer, request.term))
         }
         follow(peer, request.cause, &step)
@@ -115,7 +116,7 @@ extension RaftNode {
     /// "If AppendEntries RPC received from new leader: convert to follower" (Figure 2, Candidates).
     mutating func follow(_ peer: NodeID, _ cause: ElectionCause?, _ step: inout Step) {
         if mayHaveOutdatedMembers { recovery = nil }
-        endAssumedPromise()
+        stopAssumingEarlierLeasePromise()
         if role.follower == nil { role = .follower(Follower(electionDeadline: step.now)) }
         if leader == nil {
             role.follower?.follow(peer)
@@ -176,7 +177,7 @@ extension RaftNode {
 
     /// Returns whether the request would overwrite a committed entry, which a correct leader never
     /// asks for.
-    private func contradictsCommitted(_ request: AppendEntries) -> Bool {
+    private func contradictsCommittedEntries(_ request: AppendEntries) -> Bool {
         func contradicts(_ position: LogPosition) -> Bool {
             position.index <= commitIndex && !log.contains(position)
         }

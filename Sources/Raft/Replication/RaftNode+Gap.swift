@@ -64,7 +64,7 @@ extension RaftNode {
         else { return }
         role.follower?.following?.gap = nil
         guard votingRights != nil else { return }
-        step.resume(gap.request)
+        step.prepareReply(to: gap.request)
         if gap.isInSnapshot {
             replyToAppendEntries(
                 false, received: incomingSnapshot?.data.count ?? 0, to: following.leader, &step)

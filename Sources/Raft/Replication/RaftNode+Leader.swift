@@ -10,11 +10,11 @@ extension RaftNode {
         role = .leader(
             Leader(
                 electionTime: step.now, cause: candidate.campaign.cause,
-                leaseFreeFrom: leaseFreeFrom(of: candidate, at: step.now),
+                leaseFreeFrom: earliestLeaseStart(for: candidate, at: step.now),
                 followers: (others + learners).map(newProgress),
                 isCaretaker: !wantsToLead && !reclaimsLeadership,
-                failureDetector: makeDeafnessDetector(at: step.now)))
-        reserveNextTerm()
+                failureDetector: makeReceiveFailureDetector(at: step.now)))
+        reserveNextTermIfDrained()
         step.observe(
             .leadershipWon(
                 durable.term, votes: candidate.campaign.granted.count,
@@ -32,7 +32,7 @@ extension RaftNode {
         for round in heartbeats.rounds where heartbeats.isDue(round, at: step.now) {
             heartbeats.scheduleNext(round, at: step.now, timing.heartbeatPeriod)
             let followers = role.leader?.followers.map(\.peer) ?? []
-            for index in followers.indices where heartbeats.round(of: index) == round {
+            for index in followers.indices where heartbeats.round(forFollowerAt: index) == round {
                 replicate(to: followers[index], asHeartbeat: true, &step)
             }
         }
@@ -58,7 +58,7 @@ extension RaftNode {
                 cause: cause, roundTrip: roundTrip, snapshot: piece)
             step.send(.appendEntries(message), to: peer)
         }
-        dropOutdatedTransfer(to: &follower, at: step.now)
+        dropOutdatedSnapshotTransfer(to: &follower, at: step.now)
         if let snapshot = neededSnapshot(of: follower) {
             let pieces = follower.nextPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)

@@ -121,7 +121,7 @@ extension RaftNode {
         guard let following = role.follower?.following, let deferredReply = following.deferredReply
         else { return }
         if persistedIndex >= deferredReply.last { role.follower?.following?.deferredReply = nil }
-        step.resume(deferredReply.request)
+        step.prepareReply(to: deferredReply.request)
         acknowledge(upTo: deferredReply.last, to: following.leader, &step)
     }
 

@@ -46,7 +46,7 @@ extension RaftNode {
     ///
     /// The transfer is kept if the follower already has part of the old snapshot and the leader's
     /// log still has all the entries that follow it.
-    func dropOutdatedTransfer(to follower: inout Progress, at now: Instant) {
+    func dropOutdatedSnapshotTransfer(to follower: inout Progress, at now: Instant) {
         guard case .snapshot(let transfer) = follower.mode, !follower.isLive(at: now, timing),
             transfer.snapshot.last != snapshot?.last,
             !transfer.hasBegun || transfer.snapshot.last.index < log.base.index

@@ -202,7 +202,7 @@ public struct ReplicationLimits: Hashable, Sendable {
     ///
     /// Such a request is longer than a client's query, so a network path that drops long datagrams
     /// may lose it.
-    func exceedHalfOfRequest(_ entries: ArraySlice<LogEntry>) -> Bool {
+    func entriesFillOverHalfOfRequest(_ entries: ArraySlice<LogEntry>) -> Bool {
         entries.reduce(0) { $0 + entryBytes + $1.command.count } * 2 > requestBytes
     }
 }

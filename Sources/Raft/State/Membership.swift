@@ -128,11 +128,11 @@ public struct Membership: Hashable, Sendable {
         guard contains(member) else { return members.count }
         guard member != leader else { return members.count - 1 }
         let own = priority(of: member)
-        let distance = distance(from: leader, to: member)
+        let distance = memberCount(between: leader, and: member)
         return zip(members, priorities).count { other, priority in
             guard other != leader else { return false }
             guard priority == own else { return priority > own }
-            return self.distance(from: leader, to: other) < distance
+            return self.memberCount(between: leader, and: other) < distance
         }
     }
 
@@ -140,7 +140,7 @@ public struct Membership: Hashable, Sendable {
     /// wrapping around at the end.
     ///
     /// If `other` is `nil`, the count starts at the first member.
-    private func distance(from other: NodeID?, to member: NodeID) -> Int {
+    private func memberCount(between other: NodeID?, and member: NodeID) -> Int {
         guard let end = members.firstIndex(of: member) else { return members.count }
         guard let other, let start = members.firstIndex(of: other) else { return end }
         return (end - start - 1 + members.count) % members.count

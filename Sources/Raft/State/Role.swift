@@ -37,7 +37,7 @@ public struct Follower: Hashable, Sendable {
     /// What a follower knows about the leader of its current term.
     enum LeaderStatus: Hashable, Sendable {
         /// The follower has heard from the leader of the current term.
-        case following(FollowingState)
+        case following(PerLeaderFollowerState)
 
         /// The follower knows of no leader in the current term.
         ///
@@ -71,7 +71,7 @@ public struct Follower: Hashable, Sendable {
     /// The probes with which a restarted peer asks the other peers whether they have a leader.
     ///
     /// It is `nil` once the peer has heard from a leader or has stopped asking.
-    var restartQuery: RestartQuery?
+    var postRestartProbing: PostRestartProbing?
 
     /// Whether this peer has to run for election even if it does not want to lead, because it has
     /// entries that a candidate lacks.
@@ -88,7 +88,7 @@ public struct Follower: Hashable, Sendable {
     /// What this follower tracks about its current leader, or `nil` if no leader is known.
     ///
     /// The value can be modified in place.
-    var following: FollowingState? {
+    var following: PerLeaderFollowerState? {
         get { if case .following(let following) = leaderStatus { following } else { nil } }
         set { if let newValue { leaderStatus = .following(newValue) } }
     }
@@ -114,7 +114,7 @@ public struct Follower: Hashable, Sendable {
     /// Starts to follow `leader` in the current term, and forgets what was known about earlier
     /// leaders.
     mutating func follow(_ leader: NodeID) {
-        following = FollowingState(leader: leader)
+        following = PerLeaderFollowerState(leader: leader)
         lastContact = nil
         roundTrip = nil
     }
@@ -122,19 +122,21 @@ public struct Follower: Hashable, Sendable {
     /// Restarts the election timer with a new random timeout, and cancels any pre-vote or early
     /// election.
     mutating func resetElectionTimer(_ timing: Timing, _ step: inout Step) {
-        timer = ElectionTimer(deadline: step.now + step.draw(from: timing.electionTimeout))
+        timer = ElectionTimer(
+            deadline: step.now + step.randomDuration(from: timing.electionTimeout))
         preVote = nil
     }
 
     /// The next time at which one of this follower's timers expires.
     var deadline: Instant {
         timer.expiry.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.nextSendTime)
-            .orEarlier(restartQuery?.requests.nextSendTime).orEarlier(following?.gap?.deadline)
+            .orEarlier(postRestartProbing?.requests.nextSendTime).orEarlier(
+                following?.gap?.deadline)
     }
 }
 
 /// The state that a follower keeps about its current leader, and discards when the term ends.
-struct FollowingState: Hashable, Sendable {
+struct PerLeaderFollowerState: Hashable, Sendable {
     let leader: NodeID
     var cause: ElectionCause?
 

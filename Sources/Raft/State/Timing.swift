@@ -118,7 +118,7 @@ extension Timing {
 
     /// Returns how long a service is given to stop before its lease expires, for the given minimum
     /// election timeout.
-    package static func stopTime(at timeout: Duration) -> Duration {
+    package static func serviceStopAllowance(forTimeout timeout: Duration) -> Duration {
         .microseconds(max(50_000, timeout.microseconds / 6))
     }
 }
@@ -190,7 +190,8 @@ extension Timing {
         var timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: timeout)
         // A service gets more time to stop under a longer lease.
         let growth =
-            Self.stopTime(at: timeout.lowerBound) - Self.stopTime(at: electionTimeout.lowerBound)
+            Self.serviceStopAllowance(forTimeout: timeout.lowerBound)
+            - Self.serviceStopAllowance(forTimeout: electionTimeout.lowerBound)
         timing.leaseNotice = leaseNotice > .zero ? leaseNotice + growth : .zero
         return timing.fits(roundTrip: roundTrip) ? timeout : nil
     }
@@ -262,7 +263,7 @@ public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
 
 extension SplitMix64 {
     /// Returns a uniformly distributed random duration from `range`, in whole microseconds.
-    package mutating func draw(from range: ClosedRange<Duration>) -> Duration {
+    package mutating func randomDuration(from range: ClosedRange<Duration>) -> Duration {
         let spread = UInt64((range.upperBound - range.lowerBound).microseconds) + 1
         return range.lowerBound + .microseconds(Int64(next() % spread))
     }

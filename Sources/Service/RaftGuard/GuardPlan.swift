@@ -67,7 +67,7 @@ package struct GuardPlan: Hashable, Sendable {
         electionTimeout: Duration = .milliseconds(300)
     ) {
         self.electionTimeout = electionTimeout
-        stopTimeAtLeaseEnd = Timing.stopTime(at: electionTimeout)
+        stopTimeAtLeaseEnd = Timing.serviceStopAllowance(forTimeout: electionTimeout)
         self.service = service
         self.holdsAddress = holdsAddress
         self.hasCleanup = hasCleanup

@@ -58,7 +58,7 @@ package struct StoreClient {
         // An election is over by this time, so a peer that still knows no leader may have been
         // removed from the cluster.
         var searchTime: Instant? = .now + .milliseconds(400)
-        if !window.isStale(at: .now) { exchange.window = window }
+        if !window.hasStaleMeasurements(at: .now) { exchange.window = window }
         defer {
             leader = exchange.leader
             window = exchange.window

@@ -19,7 +19,9 @@ struct ReplacementTests {
     func earlyEnd() {
         let bug = Explorer.Transition(reconfigure: { node, order, now in
             var order = order
-            if case .adopt(let record) = order { order = .adopt(record.settled(keepingNew: true)) }
+            if case .adopt(let record) = order {
+                order = .adopt(record.recordAfterChange(keepingNew: true))
+            }
             return Explorer.Transition.shipped.reconfigure(&node, order, now)
         })
         #expect(violations(of: bug) == ["a vote is cast for a member (§5.2)"])

@@ -162,7 +162,7 @@ struct Cluster {
         _ change: DurableChange?, _ promises: Output.Promises, at id: NodeID
     ) {
         var end = self[id].writes.last?.end ?? now
-        if change != nil, let flush { end = end + generator.draw(from: flush) }
+        if change != nil, let flush { end = end + generator.randomDuration(from: flush) }
         let write = Machine.Write(change: change, promises: promises, end: end)
         if end > now { self[id].writes.append(write) } else { finish(write, at: id) }
     }

@@ -100,7 +100,7 @@ struct Scenario {
     }
 
     mutating func restoreEarlierPromise(savedTimeout duration: Duration?) {
-        node.restoreEarlierPromise(savedTimeout: duration, at: now)
+        node.restoreEarlierLeasePromise(savedTimeout: duration, at: now)
     }
 
     /// Sets how soon the service would be available on this peer.
@@ -112,7 +112,7 @@ struct Scenario {
 
     mutating func setFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
 
-    mutating func setLeaseUse(_ use: LeaseUse) { node.leaseUse = use }
+    mutating func setLeaseUse(_ use: LeaseUsageDeadline) { node.leaseUsageDeadline = use }
 
     /// Takes one step, saves its change, and notifies the peer of the save.
     @discardableResult

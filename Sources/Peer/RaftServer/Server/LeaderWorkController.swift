@@ -82,7 +82,7 @@ struct LeaderWorkController: Hashable, Sendable {
     {
         let now = step.now
         lastStartCheck = now
-        let notice = Timing.stopTime(at: node.timing.electionTimeout.lowerBound)
+        let notice = Timing.serviceStopAllowance(forTimeout: node.timing.electionTimeout.lowerBound)
         let limit = node.lease(at: now).map { now + $0 - notice }
         switch phase {
         case .waiting:

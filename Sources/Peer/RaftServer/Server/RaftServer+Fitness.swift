@@ -55,7 +55,7 @@ extension RaftServer {
     /// member. It must then not advertise itself as ready.
     package func avoidsLeadership(at now: Instant) -> Bool {
         node.isDrained || isStopping || !node.isMember || lifecycle == .resigning
-            || node.isCoolingDown(at: now)
+            || node.isInElectionCooldown(at: now)
     }
 
     /// Plans a hand-over if this leader cannot run its work and a follower may be able to.
@@ -85,7 +85,7 @@ extension RaftServer {
                 .map { ($0, .handOverToPeerWithService(to: $0)) }
         case nil, .run, .start, .network, .drained:
             guard workState == .ended else { return nil }
-            return node.warmSuccessor(at: now, orCold: isStateMachineDetached).map {
+            return node.successorWithReadyService(at: now, orCold: isStateMachineDetached).map {
                 (
                     $0,
                     .handOverWhileWarming(
@@ -105,7 +105,7 @@ extension RaftServer {
         guard !isStateMachineDetached else { return updateDetachedCatchUp(after: message) }
         guard applyState?.isCurrent == true else { return }
         if case .appendEntries(let request) = message {
-            hasCaughtUp = node.hasAllCommitted(asOf: request)
+            hasCaughtUp = node.hasAllCommittedEntries(asOf: request)
         } else {
             hasCaughtUp = node.leadsWithAllCommitted
         }

@@ -72,7 +72,7 @@ extension RaftServer {
     mutating func addServerFields(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
-        switch memoryKeeper.annotate(message, to: peer, at: now) {
+        switch memoryKeeper.attachRememberedTerm(to: message, for: peer, at: now) {
         case .probe(var probe):
             probe.hasCommand = settings.hasCommand == true
             return .probe(probe)

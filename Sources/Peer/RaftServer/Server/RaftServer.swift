@@ -54,7 +54,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
     var leaderServiceQuery: LeaderServiceQuery?
     var recordSave = RecordSaveState()
-    var savedPromise: SavedPromiseDuration
+    var savedPromise: ElectionTimeoutSaver
     var diskHealth = DiskHealth()
     var snapshotSchedule = SnapshotSchedule()
     /// The state of the repair of a damaged log.
@@ -138,12 +138,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
         memoryKeeper = ClusterMemoryTracker(
             settings.memory, restoring: durable, others: peers.ids, at: now)
-        savedPromise = SavedPromiseDuration(settings.promiseDuration)
+        savedPromise = ElectionTimeoutSaver(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
         for order in membersPolicy.reconfigurations(for: node, settings.file, at: now) {
             _ = node.reconfigure(order, at: now, using: &generator)
         }
-        node.restoreEarlierPromise(savedTimeout: settings.promiseDuration, at: now)
+        node.restoreEarlierLeasePromise(savedTimeout: settings.promiseDuration, at: now)
         if settings.record == nil, let uncertainty = settings.memory.mismatch(with: node.membership)
         {
             node.suspendVoting(for: uncertainty, at: now)
@@ -333,7 +333,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ) -> ProposalOutcome? {
         flushAppendEntriesBatch(&step)
         let old = settings.recordsNodeSteps ? node : nil
-        node.leaseUse = workState == .stuck ? .unbounded : .until(reportedLeaseEnd)
+        node.leaseUsageDeadline = workState == .stuck ? .unbounded : .until(reportedLeaseEnd)
         let writeDuration = step.now - (diskHealth.writeStartTime ?? step.now)
         node.isFlushSlow = writeDuration > node.timing.heartbeatInterval
         let output = body(&node, step.now, &step.generator)

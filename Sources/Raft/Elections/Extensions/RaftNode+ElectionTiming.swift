@@ -9,7 +9,7 @@ extension RaftNode {
     func electionSlot(after leader: NodeID?, _ step: inout Step) -> Instant {
         let rank = membership.electionRank(of: id, after: leader)
         return step.now + Timing.electionSlotInterval * rank
-            + step.draw(from: Timing.electionSlotJitter) + electionSlotDelay
+            + step.randomDuration(from: Timing.electionSlotJitter) + electionSlotDelay
     }
 
     /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
@@ -22,7 +22,7 @@ extension RaftNode {
     /// The peer that yielded tries again if there is no new leader after two round trips, or at
     /// most an election timeout. It does not yield a second time until there is a new leader or a
     /// new term.
-    mutating func yield(to request: RequestVote, _ step: inout Step) {
+    mutating func yieldToCompetingPreVote(_ request: RequestVote, _ step: inout Step) {
         guard let follower = role.follower, follower.timer.yieldedUntil == nil else { return }
         let delay = (follower.roundTrip ?? .zero) * 2 + Timing.electionSlotInterval * 2
         let until = step.now + min(delay, timing.electionTimeout.upperBound)
@@ -98,7 +98,7 @@ extension RaftNode {
     mutating func scheduleElection(replacing leader: NodeID, _ step: inout Step) {
         let slot =
             leader == id
-            ? step.now + step.draw(from: Timing.electionSlotJitter)
+            ? step.now + step.randomDuration(from: Timing.electionSlotJitter)
             : electionSlot(after: leader, &step) + Timing.electionSlotInterval
                 + (role.follower?.roundTrip ?? .zero)
         role.follower?.failureDetector = .suspecting(.deposed)
@@ -118,7 +118,7 @@ extension RaftNode {
 
     /// Stops expecting a vote from the leader that asked for this election, because that leader's
     /// process has exited.
-    mutating func excludeVoter(_ leader: NodeID, _ step: inout Step) {
+    mutating func stopExpectingVote(from leader: NodeID, _ step: inout Step) {
         guard role.candidate?.transfer?.leader == leader else { return }
         role.candidate?.campaign.suspectedLeader = leader
         checkElectionResult(&step)

@@ -12,7 +12,7 @@ extension RaftNode {
         guard let follower = role.follower else {
             preconditionFailure("only a follower asks for pre-votes")
         }
-        role.follower?.timer.deadline = step.now + step.draw(from: timing.electionTimeout)
+        role.follower?.timer.deadline = step.now + step.randomDuration(from: timing.electionTimeout)
         role.follower?.timer.slot = nil
         guard isWillingToLead(at: step.now) else { return }
         let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
@@ -57,7 +57,7 @@ extension RaftNode {
         } else if shouldCampaign(before: request, at: step.now) {
             return startPreVote(&step)
         } else {
-            yield(to: request, &step)
+            yieldToCompetingPreVote(request, &step)
         }
         let reply = RequestVote.Reply(
             term: durable.term, isGranted: refusal == nil, isPreVote: true, isLeader: isLeader)
@@ -75,7 +75,7 @@ extension RaftNode {
         // The election that this peer has just voted in may still be won, and a new election would
         // have to wait for the same slow disk.
         if isSavingVote, let vote = durable.vote { return .alreadyVoted(for: vote) }
-        return refusalByRightsOrLog(of: request)
+        return refusalDueToLogOrVotingRights(of: request)
     }
 
     /// Counts the reply to a pre-vote request that was sent at `sendTime`, if that request belongs

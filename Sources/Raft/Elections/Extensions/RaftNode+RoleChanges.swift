@@ -43,7 +43,7 @@ extension Candidate {
     /// reported in a granted vote.
     ///
     /// A duplicate of the vote is ignored.
-    mutating func recordEarlierLease(
+    mutating func recordFormerLeaderLease(
         from reply: RequestVote.Reply, of voter: NodeID, at now: Instant, _ timing: Timing
     ) {
         guard reply.isGranted, !campaign.granted.contains(voter) else { return }

@@ -94,7 +94,7 @@ struct LastWillWriter: Hashable, Sendable {
     private mutating func currentInputs<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
     ) -> Inputs {
-        guard node.isLeader, case let successors = node.successorsAfterDeath(at: now),
+        guard node.isLeader, case let successors = node.successorsIfLeaderDies(at: now),
             !successors.isEmpty,
             let leaseFreeFrom = node.leaseFreeFrom
         else { return Inputs() }

@@ -4,7 +4,7 @@
 /// Acknowledging a heartbeat is a promise that binds a peer for its minimum election timeout, even
 /// if the peer restarts with a different timeout. The saved duration must therefore be at least as
 /// long as any promise that may still be in force (see `EarlierLeasePromise`).
-package struct SavedPromiseDuration: Hashable, Sendable {
+package struct ElectionTimeoutSaver: Hashable, Sendable {
     /// The duration that is on disk or is being saved, or `nil` if none has been saved.
     private var duration: Duration?
 
