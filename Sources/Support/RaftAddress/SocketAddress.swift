@@ -138,11 +138,12 @@ extension SocketAddress: CustomStringConvertible {
             stride(from: 24, through: 0, by: -8).map { "\(bits >> $0 & 255)" }
                 .joined(separator: ".")
         case .ipv6(let high, let low, let scope):
-            Self.formatIPv6([high, low].flatMap(Self.groups)) + (scope == 0 ? "" : "%\(scope)")
+            Self.formatIPv6([high, low].flatMap(Self.sixteenBitGroups))
+                + (scope == 0 ? "" : "%\(scope)")
         }
     }
 
-    private static func groups(_ bits: UInt64) -> [UInt64] {
+    private static func sixteenBitGroups(of bits: UInt64) -> [UInt64] {
         stride(from: 48, through: 0, by: -16).map { bits >> UInt64($0) & 0xFFFF }
     }
 
