@@ -30,7 +30,7 @@ enum Hexadecimal {
     ///
     /// Returns `nil` if any byte is not a lower-case hexadecimal digit, or if there are too many
     /// digits for the type.
-    static func number<Number: UnsignedInteger & FixedWidthInteger>(
+    static func parseNumber<Number: UnsignedInteger & FixedWidthInteger>(
         _ digits: ArraySlice<UInt8>
     ) -> Number? {
         guard digits.count * 4 <= Number.bitWidth else { return nil }

@@ -46,7 +46,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
     package let keyFile: String?
 
     /// Whether peers and clients that have keys still accept unsigned datagrams.
-    package let unsigned: UnsignedPolicy
+    package let unsigned: UnsignedDatagramPolicy
 
     /// Whether the cluster file sets `unsigned` explicitly.
     let hasUnsignedSetting: Bool

@@ -7,7 +7,7 @@ import Testing
 struct DocumentedVectorsTests {
     @Test("the key derived for each pair of sender and receiver matches the documented test vector")
     func keys() {
-        let parties: [(Direction.Party, Direction.Party, String)] = [
+        let parties: [(DatagramDirection.Party, DatagramDirection.Party, String)] = [
             (
                 .peer(1), .peer(2),
                 "57b2fbc6b3855142158ea2f7e2094a9fc8059599aa3df922c61153c985035ae6"
@@ -20,16 +20,18 @@ struct DocumentedVectorsTests {
             (.peer(2), .client, "368969608bf781c14e706d259d262eead826a304ecea9d270cdf42bee13be7cf"),
         ]
         for (sender, receiver, key) in parties {
-            let direction = Direction(cluster: "demo", sender: sender, receiver: receiver)
+            let direction = DatagramDirection(cluster: "demo", sender: sender, receiver: receiver)
             let documented = HMAC(key: [UInt8](hex: key))
-            #expect(Key(0).derived(for: direction).code(of: [1]) == documented.code(of: [1]))
+            #expect(
+                Key(0).derivedKey(for: direction).authenticationCode(of: [1])
+                    == documented.authenticationCode(of: [1]))
         }
     }
 
     /// A signed datagram with its sender and receiver.
     struct Vector: Sendable {
-        let sender: Direction.Party
-        let receiver: Direction.Party
+        let sender: DatagramDirection.Party
+        let receiver: DatagramDirection.Party
         let text: String
     }
 
@@ -81,9 +83,9 @@ struct DocumentedVectorsTests {
                     + #"1c47f22"}"#),
         ])
     func datagrams(vector: Vector) throws {
-        let direction = Direction(
+        let direction = DatagramDirection(
             cluster: "demo", sender: vector.sender, receiver: vector.receiver)
-        let key = Key(0).derived(for: direction)
+        let key = Key(0).derivedKey(for: direction)
         let signature = try #require(Signature(endOf: Array(vector.text.utf8)))
         #expect(signature.isValid(for: key))
         let unsigned = Array((vector.text.dropLast(Signature.byteCount) + "}").utf8)

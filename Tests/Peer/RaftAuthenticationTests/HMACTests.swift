@@ -45,14 +45,14 @@ struct HMACTests {
                 code: "9b09ffa71b942fcb27635fbcd5b0e944bfdc63644f0713938a7f51535c3a35e2"),
         ])
     func rfc4231(example: Case) {
-        let code = HMAC(key: example.key).code(of: example.message)
+        let code = HMAC(key: example.key).authenticationCode(of: example.message)
         #expect("\(code)" == example.code)
     }
 
     @Test("an HMAC truncated to 128 bits matches test case 5 of RFC 4231")
     func truncation() {
         let message = Array("Test With Truncation".utf8)
-        let code = HMAC(key: [UInt8](repeating: 0x0c, count: 20)).code(of: message)
+        let code = HMAC(key: [UInt8](repeating: 0x0c, count: 20)).authenticationCode(of: message)
         #expect(code.leading128Bits == 0xa3b6_1674_7310_0ee0_6e0c_796c_2955_552b)
     }
 
@@ -62,11 +62,11 @@ struct HMACTests {
         let key = generator.bytes(65)
         let message = generator.bytes(10)
         #expect(
-            HMAC(key: key).code(of: message)
-                == HMAC(key: SHA256.digest(of: key).bytes).code(of: message))
+            HMAC(key: key).authenticationCode(of: message)
+                == HMAC(key: SHA256.digest(of: key).bytes).authenticationCode(of: message))
         let exact = Array(key.dropLast())
         #expect(
-            HMAC(key: exact).code(of: message)
-                != HMAC(key: SHA256.digest(of: exact).bytes).code(of: message))
+            HMAC(key: exact).authenticationCode(of: message)
+                != HMAC(key: SHA256.digest(of: exact).bytes).authenticationCode(of: message))
     }
 }

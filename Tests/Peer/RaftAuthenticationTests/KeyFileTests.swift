@@ -31,7 +31,7 @@ struct KeyFileTests {
     @Test("a key that is formatted as a line of the key file is parsed back as the same key")
     func generated() throws {
         let bytes = Array(UInt8(0)..<32)
-        let text = KeyFile.line(of: bytes)
+        let text = KeyFile.formatKey(bytes)
         #expect(text == "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f")
         #expect(try read(text).keys == [Key(bytes: bytes)])
     }
@@ -70,7 +70,7 @@ struct KeyFileTests {
 
     @Test("four keys are accepted, and a fifth is refused with its line number")
     func count() throws {
-        let four = (0..<4).map { KeyFile.line(of: [UInt8](repeating: $0, count: 32)) }
+        let four = (0..<4).map { KeyFile.formatKey([UInt8](repeating: $0, count: 32)) }
         let text = four.joined(separator: "\n") + "\n"
         #expect(try read(text) == KeyRing(of: 0, 1, 2, 3))
         let error = #expect(throws: KeyFileError.self) { try read(text + line) }

@@ -37,14 +37,14 @@ struct KeyTests {
 
     @Test("a different key is derived for each combination of cluster, sender and receiver")
     func derivation() {
-        let parties: [Direction.Party] = [.peer(1), .peer(2), .peer(12), .client]
+        let parties: [DatagramDirection.Party] = [.peer(1), .peer(2), .peer(12), .client]
         let directions = ["a", "b", "a1"].flatMap { cluster in
             parties.flatMap { sender in
-                parties.map { Direction(cluster: cluster, sender: sender, receiver: $0) }
+                parties.map { DatagramDirection(cluster: cluster, sender: sender, receiver: $0) }
             }
         }
         #expect(Set(directions.map(\.derivationLabel)).count == directions.count)
-        let codes = directions.map { "\(Key(1).derived(for: $0).code(of: []))" }
+        let codes = directions.map { "\(Key(1).derivedKey(for: $0).authenticationCode(of: []))" }
         #expect(Set(codes).count == directions.count)
     }
 }

@@ -27,7 +27,8 @@ struct OtherImplementationTests {
             let fields = line.split(separator: " ").map(String.init)
             let inputs = fields.prefix(2).map { [UInt8](hex: $0 == "-" ? "" : $0) }
             #expect("\(SHA256.digest(of: inputs[1]))" == fields[2], "\(line)")
-            #expect("\(HMAC(key: inputs[0]).code(of: inputs[1]))" == fields[3], "\(line)")
+            #expect(
+                "\(HMAC(key: inputs[0]).authenticationCode(of: inputs[1]))" == fields[3], "\(line)")
         }
     }
 }

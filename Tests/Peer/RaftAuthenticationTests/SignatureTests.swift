@@ -10,7 +10,8 @@ struct SignatureTests {
         receiver: SessionID(number: 0xfedc_ba98_7654_3210), counter: 17)
     private let key = Key(0)
     private var code: HMAC {
-        key.derived(for: Direction(cluster: "demo", sender: .peer(1), receiver: .peer(2)))
+        key.derivedKey(
+            for: DatagramDirection(cluster: "demo", sender: .peer(1), receiver: .peer(2)))
     }
 
     private func signed(_ datagram: [UInt8]) -> [UInt8] {

@@ -41,12 +41,12 @@ struct UnsignedTests {
         var strict = Peer(1)
         var lenient = Peer(1, unsigned: .accepted)
         var other = Peer(2)
-        let claimed = ClaimedSignature(endOf: strict.sign(1, to: other))
+        let claimed = UnverifiedSignature(endOf: strict.sign(1, to: other))
         #expect(claimed?.refusesUnsigned == true)
         #expect(claimed?.key == Key(0).id)
-        #expect(ClaimedSignature(endOf: lenient.sign(1, to: other))?.refusesUnsigned == false)
-        #expect(ClaimedSignature(endOf: datagram(1)) == nil)
+        #expect(UnverifiedSignature(endOf: lenient.sign(1, to: other))?.refusesUnsigned == false)
+        #expect(UnverifiedSignature(endOf: datagram(1)) == nil)
         let challenge = other.receive(strict.sign(2, to: other), from: strict).reply
-        #expect(ClaimedSignature(endOf: challenge)?.refusesUnsigned == false)
+        #expect(UnverifiedSignature(endOf: challenge)?.refusesUnsigned == false)
     }
 }

@@ -60,7 +60,7 @@ struct KeysTests {
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
         let path = directory.appending(path: "cluster.key").path
-        let line = KeyFile.line(of: [UInt8](repeating: 7, count: 32))
+        let line = KeyFile.formatKey([UInt8](repeating: 7, count: 32))
         func message(_ text: String, mode: Int) throws -> String? {
             try text.write(toFile: path, atomically: false, encoding: .utf8)
             try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)

@@ -169,7 +169,7 @@ struct KeyTests {
         "a peer without authentication keys drops a signed datagram if its sender requires signatures"
     )
     func withoutKeys() {
-        for (policy, isAccepted) in [(UnsignedPolicy.accepted, true), (.refused, false)] {
+        for (policy, isAccepted) in [(UnsignedDatagramPolicy.accepted, true), (.refused, false)] {
             var keyed = KeyedRig(.refused, ring: .test(1), others: .test(1), policy)
             keyed.rig = Rig()
             keyed.deliver(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), from: 2)
@@ -183,7 +183,7 @@ struct KeyTests {
     @Test("at startup, a peer logs its key ids and whether it accepts unsigned datagrams")
     func announcement() {
         for (policy, events) in [
-            (UnsignedPolicy.refused, ["listening", "keysRead"]),
+            (UnsignedDatagramPolicy.refused, ["listening", "keysRead"]),
             (.accepted, ["listening", "keysRead", "unsignedAccepted"]),
         ] {
             var keyed = KeyedRig(policy, ring: .test(1, 2))

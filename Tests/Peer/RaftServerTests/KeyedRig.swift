@@ -13,8 +13,8 @@ struct KeyedRig {
     private var generator = SplitMix64(seed: 2)
 
     init(
-        _ unsigned: UnsignedPolicy = .refused, ring: KeyRing = .test(1),
-        others otherRing: KeyRing = .test(1), _ otherPolicy: UnsignedPolicy = .refused
+        _ unsigned: UnsignedDatagramPolicy = .refused, ring: KeyRing = .test(1),
+        others otherRing: KeyRing = .test(1), _ otherPolicy: UnsignedDatagramPolicy = .refused
     ) {
         rig = Rig(Rig.settings(keys: KeySettings(ring, unsigned: unsigned)))
         for id in UInt64(2)...3 { restart(id, ring: otherRing, otherPolicy) }
@@ -22,7 +22,7 @@ struct KeyedRig {
 
     /// Gives another peer a fresh authenticator without sessions, as a restart would.
     mutating func restart(
-        _ id: UInt64, ring: KeyRing = .test(1), _ policy: UnsignedPolicy = .refused
+        _ id: UInt64, ring: KeyRing = .test(1), _ policy: UnsignedDatagramPolicy = .refused
     ) {
         others[id] = Authenticator(
             id: id, cluster: "demo", others: [1, 2, 3].filter { $0 != id }, ring: ring,

@@ -193,7 +193,7 @@ struct ReplayWarningTests {
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: 8, .probe(Probe(term: Term(5))),
             configuration: keyed.rig.advertisedConfiguration(of: 2))
-        let signed = keyed.others[2]?.signAhead(try Rig.codec.encode(datagram), to: 1)
+        let signed = keyed.others[2]?.signInAdvance(try Rig.codec.encode(datagram), to: 1)
         return try #require(signed)
     }
 

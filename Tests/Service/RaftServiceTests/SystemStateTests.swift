@@ -95,7 +95,7 @@ import Testing
         keyed.rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
         let datagrams = keyed.rig.take(.tick).datagrams
         let query = try #require(datagrams.first { Rig.codec.isQuery($0.bytes) })
-        #expect(ClaimedSignature(endOf: query.bytes) != nil)
+        #expect(UnverifiedSignature(endOf: query.bytes) != nil)
         guard case .query(_, let sequence) = try Rig.codec.decode(query.bytes) else {
             Issue.record("the datagram is no query")
             return

@@ -71,7 +71,7 @@ private let pinnedStrings: [Strings] = [
     Strings(
         VoteRefusal.Kind.self,
         ["staleTerm", "alreadyVoted", "logBehind", "leaderIsAlive", "noVotingRights"]),
-    Strings(UnsignedPolicy.self, ["refused", "accepted"]),
+    Strings(UnsignedDatagramPolicy.self, ["refused", "accepted"]),
     Strings(Shell.self, ["bash", "zsh", "fish"]),
     Strings(ConfigurationDigest.Part.self, ["safety", "layout"]),
     Strings(LeaderTimeline.Bound.self, ["atMost", "atLeast"]),

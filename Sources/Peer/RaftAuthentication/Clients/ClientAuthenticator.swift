@@ -55,7 +55,7 @@ struct ClientAuthenticator: Hashable, Sendable {
 
     /// The state of a client's session, from the challenge that offers the session until it
     /// expires.
-    private struct SessionState: Hashable {
+    private struct ClientSessionState: Hashable {
         /// The session id that this peer offered in the challenge.
         let offeredID: SessionID
         /// The session id that the client chose.
@@ -74,9 +74,9 @@ struct ClientAuthenticator: Hashable, Sendable {
     private let replySessionID: SessionID
     private var keys: PairwiseKeys
     /// The challenges that no client has responded to yet, oldest first.
-    private var openChallenges: [SessionState] = []
+    private var openChallenges: [ClientSessionState] = []
     /// The sessions of the clients that have responded to a challenge, least recently used first.
-    private var sessions: [SessionState] = []
+    private var sessions: [ClientSessionState] = []
     private var limiter = ChallengeLimiter()
     private var handshakes = RecentHandshakes()
 
@@ -111,7 +111,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     /// The counter must be unused, and the session must be established or have been offered in a
     /// challenge. The first accepted query establishes an offered session.
     private mutating func acceptIfFresh(_ claims: Signature.Claims, at now: Duration) -> Bool {
-        var session: SessionState
+        var session: ClientSessionState
         if let known = sessions.firstIndex(where: { $0.matches(claims) }) {
             guard sessions[known].window.isFresh(claims.counter) else { return false }
             session = sessions.remove(at: known)
@@ -141,16 +141,16 @@ struct ClientAuthenticator: Hashable, Sendable {
         else {
             return nil
         }
-        handshakes.add(sender.session, at: now)
+        handshakes.startGracePeriod(sender.session, at: now)
         let offered = SessionID.random(using: &generator)
         if openChallenges.count == Self.maximumOpenChallenges { openChallenges.removeFirst() }
         openChallenges.append(
-            SessionState(offeredID: offered, clientID: sender.session, lastActivityTime: now))
+            ClientSessionState(offeredID: offered, clientID: sender.session, lastActivityTime: now))
         return keys.makeChallenge(for: sender.session, counter: sender.counter, offering: offered)
     }
 
     func isInHandshake(_ sender: QuerySender, at now: Duration) -> Bool {
-        handshakes.contains(sender.session, at: now)
+        handshakes.isInGracePeriod(sender.session, at: now)
     }
 
     func sign(_ reply: [UInt8], to sender: QuerySender) -> [UInt8] {

@@ -33,7 +33,7 @@ package struct SHA256: Sendable {
                 Self.compress(piece.extracting(next..<end), &state)
                 next = end
             } else {
-                add(piece[next])
+                bufferByte(piece[next])
                 next += 1
             }
         }
@@ -48,15 +48,15 @@ package struct SHA256: Sendable {
     /// expressed using a binary representation."
     func digest() -> Digest {
         var padded = self
-        padded.add(0x80)
-        while padded.bufferedCount != Self.blockBytes - 8 { padded.add(0) }
+        padded.bufferByte(0x80)
+        while padded.bufferedCount != Self.blockBytes - 8 { padded.bufferByte(0) }
         for shift in stride(from: 56, through: 0, by: -8) {
-            padded.add(UInt8(truncatingIfNeeded: (messageBytes &* 8) >> UInt64(shift)))
+            padded.bufferByte(UInt8(truncatingIfNeeded: (messageBytes &* 8) >> UInt64(shift)))
         }
         return Digest(words: padded.state)
     }
 
-    private mutating func add(_ byte: UInt8) {
+    private mutating func bufferByte(_ byte: UInt8) {
         block[bufferedCount] = byte
         bufferedCount += 1
         if bufferedCount == Self.blockBytes {
@@ -139,11 +139,11 @@ struct HMAC: Hashable, Sendable {
     }
 
     /// Returns the authentication code of a message, which is H(K ⊕ opad, H(K ⊕ ipad, message)).
-    func code(of message: [UInt8]) -> Digest { code(of: message.span) }
+    func authenticationCode(of message: [UInt8]) -> Digest { authenticationCode(of: message.span) }
 
     /// Returns the authentication code of a message, without the need to copy the message into an
     /// array.
-    func code(of message: Span<UInt8>) -> Digest {
+    func authenticationCode(of message: Span<UInt8>) -> Digest {
         var inner = SHA256(inner)
         inner.update(message)
         var outer = SHA256(outer)

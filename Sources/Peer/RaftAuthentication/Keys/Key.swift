@@ -15,7 +15,7 @@ package struct Key: Sendable {
     package init(bytes: [UInt8]) {
         precondition(bytes.count == Self.byteCount, "a key has 32 bytes")
         self.bytes = bytes
-        let code = HMAC(key: bytes).code(of: Array("raft key id".utf8))
+        let code = HMAC(key: bytes).authenticationCode(of: Array("raft key id".utf8))
         id = KeyID(number: UInt32(truncatingIfNeeded: code.leading128Bits >> 96))
     }
 
@@ -23,8 +23,8 @@ package struct Key: Sendable {
     ///
     /// Using a separate key for each direction binds a signature to the cluster, the sender and the
     /// receiver, before any byte of the datagram is parsed.
-    func derived(for direction: Direction) -> HMAC {
-        HMAC(key: HMAC(key: bytes).code(of: direction.derivationLabel).bytes)
+    func derivedKey(for direction: DatagramDirection) -> HMAC {
+        HMAC(key: HMAC(key: bytes).authenticationCode(of: direction.derivationLabel).bytes)
     }
 }
 
@@ -71,12 +71,15 @@ struct PairwiseKeys: Hashable, Sendable {
     private let challengeText: [UInt8]
 
     /// Derives the keys for the datagrams between `me` and `other` from each key in the ring.
-    init(_ ring: KeyRing, cluster: String, me: Direction.Party, other: Direction.Party) {
-        let out = Direction(cluster: cluster, sender: me, receiver: other)
-        let back = Direction(cluster: cluster, sender: other, receiver: me)
+    init(
+        _ ring: KeyRing, cluster: String, me: DatagramDirection.Party,
+        other: DatagramDirection.Party
+    ) {
+        let out = DatagramDirection(cluster: cluster, sender: me, receiver: other)
+        let back = DatagramDirection(cluster: cluster, sender: other, receiver: me)
         pairs = ring.keys.map { key in
             DerivedKeyPair(
-                id: key.id, outgoing: key.derived(for: out), incoming: key.derived(for: back))
+                id: key.id, outgoing: key.derivedKey(for: out), incoming: key.derivedKey(for: back))
         }
         challengeText = out.challengeText
     }
@@ -108,7 +111,7 @@ struct PairwiseKeys: Hashable, Sendable {
 }
 
 /// The sender and the receiver of a signed datagram.
-struct Direction: Hashable, Sendable {
+struct DatagramDirection: Hashable, Sendable {
     enum Party: Hashable, Sendable, CustomStringConvertible {
         case peer(UInt64)
         case client

@@ -94,7 +94,7 @@ package enum KeyFile {
     /// Formats a new key as a line of a key file, without the line feed.
     ///
     /// The caller must pass 32 bytes from the system's source of randomness.
-    package static func line(of bytes: [UInt8]) -> String {
+    package static func formatKey(_ bytes: [UInt8]) -> String {
         precondition(bytes.count == Key.byteCount, "a key has 32 bytes")
         return Hexadecimal.text(of: bytes)
     }

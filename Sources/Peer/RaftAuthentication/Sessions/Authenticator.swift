@@ -1,5 +1,5 @@
 /// Whether a peer that has keys accepts datagrams without a signature.
-package enum UnsignedPolicy: String, CaseIterable, Sendable {
+package enum UnsignedDatagramPolicy: String, CaseIterable, Sendable {
     case refused
     /// The peer treats unsigned datagrams like signed ones.
     ///
@@ -37,7 +37,7 @@ package enum UnsignedPolicy: String, CaseIterable, Sendable {
 package struct Authenticator: Hashable, Sendable {
     private let cluster: String
     private let id: UInt64
-    private let policy: UnsignedPolicy
+    private let policy: UnsignedDatagramPolicy
     package private(set) var ring: KeyRing
     private var peers: [PeerSessions]
     private var clients: ClientAuthenticator
@@ -46,7 +46,7 @@ package struct Authenticator: Hashable, Sendable {
     /// in `others`.
     package init(
         id: UInt64, cluster: String, others: [UInt64], ring: KeyRing,
-        unsigned policy: UnsignedPolicy,
+        unsigned policy: UnsignedDatagramPolicy,
         using generator: inout some RandomNumberGenerator
     ) {
         self.id = id
@@ -106,7 +106,7 @@ package struct Authenticator: Hashable, Sendable {
         self.ring = ring
         clients.replaceKeys(PairwiseKeys(ring, cluster: cluster, me: .peer(id), other: .client))
         for index in peers.indices {
-            let other = Direction.Party.peer(peers[index].peer)
+            let other = DatagramDirection.Party.peer(peers[index].peer)
             peers[index].keys = PairwiseKeys(ring, cluster: cluster, me: .peer(id), other: other)
             if isRemoving { peers[index].resetSession(using: &generator) }
         }
@@ -139,8 +139,8 @@ extension Authenticator {
     ///
     /// - Returns: The signed datagram, or `nil` if this process has not learned the peer's session
     ///   id yet. Until then, the peer would not accept the datagram.
-    package mutating func signAhead(_ datagram: [UInt8], to peer: UInt64) -> [UInt8]? {
-        index(of: peer).flatMap { peers[$0].signAhead(datagram) }
+    package mutating func signInAdvance(_ datagram: [UInt8], to peer: UInt64) -> [UInt8]? {
+        index(of: peer).flatMap { peers[$0].signInAdvance(datagram) }
     }
 
     /// Verifies a datagram that came from a peer's address, and decides whether to accept it.
@@ -160,11 +160,11 @@ extension Authenticator {
     ///
     /// This suggests that the sender's machine was reverted to a VM snapshot. A peer that merely
     /// starts or dies does not reuse counters.
-    package func repeatsCounter(_ datagram: [UInt8], from peer: UInt64) -> Bool {
+    package func hasReusedCounter(_ datagram: [UInt8], from peer: UInt64) -> Bool {
         guard let index = index(of: peer), let signature = Signature(endOf: datagram) else {
             return false
         }
-        return peers[index].repeatsCounter(signature)
+        return peers[index].hasReusedCounter(signature)
     }
 
     /// Returns the number of sessions with a peer that have begun so far.

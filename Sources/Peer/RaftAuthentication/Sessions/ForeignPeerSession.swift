@@ -10,7 +10,7 @@ package struct ForeignPeerSession: Hashable, Sendable {
     /// Returns whether the datagram has a valid signature from this machine.
     ///
     /// The datagram may still be a replay.
-    package func hasSigned(_ datagram: [UInt8]) -> Bool {
+    package func hasValidSignature(_ datagram: [UInt8]) -> Bool {
         Signature(endOf: datagram).map(sessions.keys.verify) ?? false
     }
 

@@ -78,31 +78,33 @@ struct PeerSessions: Hashable, Sendable {
         let counter = current.nextCounter()
         if sent.count == Self.resendCapacity { sent.removeFirst() }
         sent.append(SentDatagram(bytes: datagram, counter: counter, firstSendTime: firstSendTime))
-        return keys.sign(datagram, claims(counter))
+        return keys.sign(datagram, makeSignatureClaims(counter))
     }
 
     /// Signs a datagram that will be sent at some later time.
     ///
     /// Returns `nil` if the peer's session id is not known yet.
-    mutating func signAhead(_ datagram: [UInt8]) -> [UInt8]? {
+    mutating func signInAdvance(_ datagram: [UInt8]) -> [UInt8]? {
         guard current.remoteID != nil else { return nil }
-        return keys.sign(datagram, claims(current.nextPresignedCounter()))
+        return keys.sign(datagram, makeSignatureClaims(current.nextPresignedCounter()))
     }
 
     /// Abandons the current session and any offered one.
     ///
     /// The session count and the times of recent challenges are kept.
     mutating func resetSession(using generator: inout some RandomNumberGenerator) {
-        replaceCurrent(by: Session(localID: .random(using: &generator), remoteID: nil))
+        replaceCurrentSession(with: Session(localID: .random(using: &generator), remoteID: nil))
     }
 
-    private func claims(_ counter: UInt64) -> Signature.Claims {
+    private func makeSignatureClaims(_ counter: UInt64) -> Signature.Claims {
         .init(kind: kind, sender: current.localID, receiver: current.remoteID, counter: counter)
     }
 
-    private mutating func replaceCurrent(by session: Session) {
+    private mutating func replaceCurrentSession(with session: Session) {
         // The peer may still challenge the datagrams that were sent under the old session id.
-        if let last = sent.last { handshakes.add(current.localID, at: last.firstSendTime) }
+        if let last = sent.last {
+            handshakes.startGracePeriod(current.localID, at: last.firstSendTime)
+        }
         lastWillAcceptTime = nil
         current = session
         offered = nil
@@ -115,7 +117,7 @@ struct PeerSessions: Hashable, Sendable {
 extension PeerSessions {
     /// The session status of an incoming datagram, judging by its signature before that is
     /// verified.
-    private enum SessionRelation {
+    private enum DatagramSessionStatus {
         /// The datagram belongs to the current session, and has an unused counter.
         case fresh
         /// The datagram starts a new session, using the id that this process offered in a
@@ -139,7 +141,9 @@ extension PeerSessions {
         using generator: inout some RandomNumberGenerator
     ) -> ReceiveOutcome {
         let claims = signature.claims
-        guard let relation = relation(of: claims) else { return dropReplay(signature, at: now) }
+        guard let relation = sessionStatus(of: claims) else {
+            return dropReplay(signature, at: now)
+        }
         guard keys.verify(signature) else { return ReceiveOutcome(.dropped(.unauthenticated)) }
         switch relation {
         case .fresh:
@@ -150,7 +154,8 @@ extension PeerSessions {
             session.markUsed(claims.counter)
             // A peer that did not know this process cannot have accepted any of its datagrams.
             let lost = current.remoteID == nil ? sent : []
-            return ReceiveOutcome(.accepted, replies: begin(session, resending: lost, at: now))
+            return ReceiveOutcome(
+                .accepted, replies: beginSession(session, resending: lost, at: now))
         case .challenge:
             // If the two peers challenge each other at the same time, each uses the id that it
             // offered, so they end up in the same session.
@@ -158,14 +163,14 @@ extension PeerSessions {
                 localID: offered ?? .random(using: &generator), remoteID: claims.sender)
             let lost = sent.filter { $0.counter >= claims.counter }
             return ReceiveOutcome(
-                .answeredChallenge, replies: begin(session, resending: lost, at: now))
+                .answeredChallenge, replies: beginSession(session, resending: lost, at: now))
         case .unknownSession:
             guard bytes >= keys.challengeBytes, limiter.admitChallenge(for: claims.sender, at: now)
             else {
-                let isExpected = handshakes.contains(claims.sender, at: now)
+                let isExpected = handshakes.isInGracePeriod(claims.sender, at: now)
                 return ReceiveOutcome(.dropped(.replayed), isExpectedReplay: isExpected)
             }
-            handshakes.add(claims.sender, at: now)
+            handshakes.startGracePeriod(claims.sender, at: now)
             let offeredID = offered ?? .random(using: &generator)
             offered = offeredID
             let challenge = keys.makeChallenge(
@@ -178,7 +183,7 @@ extension PeerSessions {
     ///
     /// Returns `nil` if the counter was already used, or if the datagram challenges a session that
     /// has ended.
-    private func relation(of claims: Signature.Claims) -> SessionRelation? {
+    private func sessionStatus(of claims: Signature.Claims) -> DatagramSessionStatus? {
         switch claims.kind {
         case .challenge:
             // A challenge cannot be replayed, because this process uses a different id in the
@@ -212,7 +217,7 @@ extension PeerSessions {
         let claims = signature.claims
         var isExpected = false
         if claims.kind == .challenge {
-            isExpected = handshakes.contains(claims.receiver, at: now)
+            isExpected = handshakes.isInGracePeriod(claims.receiver, at: now)
         } else if claims.counter >= Session.firstPresignedCounter, let lastWillAcceptTime {
             isExpected = now - lastWillAcceptTime < RecentHandshakes.gracePeriod
         }
@@ -223,7 +228,7 @@ extension PeerSessions {
     /// Returns whether an authentic signature reuses a counter of the current session.
     ///
     /// Challenges and datagrams that were signed in advance do not count.
-    func repeatsCounter(_ signature: Signature) -> Bool {
+    func hasReusedCounter(_ signature: Signature) -> Bool {
         let claims = signature.claims
         let isOrdinaryMessage =
             claims.kind != .challenge && claims.counter < Session.firstPresignedCounter
@@ -236,10 +241,10 @@ extension PeerSessions {
     /// Switches to a new session, and returns the `lost` datagrams signed for it.
     ///
     /// Datagrams that are too old to resend are left out.
-    private mutating func begin(
+    private mutating func beginSession(
         _ session: Session, resending lost: [SentDatagram], at now: Duration
     ) -> [[UInt8]] {
-        replaceCurrent(by: session)
+        replaceCurrentSession(with: session)
         return lost.filter { now - $0.firstSendTime <= Self.maximumResendAge }.map {
             sign($0.bytes, at: $0.firstSendTime)
         }

@@ -28,14 +28,14 @@ struct RecentHandshakes: Hashable, Sendable {
     ///
     /// A known id keeps its original start time. Otherwise, a handshake that never succeeds would
     /// extend its grace period with every challenge.
-    mutating func add(_ id: SessionID, at start: Duration) {
+    mutating func startGracePeriod(_ id: SessionID, at start: Duration) {
         guard !handshakes.contains(where: { $0.id == id }) else { return }
         if handshakes.count == Self.capacity { handshakes.removeFirst() }
         handshakes.append(Handshake(id: id, start: start))
     }
 
     /// Returns whether the session's handshake began so recently that replays are still expected.
-    func contains(_ id: SessionID?, at now: Duration) -> Bool {
+    func isInGracePeriod(_ id: SessionID?, at now: Duration) -> Bool {
         handshakes.contains { $0.id == id && now - $0.start < Self.gracePeriod }
     }
 }

@@ -83,7 +83,7 @@ extension Signature {
     /// The signature's tag must be the HMAC of all the bytes before it. The comparison takes
     /// constant time.
     func isValid(for key: HMAC) -> Bool {
-        let code = key.code(of: datagram.span.extracting(first: signedCount))
+        let code = key.authenticationCode(of: datagram.span.extracting(first: signedCount))
         let differences = code.leading128Bits ^ tag
         return UInt64(truncatingIfNeeded: differences | differences >> 64) == 0
     }
@@ -112,7 +112,7 @@ extension Signature {
         appendField(claims.receiver?.number ?? 0, digits: 16)
         appendField(claims.counter, digits: counterDigits)
         bytes.append(dot)
-        let tag = key.code(of: bytes.span).leading128Bits
+        let tag = key.authenticationCode(of: bytes.span).leading128Bits
         Hexadecimal.append(tag, count: tagDigits, to: &bytes)
         bytes += memberSuffix
         bytes += repeatElement(UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
@@ -146,12 +146,12 @@ private struct SignatureReader {
         guard rest.first == UInt8(ascii: "."), rest.count > digits else { return nil }
         rest.removeFirst()
         defer { rest.removeFirst(digits) }
-        return Hexadecimal.number(rest.prefix(digits))
+        return Hexadecimal.parseNumber(rest.prefix(digits))
     }
 }
 
 /// What a datagram's signature says about its sender, without any verification.
-package struct ClaimedSignature: Hashable, Sendable {
+package struct UnverifiedSignature: Hashable, Sendable {
     package let key: KeyID
 
     /// Whether the sender accepts only signed datagrams.

@@ -36,12 +36,12 @@ extension RaftServer {
         if isAtOwnAddress {
             guard hasPassedSession || !authentication.hasKeys else { return }
         } else if let authenticator = authentication.authenticator,
-            !authentication.acceptsUnsigned || ClaimedSignature(endOf: datagram.bytes) != nil
+            !authentication.acceptsUnsigned || UnverifiedSignature(endOf: datagram.bytes) != nil
         {
             let session =
                 link.session
                 ?? authenticator.makeSession(withForeignPeer: from.number, using: &step.secrets)
-            guard session.hasSigned(datagram.bytes) else { return }
+            guard session.hasValidSignature(datagram.bytes) else { return }
             link.session = session
             isFresh = false
         }

@@ -129,7 +129,7 @@ struct PeerAuthentication: Hashable, Sendable {
     /// yet.
     mutating func signAhead(_ bytes: [UInt8], to peer: NodeID) -> [UInt8]? {
         guard hasKeys else { return bytes }
-        return authenticator?.signAhead(bytes, to: peer.number)
+        return authenticator?.signInAdvance(bytes, to: peer.number)
     }
 
     /// Returns the key and the session that currently sign datagrams for a peer, or `nil` if there

@@ -11,7 +11,7 @@ extension RaftServer {
     mutating func authenticate(
         _ datagram: IncomingDatagram, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
-        let claimed = ClaimedSignature(endOf: datagram.bytes)
+        let claimed = UnverifiedSignature(endOf: datagram.bytes)
         guard authentication.hasKeys else {
             try rejectIfSenderRequiresKeys(claimed, from: peer, &step)
             return .notNeeded
@@ -31,7 +31,7 @@ extension RaftServer {
     ///
     /// That way, both peers notice the mismatch.
     private mutating func rejectIfSenderRequiresKeys(
-        _ claimed: ClaimedSignature?, from peer: NodeID?, _ step: inout ServerStep
+        _ claimed: UnverifiedSignature?, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) {
         guard let peer, claimed?.refusesUnsigned == true else { return }
         step.log(authentication.reportProblem(.noKeysHere(peer), at: step.now))
@@ -39,7 +39,7 @@ extension RaftServer {
     }
 
     private mutating func authenticatePeer(
-        _ datagram: IncomingDatagram, _ claimed: ClaimedSignature, from peer: NodeID,
+        _ datagram: IncomingDatagram, _ claimed: UnverifiedSignature, from peer: NodeID,
         _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
         guard
@@ -76,7 +76,8 @@ extension RaftServer {
         _ datagram: IncomingDatagram, from peer: NodeID, _ step: inout ServerStep
     ) {
         guard peers.isSilent(peer, for: ReusedCounterDetector.minimumSilence, at: step.now),
-            authentication.authenticator?.repeatsCounter(datagram.bytes, from: peer.number) == true,
+            authentication.authenticator?.hasReusedCounter(datagram.bytes, from: peer.number)
+                == true,
             authentication.reusedCounters.countReuse(peer, at: step.now)
         else { return }
         step.log(authentication.reportProblem(.reverted(peer), at: step.now))

@@ -145,9 +145,9 @@ package struct KeySettings: Hashable, Sendable {
     /// ``ServerInput/keysRead(_:)`` can replace them later.
     package var ring: KeyRing
 
-    package var unsigned: UnsignedPolicy
+    package var unsigned: UnsignedDatagramPolicy
 
-    package init(_ ring: KeyRing, unsigned: UnsignedPolicy = .refused) {
+    package init(_ ring: KeyRing, unsigned: UnsignedDatagramPolicy = .refused) {
         self.ring = ring
         self.unsigned = unsigned
     }

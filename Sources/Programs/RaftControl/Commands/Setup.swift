@@ -46,6 +46,6 @@ extension Command {
 extension KeyFile {
     /// Generates a random key, and returns it as a line for the key file.
     static func randomLine() -> String {
-        line(of: (0..<Key.byteCount).map { _ in UInt8.random(in: .min ... .max) }) + "\n"
+        formatKey((0..<Key.byteCount).map { _ in UInt8.random(in: .min ... .max) }) + "\n"
     }
 }

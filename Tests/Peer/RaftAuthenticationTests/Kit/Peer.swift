@@ -15,7 +15,7 @@ struct Peer {
     /// A peer in a cluster with the ids `1...count`.
     init(
         _ id: UInt64, of count: UInt64 = 2, incarnation: UInt64 = 0, keys: KeyRing = KeyRing(of: 0),
-        unsigned: UnsignedPolicy = .refused, cluster: String = "demo"
+        unsigned: UnsignedDatagramPolicy = .refused, cluster: String = "demo"
     ) {
         self.id = id
         generator = SplitMix64(seed: incarnation << 8 | id)
@@ -30,7 +30,7 @@ struct Peer {
     }
 
     mutating func signAhead(_ sequence: Int, to peer: Peer) -> [UInt8]? {
-        authenticator.signAhead(datagram(sequence, from: id, to: peer.id), to: peer.id)
+        authenticator.signInAdvance(datagram(sequence, from: id, to: peer.id), to: peer.id)
     }
 
     mutating func receive(_ bytes: [UInt8], from id: UInt64, at time: Int = 0) -> ReceiveOutcome {
