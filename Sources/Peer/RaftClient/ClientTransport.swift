@@ -102,13 +102,15 @@ package struct ClientTransport: ~Copyable {
                 sequence: sequence, bytes: bytes, receiver: receiver)
             bytes = encode(.state, sequence, in: Query.state.datagramBytes)
         }
-        try peerAddresses.refresh(index, at: .now)
+        try peerAddresses.refreshNameLookup(index, at: .now)
         if peerAddresses.recordRequest(to: index, at: .now) >= Self.redirectCheckDelay {
-            checkLocalRedirects()
+            applyLocalRedirects()
         }
         let signed = requests.sign(bytes, to: index)
         send(signed, to: index)
-        if let receiver = formerReceiver(of: index), controlRequests[index]?.sequence == sequence {
+        if let receiver = outdatedControlAddress(of: index),
+            controlRequests[index]?.sequence == sequence
+        {
             _ = send(signed, at: receiver)
         }
     }
@@ -118,7 +120,7 @@ package struct ClientTransport: ~Copyable {
     ///
     /// A new name lookup can cause such a change. The request must not go to a second address, so
     /// its reply can only come from the old one.
-    private func formerReceiver(of index: Int) -> SocketAddress? {
+    private func outdatedControlAddress(of index: Int) -> SocketAddress? {
         controlRequests[index]?.receiver.flatMap {
             peerAddresses.addresses(of: index).contains($0) ? nil : $0
         }
@@ -133,7 +135,7 @@ package struct ClientTransport: ~Copyable {
     }
 
     private mutating func send(_ bytes: [UInt8], to index: Int) {
-        if peerAddresses.lookupFailure(of: index) != nil { checkLocalRedirects() }
+        if peerAddresses.lookupFailure(of: index) != nil { applyLocalRedirects() }
         let addresses = peerAddresses.addresses(of: index)
         if let failure = peerAddresses.lookupFailure(of: index) {
             events.append(.unreachable(failure, index))
@@ -157,7 +159,7 @@ package struct ClientTransport: ~Copyable {
     ///
     /// Such peers announce their address with a `LocalRedirect`. The check runs at most once a
     /// second.
-    private mutating func checkLocalRedirects() {
+    private mutating func applyLocalRedirects() {
         guard .now >= nextRedirectCheckTime else { return }
         nextRedirectCheckTime = .now + .seconds(1)
         for redirect in LocalRedirect.all(for: configuration) {
@@ -201,7 +203,7 @@ extension ClientTransport {
         if events.isEmpty {
             _ = try Poll.wait(
                 for: self.descriptors + descriptors, hangUpOf: output, until: deadline)
-            sendUndeliveredRequests()
+            sendRequestsAwaitingLookup()
             for owner in sockets { try readDatagrams(from: owner) }
         }
         defer { events = [] }
@@ -209,8 +211,8 @@ extension ClientTransport {
     }
 
     /// Applies the finished name lookups, and sends the requests that were waiting for them.
-    private mutating func sendUndeliveredRequests() {
-        for index in peerAddresses.finishLookups() {
+    private mutating func sendRequestsAwaitingLookup() {
+        for index in peerAddresses.applyFinishedLookups() {
             guard let bytes = undelivered.removeValue(forKey: index) else { continue }
             send(bytes, to: index)
         }
@@ -231,7 +233,8 @@ extension ClientTransport {
     private mutating func handleDatagram(_ datagram: RaftPOSIX.Datagram) {
         guard !datagram.isTruncated else { return }
         let source = datagram.source
-        let former = controlRequests.keys.filter { formerReceiver(of: $0) == source }.sorted()
+        let former = controlRequests.keys.filter { outdatedControlAddress(of: $0) == source }
+            .sorted()
         for index in peerAddresses.indices(of: source) + former {
             switch requests.receive(datagram.bytes, from: index) {
             case .accepted: handleReply(datagram.bytes, from: index, at: source)
@@ -285,7 +288,7 @@ extension ClientTransport {
     private mutating func recordUnreachable(
         _ reason: UnreachableReason, of index: Int, at address: SocketAddress
     ) {
-        checkLocalRedirects()
+        applyLocalRedirects()
         guard let reason = peerAddresses.recordFailure(of: index, at: address, reason) else {
             return
         }

@@ -12,7 +12,7 @@ extension ClusterClient {
     /// A failover or a startup takes only a moment, and should not be reported as a fault. So while
     /// `isGood` rejects the view, the client keeps polling for up to `settlingTime`. All polling
     /// ends at the deadline.
-    package func examine(
+    package func pollClusterHealth(
         until deadline: Instant, settlingTime: Duration = .milliseconds(500),
         isGood: (ClusterView) -> Bool
     ) throws(SystemError) -> (view: ClusterView, roundTrips: [Duration?]) {
@@ -48,7 +48,9 @@ extension ClusterClient {
     /// Asks the leader what is blocking a membership change, and stores the reply in the view.
     ///
     /// It does nothing unless the view shows that a change is in progress or due.
-    package func addMembershipBlocker(to view: inout ClusterView, until deadline: Instant) throws {
+    package func fetchMembershipChangeBlocker(into view: inout ClusterView, until deadline: Instant)
+        throws
+    {
         guard let leader = view.leaderReport,
             leader.isChangingMembers || view.membersDifferFromFile,
             let index = index(of: leader.id)

@@ -80,7 +80,7 @@ extension ClusterClient {
     /// still be the leader.
     package func switchTo(file: ClusterConfiguration) throws {
         let here = try localPeerIndices().map { configuration.peers[$0] }
-        try use(file.including(here))
+        try setConfiguration(file.including(here))
     }
 
     /// Forgets former members that the cluster file does not list, and returns whether there were
@@ -96,7 +96,7 @@ extension ClusterClient {
         }
         let narrower = configuration.withoutAddedPeers.including(
             kept.map { configuration.peers[$0] })
-        return narrower != configuration && (try? use(narrower)) != nil
+        return narrower != configuration && (try? setConfiguration(narrower)) != nil
     }
 
     /// Adds any unknown voting members from a membership record to this client's configuration.
@@ -108,7 +108,7 @@ extension ClusterClient {
             guard let address = try? PeerAddress(member.address) else { continue }
             wider = wider.adding(member.id, at: address, priority: member.priority)
         }
-        return wider != configuration && (try? use(wider)) != nil
+        return wider != configuration && (try? setConfiguration(wider)) != nil
     }
 }
 

@@ -22,7 +22,7 @@ extension ClusterClient {
     ) throws -> [Int] {
         guard !indices.isEmpty else { return [] }
         var query = makeQuery(.metrics(after: 0), policy)
-        query.limit(to: indices)
+        query.restrict(toPeersAt: indices)
         try run(&query, until: .now + timeout) { query in
             indices.allSatisfy { !query.targets[$0].replies.isEmpty }
         }

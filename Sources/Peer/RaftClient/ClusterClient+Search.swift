@@ -11,8 +11,8 @@ extension ClusterClient {
 
     /// Returns the address from which a peer last replied, if that differs from its address in the
     /// cluster file.
-    package func otherAddress(ofPeerAt index: Int) -> SocketAddress? {
-        transport.peerAddresses.otherAddress(of: index)
+    package func confirmedAlternateAddress(ofPeerAt index: Int) -> SocketAddress? {
+        transport.peerAddresses.confirmedAlternateAddress(of: index)
     }
 
     /// Returns whether a peer currently runs on this machine.
@@ -29,7 +29,7 @@ extension ClusterClient {
     /// an unsolicited reply.
     func findMovedPeers(in event: PeerQuery.Event, of queries: [PeerQuery]) -> [Int] {
         guard case .reply(.state(let report), let sender, let sequence) = event,
-            queries.contains(where: { $0.awaits(sequence, from: sender) })
+            queries.contains(where: { $0.isAwaitingReply(sequence, from: sender) })
         else { return [] }
         // A peer that was started with the new cluster file reports a member at its old address as
         // a foreign peer.
@@ -40,7 +40,7 @@ extension ClusterClient {
             guard let index = index(of: peer.id), let address = SocketAddress(text: peer.address)
             else { return nil }
             // A loopback address is useful only if the reporting peer is on this machine.
-            let isUsable = !address.isLoopback || transport.peerAddresses.lastRepliedLocally(sender)
+            let isUsable = !address.isLoopback || transport.peerAddresses.lastReplyWasLocal(sender)
             guard isUsable,
                 transport.peerAddresses.setAlternateAddress(index, to: address, at: .now)
             else { return nil }
@@ -55,14 +55,18 @@ extension ClusterClient {
         var search = makeQuery(.state)
         try run(
             &search, until: min(deadline, .now + Self.searchTimeout), isEnough: isSearchFinished)
-        return configuration.peers.indices.contains { otherAddress(ofPeerAt: $0) != nil }
+        return configuration.peers.indices.contains {
+            confirmedAlternateAddress(ofPeerAt: $0) != nil
+        }
     }
 
     /// Runs a query until it finishes or the deadline passes, searching for peers that have moved.
     ///
     /// If a peer cannot be reached, the client also asks all peers for their state, because their
     /// reports say where the missing peer is now.
-    func runSearching(_ query: inout PeerQuery, until deadline: Instant) throws(SystemError) {
+    func runSearchingForMovedPeers(_ query: inout PeerQuery, until deadline: Instant)
+        throws(SystemError)
+    {
         repeat {
             try advance(&query, until: deadline)
         } while !query.isFinished && !query.hasMissingPeer && .now < deadline
@@ -101,7 +105,8 @@ extension ClusterClient {
             if index(of: redirect.id) == nil, let address = try? PeerAddress("\(redirect.address)")
             {
                 let priority = Membership.defaultPriority
-                try use(configuration.adding(redirect.id, at: address, priority: priority))
+                try setConfiguration(
+                    configuration.adding(redirect.id, at: address, priority: priority))
             }
             guard let index = index(of: redirect.id) else { continue }
             transport.peerAddresses.pin(index, to: redirect.address)

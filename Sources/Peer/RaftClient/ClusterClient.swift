@@ -47,12 +47,12 @@ package final class ClusterClient {
     /// Switches to another configuration.
     ///
     /// The caller must restart any query that is in progress.
-    package func use(_ other: ClusterConfiguration) throws(SystemError) {
+    package func setConfiguration(_ other: ClusterConfiguration) throws(SystemError) {
         let localPeer = designatedLocalPeer.map { configuration.peers[$0] }
         let other = other.including(localPeer.map { [$0] } ?? [])
         let known = transport.peerAddresses
         transport = try ClientTransport(other, keys)
-        transport.peerAddresses.inherit(from: known)
+        transport.peerAddresses.copyLearnedAddresses(from: known)
         configuration = other
         designatedLocalPeer = localPeer.flatMap { index(of: $0.id) }
         if let index = designatedLocalPeer { transport.peerAddresses.markAsLocal(index) }
@@ -64,7 +64,7 @@ package final class ClusterClient {
     package func use(keys other: KeyRing?) throws(SystemError) {
         let old = keys
         keys = other
-        do { try use(configuration) } catch {
+        do { try setConfiguration(configuration) } catch {
             keys = old
             throw error
         }
@@ -105,7 +105,7 @@ package final class ClusterClient {
         hangUpOf output: CInt? = nil
     ) throws(SystemError) {
         for index in queries.indices {
-            for request in queries[index].requests(at: .now) { try transport.send(request) }
+            for request in queries[index].takeDueRequests(at: .now) { try transport.send(request) }
         }
         let instants = queries.map(\.deadline) + [limit]
         let events = try transport.receive(
@@ -133,7 +133,7 @@ package final class ClusterClient {
     /// The query can then report why those peers did not reply.
     func markUnresolvedPeers(in query: inout PeerQuery) {
         for index in query.targets.indices {
-            if let reason = transport.peerAddresses.pendingLookupReason(of: index, at: .now) {
+            if let reason = transport.peerAddresses.unresolvedHostReason(of: index, at: .now) {
                 query.handle(.unreachable(reason, index), at: .now)
             }
         }
@@ -146,8 +146,8 @@ package final class ClusterClient {
         to query: Query, ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws(SystemError) -> [PeerQuery.Target] {
         var query = self.makeQuery(query)
-        if let indices { query.limit(to: indices) }
-        try runSearching(&query, until: deadline)
+        if let indices { query.restrict(toPeersAt: indices) }
+        try runSearchingForMovedPeers(&query, until: deadline)
         return query.targets
     }
 
@@ -158,7 +158,7 @@ package final class ClusterClient {
         ofPeersAt indices: [Int], until deadline: Instant
     ) throws(SystemError) -> ClusterView {
         var query = makeQuery(.state)
-        query.limit(to: indices)
+        query.restrict(toPeersAt: indices)
         if !indices.isEmpty { try run(&query, until: deadline) }
         return query.view(of: configuration, at: .now)
     }
@@ -194,7 +194,7 @@ package final class ClusterClient {
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
         var query = makeQuery(.lease)
-        query.limit(to: [index])
+        query.restrict(toPeersAt: [index])
         try run(&query, until: deadline)
         return query.targets[index].hasLease(at: .now)
     }
@@ -252,7 +252,7 @@ extension ClusterClient {
     /// A later call of `advance` picks up the results.
     package func refreshNameLookups() throws(SystemError) {
         for index in configuration.peers.indices {
-            try transport.peerAddresses.refresh(index, at: .now)
+            try transport.peerAddresses.refreshNameLookup(index, at: .now)
         }
     }
 
@@ -268,7 +268,7 @@ extension ClusterClient {
     package func lookupProblem(ofPeerAt index: Int) -> UnreachableReason? {
         let peers = transport.peerAddresses
         guard peers.addresses(of: index).isEmpty else { return nil }
-        return peers.lookupFailure(of: index) ?? peers.pendingLookupReason(of: index, at: .now)
+        return peers.lookupFailure(of: index) ?? peers.unresolvedHostReason(of: index, at: .now)
     }
 
     /// Sentences that explain why some peers cannot reach each other at their configured addresses,

@@ -127,7 +127,7 @@ package struct ClusterView: Hashable, Sendable {
         reports.filter(isWanted).map(\.id)
     }
 
-    package func changingReports(_ change: (inout StateReport) -> Void) -> ClusterView {
+    package func withModifiedReports(_ change: (inout StateReport) -> Void) -> ClusterView {
         var view = self
         for index in peers.indices {
             guard var report = peers[index].report else { continue }

@@ -15,14 +15,14 @@ struct PeerAddresses {
     /// How long a peer must have been silent before its host name is resolved again.
     private static let lookupRefreshInterval = Duration.seconds(5)
 
-    private var entries: [PeerEntry]
+    private var entries: [PeerAddressState]
     /// The IP addresses of this machine, with the port set to 0.
     private let machineAddresses: [SocketAddress]
 
     /// How long a peer's own reply outweighs other peers' reports that it has moved.
     private static let recentReplyPeriod = Duration.seconds(1)
 
-    private struct PeerEntry {
+    private struct PeerAddressState {
         let id: NodeID
         let address: PeerAddress
         var addresses: [SocketAddress] = []
@@ -73,7 +73,7 @@ struct PeerAddresses {
         self.machineAddresses = machineAddresses.filter { !$0.isLinkLocal }
         let localPeerID = hostName.flatMap { peers.uniquePeer(withHostName: $0) }
         for peer in peers {
-            var entry = PeerEntry(
+            var entry = PeerAddressState(
                 id: peer.id, address: peer.address, firstLookupTime: now, lastContact: now)
             entry.hasLocalHostName = peer.id == localPeerID
             if let address = peer.address.literal {
@@ -94,13 +94,13 @@ struct PeerAddresses {
     /// to a NAT router that does not forward datagrams back to their origin, or the name server may
     /// be down. Such a peer is also tried at this machine's own addresses.
     func addresses(of index: Int) -> [SocketAddress] {
-        let usual = usualAddresses(of: entries[index])
+        let usual = addressesExceptAlternate(of: entries[index])
         guard let alternate = entries[index].alternateAddress else { return usual }
         if entries[index].isPinned { return [alternate] }
         return usual.filter { $0 != alternate } + [alternate]
     }
 
-    private func usualAddresses(of entry: PeerEntry) -> [SocketAddress] {
+    private func addressesExceptAlternate(of entry: PeerAddressState) -> [SocketAddress] {
         let needsMachineAddresses =
             if entry.isDeclaredLocal {
                 !entry.addresses.contains { $0.isLocal(among: machineAddresses) }
@@ -124,7 +124,7 @@ struct PeerAddresses {
 
     /// Returns `UnreachableReason.unresolved` if the lookup of a peer's host name is still pending,
     /// and `nil` otherwise.
-    func pendingLookupReason(of index: Int, at now: Instant) -> UnreachableReason? {
+    func unresolvedHostReason(of index: Int, at now: Instant) -> UnreachableReason? {
         guard isAwaitingLookup(index) else { return nil }
         return .unresolved(
             entries[index].address.host, within: now - entries[index].firstLookupTime)
@@ -182,7 +182,7 @@ struct PeerAddresses {
     }
 
     /// Starts resolving a peer's host name again if the peer has been silent for too long.
-    mutating func refresh(_ index: Int, at now: Instant) throws(SystemError) {
+    mutating func refreshNameLookup(_ index: Int, at now: Instant) throws(SystemError) {
         let entry = entries[index]
         guard entry.address.isName, entry.lookup == nil,
             now - entry.lastContact > Self.lookupRefreshInterval
@@ -193,8 +193,8 @@ struct PeerAddresses {
 
     /// Applies the results of the name lookups that have finished, and returns the indices of the
     /// affected peers.
-    mutating func finishLookups() -> [Int] {
-        entries.indices.filter { finishLookup(of: $0) }
+    mutating func applyFinishedLookups() -> [Int] {
+        entries.indices.filter { applyFinishedLookup(of: $0) }
     }
 
     mutating func setResolvedAddresses(_ addresses: [SocketAddress], of index: Int) {
@@ -206,7 +206,7 @@ struct PeerAddresses {
     /// Applies the result of a peer's name lookup if it has finished, and returns whether it has.
     ///
     /// After a failed lookup, the peer keeps its previous addresses.
-    private mutating func finishLookup(of index: Int) -> Bool {
+    private mutating func applyFinishedLookup(of index: Int) -> Bool {
         guard let answer = entries[index].lookup?.takeResult() else { return false }
         entries[index].lookup = nil
         switch answer {
@@ -223,7 +223,7 @@ extension PeerAddresses {
     /// Returns a peer's alternate address if its latest reply came from there.
     ///
     /// An alternate address is one that the cluster file does not list.
-    func otherAddress(of index: Int) -> SocketAddress? {
+    func confirmedAlternateAddress(of index: Int) -> SocketAddress? {
         entries[index].lastReplyAddress == entries[index].alternateAddress
             ? entries[index].lastReplyAddress : nil
     }
@@ -233,7 +233,7 @@ extension PeerAddresses {
     func isPinned(_ index: Int) -> Bool { entries[index].isPinned }
 
     /// Returns whether a peer's latest reply came from an address of this machine.
-    func lastRepliedLocally(_ index: Int) -> Bool {
+    func lastReplyWasLocal(_ index: Int) -> Bool {
         entries[index].lastReplyAddress?.isLocal(among: machineAddresses) ?? false
     }
 
@@ -267,7 +267,7 @@ extension PeerAddresses {
     /// Copies the addresses that the client learned before the cluster file changed.
     ///
     /// They are still valid, because editing the file does not move any running process.
-    mutating func inherit(from earlier: PeerAddresses) {
+    mutating func copyLearnedAddresses(from earlier: PeerAddresses) {
         for (index, entry) in entries.enumerated() {
             guard let old = earlier.entries.first(where: { $0.id == entry.id }) else { continue }
             entries[index].alternateAddress = old.alternateAddress

@@ -135,7 +135,7 @@ package struct PeerQuery: Sendable {
     package var isFinished: Bool { targets.allSatisfy { $0.nextSendTime == nil } }
 
     /// Returns the requests that are due now, and schedules their retries.
-    mutating func requests(at now: Instant) -> [Request] {
+    mutating func takeDueRequests(at now: Instant) -> [Request] {
         targets.indices.compactMap { index in
             guard let nextSendTime = targets[index].nextSendTime, nextSendTime <= now else {
                 return nil
@@ -183,7 +183,7 @@ package struct PeerQuery: Sendable {
             }
             schedule(query, index, at: now)
         } else {
-            repeatOrEnd(index, now)
+            scheduleNextPollOrStop(index, now)
         }
     }
 
@@ -193,7 +193,7 @@ package struct PeerQuery: Sendable {
         if case .unresolved = reason, !targets[index].replies.isEmpty { return }
         targets[index].unreachable = reason
         if policy.pollInterval != nil { targets[index].replies = [] }
-        repeatOrEnd(index, now)
+        scheduleNextPollOrStop(index, now)
     }
 
     /// Whether some peer appears to be missing.
@@ -206,7 +206,7 @@ package struct PeerQuery: Sendable {
 
     /// Returns whether the query is waiting for a reply with the given sequence number from the
     /// peer at `index`.
-    func awaits(_ sequence: UInt64, from index: Int) -> Bool {
+    func isAwaitingReply(_ sequence: UInt64, from index: Int) -> Bool {
         targets[index].sequence == sequence && targets[index].nextSendTime != nil
     }
 
@@ -221,13 +221,13 @@ package struct PeerQuery: Sendable {
     }
 
     /// Restricts the query to the peers at the given indices.
-    package mutating func limit(to indices: [Int]) {
+    package mutating func restrict(toPeersAt indices: [Int]) {
         for other in targets.indices where !indices.contains(other) {
             targets[other].nextSendTime = nil
         }
     }
 
-    private mutating func repeatOrEnd(_ index: Int, _ now: Instant) {
+    private mutating func scheduleNextPollOrStop(_ index: Int, _ now: Instant) {
         guard let pollInterval = policy.pollInterval else {
             targets[index].nextSendTime = nil
             return

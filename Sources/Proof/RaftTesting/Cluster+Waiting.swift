@@ -28,7 +28,7 @@ extension Cluster {
         let end = Instant.now + timeout
         var query = client.makeQuery(
             .state, RetryPolicy(retries: [.milliseconds(50)], pollInterval: interval))
-        if let ids { query.limit(to: ids.compactMap { self.ids.firstIndex(of: $0) }) }
+        if let ids { query.restrict(toPeersAt: ids.compactMap { self.ids.firstIndex(of: $0) }) }
         queries = [query]
         defer { queries = [] }
         while Instant.now < end {

@@ -85,7 +85,7 @@ extension Verdict: CustomStringConvertible {
         guard !candidates.isEmpty else {
             return "the service may not survive the loss of \(view.machines.names([leader.id]))"
         }
-        return "the cluster can lose \(counted(candidates.count, "more peer")), because only "
+        return "the cluster can lose \(pluralized(candidates.count, "more peer")), because only "
             + "\(view.machines.names(candidates)) could run the service then"
     }
 

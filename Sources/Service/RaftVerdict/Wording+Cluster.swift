@@ -13,7 +13,7 @@ extension ClusterView {
     var sparePeersDescription: String {
         let phrase =
             sparePeerCount > 0
-            ? "the cluster can lose \(counted(sparePeerCount, "more peer"))"
+            ? "the cluster can lose \(pluralized(sparePeerCount, "more peer"))"
             : "the cluster cannot lose another peer"
         guard sparePeerCount < spareVoterCount else { return phrase }
         return successors.isEmpty

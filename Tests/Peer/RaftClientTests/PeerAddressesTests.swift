@@ -17,14 +17,14 @@ struct PeerAddressesTests {
         #expect(addresses.addresses(of: 0) == [])
         #expect(addresses.lookupFailure(of: 0) != nil)
 
-        try addresses.refresh(0, at: instant(5_000))
+        try addresses.refreshNameLookup(0, at: instant(5_000))
         #expect(addresses.descriptors == [])
-        try addresses.refresh(0, at: instant(5_001))
+        try addresses.refreshNameLookup(0, at: instant(5_001))
         #expect(addresses.descriptors.count == 1)
-        try addresses.refresh(0, at: instant(11_000))
+        try addresses.refreshNameLookup(0, at: instant(11_000))
         #expect(addresses.descriptors.count == 1, "one look-up at a time")
         try waitForLookup(&addresses)
-        try addresses.refresh(0, at: instant(10_001))
+        try addresses.refreshNameLookup(0, at: instant(10_001))
         #expect(addresses.descriptors == [], "the wait begins with the look-up")
 
         let found = SocketAddress.loopback(.ipv4, port: 7_001)
@@ -33,7 +33,7 @@ struct PeerAddressesTests {
         #expect(addresses.lookupFailure(of: 0) == nil)
         #expect(addresses.indices(of: found) == [0])
 
-        try addresses.refresh(0, at: instant(16_000))
+        try addresses.refreshNameLookup(0, at: instant(16_000))
         try waitForLookup(&addresses)
         #expect(addresses.addresses(of: 0) == [found], "what was known is not forgotten")
         #expect(addresses.lookupFailure(of: 0) == nil)
@@ -102,12 +102,12 @@ struct PeerAddressesTests {
         #expect(addresses.addresses(of: 0) == [home, old])
         #expect(addresses.recordFailure(of: 0, at: home, .refused) == nil)
         addresses.recordReply(0, from: old, at: .zero)
-        #expect(addresses.otherAddress(of: 0) == old)
+        #expect(addresses.confirmedAlternateAddress(of: 0) == old)
         addresses.recordReply(0, from: home, at: .zero)
         isNew = addresses.setAlternateAddress(0, to: old, at: instant(999))
         #expect(!isNew)
         #expect(addresses.addresses(of: 0) == [home])
-        #expect(addresses.otherAddress(of: 0) == nil)
+        #expect(addresses.confirmedAlternateAddress(of: 0) == nil)
     }
 
     @Test(
@@ -119,7 +119,7 @@ struct PeerAddressesTests {
         let old = earlier.addresses(of: 0)[0]
         let new = later.addresses(of: 0)[0]
         earlier.recordReply(0, from: old, at: .zero)
-        later.inherit(from: earlier)
+        later.copyLearnedAddresses(from: earlier)
         #expect(later.addresses(of: 0) == [old])
         #expect(later.recordFailure(of: 0, at: old, .refused) == nil)
         #expect(later.addresses(of: 0) == [new])
@@ -128,7 +128,7 @@ struct PeerAddressesTests {
     @Test("a pending name lookup is reported with the time that it has taken so far")
     func silence() throws {
         let addresses = try peers("db2.invalid")
-        let reason = try #require(addresses.pendingLookupReason(of: 0, at: instant(512)))
+        let reason = try #require(addresses.unresolvedHostReason(of: 0, at: instant(512)))
         #expect(
             "\(reason)"
                 == "db2.invalid was not resolved within 0.5 s: is the name server reachable?")
@@ -138,7 +138,7 @@ struct PeerAddressesTests {
         var found: [Int] = []
         while found.isEmpty {
             _ = try Poll.wait(for: addresses.descriptors, until: nil)
-            found = addresses.finishLookups()
+            found = addresses.applyFinishedLookups()
         }
         #expect(found == [0])
     }

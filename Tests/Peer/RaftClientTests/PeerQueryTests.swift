@@ -21,7 +21,7 @@ struct PeerQueryTests {
     private func times(
         of query: inout PeerQuery, until end: UInt64
     ) -> [UInt64] {
-        (0...end).flatMap { time in query.requests(at: instant(time)).map { _ in time } }
+        (0...end).flatMap { time in query.takeDueRequests(at: instant(time)).map { _ in time } }
     }
 
     @Test(
@@ -29,7 +29,7 @@ struct PeerQueryTests {
     )
     func retries() {
         var query = query()
-        #expect(query.requests(at: instant(0)).map(\.sequence) == [100, 101])
+        #expect(query.takeDueRequests(at: instant(0)).map(\.sequence) == [100, 101])
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(3))
         #expect(query.deadline == instant(50))
         #expect(times(of: &query, until: 600) == [50, 150, 350, 550])
@@ -44,13 +44,13 @@ struct PeerQueryTests {
     )
     func smallPages() {
         var query = query(of: 1, .metrics(after: 0))
-        #expect(query.requests(at: instant(0)).map(\.bytes) == [1_200])
-        #expect(query.requests(at: instant(50)).map(\.bytes) == [768])
+        #expect(query.takeDueRequests(at: instant(0)).map(\.bytes) == [1_200])
+        #expect(query.takeDueRequests(at: instant(50)).map(\.bytes) == [768])
         let page = MetricsPage(text: "a 1\n", next: 1)
         query.handle(.reply(.metrics(page), from: 0, sequence: 100), at: instant(60))
         // The next page takes the same path.
-        #expect(query.requests(at: instant(60)).map(\.bytes) == [768])
-        #expect(query.requests(at: instant(110)).map(\.bytes) == [768])
+        #expect(query.takeDueRequests(at: instant(60)).map(\.bytes) == [768])
+        #expect(query.takeDueRequests(at: instant(110)).map(\.bytes) == [768])
     }
 
     @Test(
@@ -60,11 +60,11 @@ struct PeerQueryTests {
         var query = query(of: 1)
         var short = report(NodeID(1), .follower, 1, leader: nil)
         short.isShortened = true
-        #expect(query.requests(at: instant(0)).map(\.bytes) == [768])
+        #expect(query.takeDueRequests(at: instant(0)).map(\.bytes) == [768])
         query.handle(.reply(.state(short), from: 0, sequence: 100), at: instant(1))
         #expect(query.targets[0].replies.isEmpty)
-        #expect(query.requests(at: instant(1)).map(\.bytes) == [1_200])
-        #expect(query.requests(at: instant(51)).map(\.bytes) == [768])
+        #expect(query.takeDueRequests(at: instant(1)).map(\.bytes) == [1_200])
+        #expect(query.takeDueRequests(at: instant(51)).map(\.bytes) == [768])
         query.handle(.reply(.state(short), from: 0, sequence: 101), at: instant(52))
         #expect(query.isFinished)
         #expect(query.targets[0].replies.count == 1)
@@ -74,7 +74,7 @@ struct PeerQueryTests {
     func endlessPages() {
         var query = query(of: 1, .metrics(after: 0))
         var pages = 0
-        while let request = query.requests(at: instant(0)).first, pages < 5_000 {
+        while let request = query.takeDueRequests(at: instant(0)).first, pages < 5_000 {
             pages += 1
             let page = Reply.metrics(MetricsPage(text: "a 1\n", next: 1))
             query.handle(.reply(page, from: 0, sequence: request.sequence), at: instant(0))
@@ -89,7 +89,7 @@ struct PeerQueryTests {
         "a silent peer counts as down after 200 ms if another peer reports that its port is closed")
     func refusalOfOthers() throws {
         var query = query()
-        _ = query.requests(at: instant(0))
+        _ = query.takeDueRequests(at: instant(0))
         var answer = report(NodeID(1), .follower, 1, leader: nil)
         answer.refusingPeers = [NodeID(2)]
         query.handle(.reply(.state(answer), from: 0, sequence: 100), at: instant(1))
@@ -103,7 +103,7 @@ struct PeerQueryTests {
     )
     func answeredBeforeLookup() {
         var query = query(.paths, .fastPolling)
-        _ = query.requests(at: instant(0))
+        _ = query.takeDueRequests(at: instant(0))
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
         let silence = UnreachableReason.unresolved("db1", within: .milliseconds(2))
         for index in 0...1 { query.handle(.unreachable(silence, index), at: instant(2)) }
@@ -116,7 +116,7 @@ struct PeerQueryTests {
     )
     func pathsAtDeadline() throws {
         var query = query(of: 3, .paths, .fastPolling)
-        _ = query.requests(at: instant(0))
+        _ = query.takeDueRequests(at: instant(0))
         let silent: [[UInt64]] = [[3], [3], [1, 2]]
         for (index, ids) in silent.enumerated() {
             let id = NodeID(UInt64(index + 1))
@@ -136,7 +136,7 @@ struct PeerQueryTests {
     func unexpectedReplies() {
         var query = query(of: 1)
         query.handle(.reply(state(9), from: 0, sequence: 100), at: instant(0))
-        _ = query.requests(at: instant(0))
+        _ = query.takeDueRequests(at: instant(0))
         query.handle(.reply(state(9), from: 0, sequence: 99), at: instant(1))
         let other = Reply.leaderChanges(LeaderChangePage(changes: [], hasMore: false))
         query.handle(.reply(other, from: 0, sequence: 100), at: instant(1))
@@ -153,20 +153,20 @@ struct PeerQueryTests {
     )
     func refusals() throws {
         var once = query(of: 1)
-        _ = once.requests(at: instant(0))
+        _ = once.takeDueRequests(at: instant(0))
         once.handle(.unreachable(.refused, 0), at: instant(1))
         #expect(once.isFinished)
 
         var fastPolling = query(of: 1, .state, .fastPolling)
-        _ = fastPolling.requests(at: instant(0))
+        _ = fastPolling.takeDueRequests(at: instant(0))
         fastPolling.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
         #expect(fastPolling.deadline == instant(11))
-        _ = fastPolling.requests(at: instant(11))
+        _ = fastPolling.takeDueRequests(at: instant(11))
         fastPolling.handle(.unreachable(.refused, 0), at: instant(12))
         #expect(
             fastPolling.view(of: try cluster(of: 1), at: instant(12)).peers[0].status
                 == .unreachable(.refused))
-        #expect(fastPolling.requests(at: instant(22)).map(\.sequence) == [102])
+        #expect(fastPolling.takeDueRequests(at: instant(22)).map(\.sequence) == [102])
         fastPolling.handle(.reply(state(2), from: 0, sequence: 102), at: instant(23))
         #expect(
             fastPolling.view(of: try cluster(of: 1), at: instant(23)).reports.map(\.term) == [
@@ -177,7 +177,7 @@ struct PeerQueryTests {
     @Test("the client omits replies older than 250 ms from its recent view of the cluster")
     func age() throws {
         var query = query(of: 1, .state, .slowPolling)
-        _ = query.requests(at: instant(0))
+        _ = query.takeDueRequests(at: instant(0))
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(10))
         let cluster = try cluster(of: 1)
         func count(at time: UInt64) -> Int {
@@ -190,12 +190,12 @@ struct PeerQueryTests {
     @Test("the client requests the next page if a page says that there is more")
     func pages() {
         var query = query(of: 1, .metrics(after: 0))
-        _ = query.requests(at: instant(0))
+        _ = query.takeDueRequests(at: instant(0))
         let first = Reply.metrics(MetricsPage(text: "a 1\n", next: 1))
         let second = Reply.metrics(MetricsPage(text: "b 2\n", next: nil))
         query.handle(.reply(first, from: 0, sequence: 100), at: instant(1))
         #expect(
-            query.requests(at: instant(1))
+            query.takeDueRequests(at: instant(1))
                 == [
                     .init(
                         peerIndex: 0, query: .metrics(after: 1), sequence: 101, bytes: 1_200)
@@ -208,7 +208,7 @@ struct PeerQueryTests {
     @Test("switching from slow to fast polling reschedules the next request to an earlier time")
     func hurry() {
         var query = query(of: 1, .state, .slowPolling)
-        _ = query.requests(at: instant(0))
+        _ = query.takeDueRequests(at: instant(0))
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
         #expect(query.deadline == instant(101))
         query.setPolicy(.fastPolling, at: instant(5))
@@ -237,7 +237,7 @@ struct PeerQueryTests {
         leader.lease = .milliseconds(200)
         var query = query(of: 1)
         // The reply could belong to either request.
-        for time in [0, 50] as [UInt64] { _ = query.requests(at: instant(time)) }
+        for time in [0, 50] as [UInt64] { _ = query.takeDueRequests(at: instant(time)) }
         query.handle(.reply(.state(leader), from: 0, sequence: 100), at: instant(150))
         #expect(query.targets[0].hasLease(at: instant(199)))
         #expect(!query.targets[0].hasLease(at: instant(200)))

@@ -96,7 +96,7 @@ struct RequestSignerTests {
     )
     func unsigned() {
         var query = PeerQuery(of: 1, .state, .once, sequence: 7, at: .zero)
-        _ = query.requests(at: .zero)
+        _ = query.takeDueRequests(at: .zero)
         query.handle(.unsigned(0), at: .zero)
         #expect(query.targets[0].unreachable == .unsigned)
         #expect(!query.isFinished)

@@ -76,7 +76,7 @@ struct AddressViewTests {
         "raftctl check fails and the leader cannot be drained if the health check fails on every follower",
         arguments: [1, 2])
     func deadSpares(count: Int) throws {
-        let view = try view(sameAddresses).changingReports {
+        let view = try view(sameAddresses).withModifiedReports {
             guard $0.id.number > 3 - count else { return }
             $0.command?.failing = .check
             $0.command?.reason = "its check exited with status 7"

@@ -57,7 +57,7 @@ struct PrometheusExpositionTests {
     func missingPage() throws {
         let cluster = try cluster(of: 2)
         var query = PeerQuery(of: 2, .metrics(after: 0), .once, sequence: 1, at: .zero)
-        _ = query.requests(at: .zero)
+        _ = query.takeDueRequests(at: .zero)
         func receivePage(_ next: UInt64?, from index: Int) {
             let page = Reply.metrics(MetricsPage(text: "a{peer=\"\(index + 1)\"} 1\n", next: next))
             query.handle(.reply(page, from: index, sequence: UInt64(index) + 1), at: .zero)

@@ -114,7 +114,7 @@ struct StateWordingTests {
     )
     func service() throws {
         func summary(_ view: ClusterView) throws -> String {
-            try named(view.changingReports { $0.command?.unit = "nginx" }).verdict.summary
+            try named(view.withModifiedReports { $0.command?.unit = "nginx" }).verdict.summary
         }
         #expect(
             try summary(servingView())
@@ -126,7 +126,7 @@ struct StateWordingTests {
             try summary(servingView { $0[0].command?.isUnchecked = true })
                 .hasPrefix("nginx is starting on db1; "))
         func alone(_ reason: UnreachableReason) throws -> ClusterView {
-            try serving(3, losing: [reason, reason]).changingReports {
+            try serving(3, losing: [reason, reason]).withModifiedReports {
                 $0.role = .follower
                 $0.leader = nil
                 $0.command?.state = .idle
@@ -196,7 +196,7 @@ struct StateWordingTests {
     func sharedReason() throws {
         func lines(naming leader: UInt64?) throws -> [String] {
             try view([.follows(leader, 4), .follows(leader, 4), .refuses, .refuses, .refuses])
-                .changingReports { $0.cause = "refused" }.tableLines(plain)
+                .withModifiedReports { $0.cause = "refused" }.tableLines(plain)
         }
         #expect(try count("the leader's process died", in: lines(naming: nil)) == 1)
         #expect(try count("the leader's process died", in: lines(naming: 3)) == 0)

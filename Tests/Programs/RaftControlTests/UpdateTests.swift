@@ -176,7 +176,7 @@ struct UpdateTests {
         }
         let rollout = try Rollout(
             name: "web", ownID: NodeID(1),
-            view: ClusterView(cluster: "web", peers: peers).changingReports {
+            view: ClusterView(cluster: "web", peers: peers).withModifiedReports {
                 $0.configuration = old.digest
             },
             file: file(files("; \(words)").configuration),

@@ -58,7 +58,7 @@ struct WebHarness {
 /// A `nil` stands for a peer that has not replied.
 func answeredQuery(_ reports: [StateReport?], at time: UInt64 = 0) -> PeerQuery {
     var query = PeerQuery(of: reports.count, .state, .once, sequence: 1, at: instant(time))
-    _ = query.requests(at: instant(time))
+    _ = query.takeDueRequests(at: instant(time))
     for (index, report) in reports.enumerated() {
         guard let report else { continue }
         query.handle(

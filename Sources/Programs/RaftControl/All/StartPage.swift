@@ -92,7 +92,7 @@ extension StartPage {
     private func renderPage(_ overview: MultiClusterOverview, at now: Instant) -> Response {
         let headlines = overview.rows.map { headline(of: $0, at: now) }
         let unhealthyCount = headlines.count { $0.tone != .good } + problems.count
-        let total = counted(headlines.count + problems.count, "service")
+        let total = pluralized(headlines.count + problems.count, "service")
         let isBad = !problems.isEmpty || headlines.contains { $0.tone == .bad }
         let tone: Tone =
             if isBad {

@@ -45,14 +45,15 @@ extension CommandContext {
         try client.resolveNames(until: deadline)
         var extraFindings =
             findings(in: file) + client.addressProblems.map { Finding(.badFile, detail: $0) }
-        var (view, roundTrips) = try client.examine(
+        var (view, roundTrips) = try client.pollClusterHealth(
             until: .now + timeout, isGood: \.verdict.isConclusive)
-        try client.addMembershipBlocker(to: &view, until: .now + timeout)
+        try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
         view = addingMessageDetails(to: view)
         var checklist = Checklist()
         checklist.add(
             .good,
-            "\(configurationPath): cluster \(file.cluster), \(counted(file.peers.count, "peer"))")
+            "\(configurationPath): cluster \(file.cluster), \(pluralized(file.peers.count, "peer"))"
+        )
         for sentence in file.summary { checklist.add(.good, sentence) }
         for (index, peer) in view.peers.enumerated() {
             guard let report = peer.report else {
@@ -60,7 +61,7 @@ extension CommandContext {
                     client.lookupProblem(ofPeerAt: index).map { .unreachable($0) } ?? peer.status
                 continue
             }
-            if let other = client.otherAddress(ofPeerAt: index) {
+            if let other = client.confirmedAlternateAddress(ofPeerAt: index) {
                 extraFindings.append(Finding(.otherAddress, [peer.id], detail: "\(other)"))
                 continue
             }

@@ -71,7 +71,8 @@ struct Drain {
         }
         let viewBefore = try waitUntilSuccessorIsReady {
             let deadline = Instant.now + context.timeout / 4
-            let view = try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
+            let view = try client.pollClusterHealth(until: deadline) { $0.pathFindings.isEmpty }
+                .view
             return (view, view.drainBlocker(for: ids))
         }
         let (status, viewAfterMove) = try moveService(

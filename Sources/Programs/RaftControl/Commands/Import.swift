@@ -35,7 +35,7 @@ extension Command {
         context.console.printNotice(
             lines.isEmpty
                 ? "wrote 0 keys: the file has no keys"
-                : "wrote \(counted(written, "key"))" + suffix)
+                : "wrote \(pluralized(written, "key"))" + suffix)
         guard context.isJSON else { return .done }
         try context.console.write(
             JSONWriter.line { json in

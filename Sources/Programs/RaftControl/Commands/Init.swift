@@ -184,7 +184,8 @@ extension ValidatedSetup {
         // peer does.
         var query = client.makeQuery(
             .state, RetryPolicy(retries: [.milliseconds(3)], pollInterval: nil))
-        query.limit(to: configuration.peers.indices.filter { configuration.peers[$0].id != id })
+        query.restrict(
+            toPeersAt: configuration.peers.indices.filter { configuration.peers[$0].id != id })
         try client.run(&query, until: .now + .milliseconds(3_500))
         let others = query.view(of: configuration, at: .now).peers.filter { $0.id != id }
         if let blocker = InitRequest.existingClusterError(among: others, isForced: isForced) {

@@ -76,11 +76,11 @@ extension ClusterClient {
             status = MembersStatus(configuration, try membersReports(until: .now + timeout))
         }
         status.moved = status.answeringPeers.compactMap { id in
-            index(of: id).flatMap(otherAddress).map { MovedPeer(id, at: "\($0)") }
+            index(of: id).flatMap(confirmedAlternateAddress).map { MovedPeer(id, at: "\($0)") }
         }
         guard status.needsStates else { return status }
         var query = makeQuery(.state)
-        query.limit(to: status.answeringPeers.compactMap(index))
+        query.restrict(toPeersAt: status.answeringPeers.compactMap(index))
         try run(&query, until: .now + timeout)
         status.states = query.view(of: configuration, at: .now).reports
         return status

@@ -55,7 +55,7 @@ extension Command {
             // replied.
             let view =
                 try answering == asked
-                ? client.examine(until: deadline, isGood: \.verdict.isConclusive).view
+                ? client.pollClusterHealth(until: deadline, isGood: \.verdict.isConclusive).view
                 : client.view(ofPeersAt: answering, until: deadline)
             text = configuration.metricsText(of: targets, at: asked, fullView: view)
         }

@@ -102,7 +102,7 @@ extension CommandContext {
         // An unset shell variable yields an empty prefix, which must not delete the whole store.
         guard !prefix.isEmpty else { throw arguments.usageError("the prefix is empty") }
         let count = try openStore().delete(prefix: StoreKey.Prefix(prefix))
-        console.printNotice("deleted \(counted(count, "key"))")
+        console.printNotice("deleted \(pluralized(count, "key"))")
         if isJSON { try console.write(JSONWriter.line { $0.write(UInt64(count), "deleted") }) }
         return .done
     }

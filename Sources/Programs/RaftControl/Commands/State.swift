@@ -44,8 +44,8 @@ extension CommandContext {
         var view =
             isJSON
             ? try client.view(asking: .lease, until: deadline)
-            : try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
-        try client.addMembershipBlocker(to: &view, until: .now + timeout)
+            : try client.pollClusterHealth(until: deadline) { $0.pathFindings.isEmpty }.view
+        try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
         return addingMessageDetails(to: view)
     }
 }

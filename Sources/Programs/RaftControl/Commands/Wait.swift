@@ -95,7 +95,7 @@ extension CommandContext {
         var wait = ExtendableDeadline(self)
         var deadline: Instant { wait.deadline }
         func examine(until limit: Instant) throws -> ClusterView {
-            try client.examine(until: limit, settlingTime: timeout) {
+            try client.pollClusterHealth(until: limit, settlingTime: timeout) {
                 wait.extendIfNeeded(for: $0)
                 return $0.verdict.isReady
             }.view
@@ -111,7 +111,7 @@ extension CommandContext {
             view = try examine(until: max(deadline, .now + .milliseconds(500)))
         } while !view.verdict.isReady && Instant.now < deadline
         guard view.verdict.isReady, let agreedLeader = view.agreement.agreedLeader else {
-            try client.addMembershipBlocker(to: &view, until: .now + .milliseconds(500))
+            try client.fetchMembershipChangeBlocker(into: &view, until: .now + .milliseconds(500))
             let missing = view.verdict.rolloutBlockers.map(view.verdict.text)
             for line in missing.dropFirst() { console.printNotice(line) }
             throw CommandError("not ready after \(wait.extendedTimeout.inWords): \(missing[0])")

@@ -129,7 +129,7 @@ final class ClusterSite {
         switch kind {
         case .localState:
             var query = client.makeQuery(.state, policy)
-            query.limit(to: handler.localPeerIndices)
+            query.restrict(toPeersAt: handler.localPeerIndices)
             scheduler.begin(kind, query, at: now)
         case .state:
             let isWatched = !handler.watchers.isEmpty

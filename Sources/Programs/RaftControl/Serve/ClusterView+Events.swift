@@ -53,7 +53,7 @@ extension ClusterView {
     /// It omits the election timers, the connectivity checks in progress, how long the service has
     /// been in its state, and the time until its next start.
     var withoutTimers: ClusterView {
-        changingReports {
+        withModifiedReports {
             $0.command?.timeInState = .zero
             $0.command?.timeUntilRestart = nil
             $0.electionTimer = nil
@@ -63,7 +63,7 @@ extension ClusterView {
 
     /// This view without the values that change with every new log entry.
     var withoutLogProgress: ClusterView {
-        changingReports {
+        withModifiedReports {
             $0.commitIndex = .zero
             $0.lastLog = .zero
             $0.store = nil

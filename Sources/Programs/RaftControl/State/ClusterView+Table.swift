@@ -139,7 +139,7 @@ extension StoreReport {
     /// The number of keys in the store and their total size, such as "3 keys, 120 B".
     var text: String {
         let size = bytes < 10_000 ? "\(bytes) B" : "\(bytes / 1_000) kB"
-        return "\(counted(keys, "key")), \(size)"
+        return "\(pluralized(keys, "key")), \(size)"
     }
 }
 

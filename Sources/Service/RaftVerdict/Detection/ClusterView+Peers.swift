@@ -58,7 +58,7 @@ extension ClusterView {
         guard let store, store.bytes > limit / 10 * 9 else { return stalled }
         let largest = StoreLimits.keyBytes + StoreLimits.valueBytes + StoreLimits.overhead
         let code: Finding.Code = store.bytes > limit - largest ? .storeFull : .storeFilling
-        let usage = "\(store.bytes) of \(limit) bytes are used by \(counted(store.keys, "key"))"
+        let usage = "\(store.bytes) of \(limit) bytes are used by \(pluralized(store.keys, "key"))"
         return stalled + [Finding(code, detail: usage)]
     }
 

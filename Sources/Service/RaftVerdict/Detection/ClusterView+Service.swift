@@ -196,7 +196,7 @@ extension ClusterView {
     /// peers.
     package func handOverBlocker(from ids: [NodeID]) -> Finding? {
         guard let leader = leaderReport, ids.contains(leader.id) else { return nil }
-        let drained = changingReports { if ids.contains($0.id) { $0.isDrained = true } }
+        let drained = withModifiedReports { if ids.contains($0.id) { $0.isDrained = true } }
         let spares = drained.successors
         if !spares.isEmpty, spares.allSatisfy(\.failsHealthCheck) {
             return Finding(.checkFails, spares.map(\.id))
@@ -213,7 +213,7 @@ extension ClusterView {
         // A follower that lags behind counts as a successor too, because a drained leader hands
         // over to it as soon as it has caught up.
         return drained.noSuccessorFindings.first
-            ?? drained.changingReports { $0.catchUp = nil }.noSuccessorFindings.first
+            ?? drained.withModifiedReports { $0.catchUp = nil }.noSuccessorFindings.first
     }
 }
 
