@@ -3,7 +3,7 @@ import RaftCommandLine
 /// The reference of all log events and their fields, for the manual page of `raftd`.
 ///
 /// `Tests/System/Kit/events.py` checks that the names and fields match the sources.
-let logEvents: [ProgramSyntax.Section] = [
+let logEvents: [ProgramSyntax.HelpSection] = [
     .init(
         "Log events",
         #"""

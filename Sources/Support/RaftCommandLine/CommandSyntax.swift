@@ -51,7 +51,7 @@ package struct CommandSyntax: Sendable {
     /// The help entry for a command line that the user passes after `--`, for the program to run.
     ///
     /// It is `nil` if the arguments after `--` are ordinary operands.
-    let trailingArguments: ProgramSyntax.Section?
+    let trailingArguments: ProgramSyntax.HelpSection?
 
     /// The program's global flags that this subcommand rejects, because they would have no effect.
     let excludedFlags: [Flag]
@@ -60,7 +60,7 @@ package struct CommandSyntax: Sendable {
 
     package init(
         _ name: String, _ summary: String, explanation: String, flags: [Flag] = [],
-        operands: [Operand] = [], trailingArguments: ProgramSyntax.Section? = nil,
+        operands: [Operand] = [], trailingArguments: ProgramSyntax.HelpSection? = nil,
         excluding excludedFlags: [Flag] = [], examples: [String]
     ) {
         self.name = name

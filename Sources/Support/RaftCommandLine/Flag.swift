@@ -2,7 +2,7 @@
 /// completions.
 package struct Flag: Sendable {
     /// The kind of value that a flag takes.
-    package enum Value: Hashable, Sendable {
+    package enum ValueSyntax: Hashable, Sendable {
         /// The flag takes no value.
         case none
         /// The flag requires a value, for which the help shows the given placeholder.
@@ -20,7 +20,7 @@ package struct Flag: Sendable {
     /// The flag as it is typed, such as `--config`.
     package let name: String
 
-    let value: Value
+    let value: ValueSyntax
 
     /// The flag's purpose in a few words, which the help wraps to fit.
     let summary: String
@@ -34,7 +34,7 @@ package struct Flag: Sendable {
     let mayBeEmpty: Bool
 
     package init(
-        _ name: String, _ value: Value, _ summary: String, isHidden: Bool = false,
+        _ name: String, _ value: ValueSyntax, _ summary: String, isHidden: Bool = false,
         mayBeEmpty: Bool = false
     ) {
         self.name = name

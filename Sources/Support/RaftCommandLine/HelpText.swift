@@ -18,12 +18,12 @@ extension ProgramSyntax {
 
     private var usageWords: [String] {
         let command = commands.isEmpty ? [] : [needsCommand ? "COMMAND" : "[COMMAND]"]
-        return shownFlags(of: nil).map(\.bracketedSynopsis) + command
+        return visibleFlags(of: nil).map(\.bracketedSynopsis) + command
             + (trailingArguments.map { ["[-- \($0.title)]"] } ?? [])
     }
 
     private func usageWords(of command: CommandSyntax) -> [String] {
-        command.operands.map(\.synopsis) + shownFlags(of: command).map(\.bracketedSynopsis)
+        command.operands.map(\.synopsis) + visibleFlags(of: command).map(\.bracketedSynopsis)
             + (command.trailingArguments.map { ["[-- \($0.title)]"] } ?? [])
     }
 
@@ -33,7 +33,7 @@ extension ProgramSyntax {
             commands.isEmpty ? [] : [Self.formatTwoColumns(commands.map { ($0.name, $0.summary) })]
         let parts =
             [usage(), explanation.reflowed] + names + [
-                Self.formatFlags(listedFlags(of: nil), trailingArguments)
+                Self.formatFlags(flagsInHelp(of: nil), trailingArguments)
             ]
             + sections.map { "\($0.title):\n\($0.text.indented)" } + [Self.formatExamples(examples)]
         return parts.joined(separator: "\n\n") + "\n"
@@ -55,7 +55,7 @@ extension ProgramSyntax {
             + lines.map { "  \($0)" }.joined(separator: "\n")
     }
 
-    private static func formatFlags(_ flags: [Flag], _ rest: Section? = nil) -> String {
+    private static func formatFlags(_ flags: [Flag], _ rest: HelpSection? = nil) -> String {
         formatTwoColumns(
             flags.map { ($0.synopsis, $0.summary) }
                 + (rest.map { [("-- \($0.title)", $0.text)] } ?? []))

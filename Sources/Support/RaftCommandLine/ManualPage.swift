@@ -13,7 +13,7 @@ extension ProgramSyntax {
         lines += [".SH DESCRIPTION"] + Self.roffParagraphs(explanation)
         if !commands.isEmpty { lines += [".SH COMMANDS"] + commands.flatMap(manualEntry) }
         lines += [".SH OPTIONS"]
-        lines += (listedFlags(of: nil) + [.manualPage, .completions]).flatMap(\.manualEntry)
+        lines += (flagsInHelp(of: nil) + [.manualPage, .completions]).flatMap(\.manualEntry)
         lines += Self.manualEntry(forTrailingArguments: trailingArguments)
         for section in sections {
             lines +=
@@ -37,7 +37,7 @@ extension ProgramSyntax {
             + Self.roffCodeBlock(command.examples)
     }
 
-    private static func manualEntry(forTrailingArguments rest: Section?) -> [String] {
+    private static func manualEntry(forTrailingArguments rest: HelpSection?) -> [String] {
         rest.map { [".TP", "\\fB\\-\\-\\fR \($0.title.escapedForRoff)", $0.text.escapedForRoff] }
             ?? []
     }

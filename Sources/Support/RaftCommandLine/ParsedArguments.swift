@@ -73,7 +73,8 @@ package struct ParsedArguments: Hashable, Sendable {
             let mayBeNegativeNumber = Double(argument) != nil && syntax.trailingArguments == nil
             let hint =
                 mayBeNegativeNumber
-                ? "; if it is a value, write -- before it" : name.flagHint(own.map(\.name))
+                ? "; if it is a value, write -- before it"
+                : name.correctionHint(knownFlags: own.map(\.name))
             throw usageError("there is no flag \(name.printable)\(hint)")
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
@@ -215,7 +216,7 @@ extension String {
     /// Returns a hint on how to correct this unknown flag, for the error message.
     ///
     /// The hint is empty unless it is clear which of the known flags was meant.
-    fileprivate func flagHint(_ known: [String]) -> String {
+    fileprivate func correctionHint(knownFlags known: [String]) -> String {
         if let space = firstIndex(of: " "), known.contains(String(self[..<space])) {
             return "; \(self[..<space]) and its value must be two words"
         }

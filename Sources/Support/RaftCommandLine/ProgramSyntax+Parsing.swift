@@ -1,7 +1,7 @@
 internal import RaftJSON
 
 /// What a program should do after its command line has been parsed.
-package enum Invocation: Hashable, Sendable {
+package enum ParseOutcome: Hashable, Sendable {
     /// Print this text, such as the help, on standard output and exit with status 0.
     case print(String)
 
@@ -14,7 +14,7 @@ extension ProgramSyntax {
     ///
     /// `--help`, `--version`, `--man-page`, `--completions SHELL` and the subcommand `help` are
     /// handled here. The rest of the command line is then ignored.
-    package func parse(_ arguments: [String]) throws(UsageError) -> Invocation {
+    package func parse(_ arguments: [String]) throws(UsageError) -> ParseOutcome {
         let parsed = try ParsedArguments(arguments, self)
         if let text = try builtInOutput(for: parsed) { return .print(text) }
         try validate(parsed, arguments: arguments)

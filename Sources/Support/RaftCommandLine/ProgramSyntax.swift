@@ -14,7 +14,7 @@
 /// module only returns text, and never prints or exits.
 package struct ProgramSyntax: Sendable {
     /// A section of the help, such as `Exit status`.
-    package struct Section: Sendable {
+    package struct HelpSection: Sendable {
         let title: String
         let text: String
 
@@ -51,14 +51,14 @@ package struct ProgramSyntax: Sendable {
     /// The help entry for a command line that the user passes after `--`, for the program to run.
     ///
     /// It is `nil` if the program takes no such command line.
-    let trailingArguments: Section?
+    let trailingArguments: HelpSection?
 
-    let sections: [Section]
+    let sections: [HelpSection]
 
     /// Additional sections that appear only in the manual page.
     ///
     /// Each is a list of definitions, in which indented lines explain the term above them.
-    let referenceSections: [Section]
+    let referenceSections: [HelpSection]
 
     let examples: [String]
 
@@ -70,9 +70,9 @@ package struct ProgramSyntax: Sendable {
         _ name: String, _ summary: String, explanation: String, flags: [Flag],
         withoutCommand flagsWithoutCommand: [Flag] = [], commands: [CommandSyntax] = [],
         suggestedCommands: [String: String] = [:], needsCommand: Bool = false,
-        trailingArguments: Section? = nil, sections: [Section], examples: [String],
+        trailingArguments: HelpSection? = nil, sections: [HelpSection], examples: [String],
         manualSection: Int = 1,
-        referenceSections: [Section] = []
+        referenceSections: [HelpSection] = []
     ) {
         self.name = name
         self.summary = summary
@@ -105,14 +105,14 @@ package struct ProgramSyntax: Sendable {
             + flags.filter { flag in !command.excludedFlags.contains { $0.name == flag.name } }
     }
 
-    func shownFlags(of command: CommandSyntax?) -> [Flag] {
+    func visibleFlags(of command: CommandSyntax?) -> [Flag] {
         flags(of: command).filter { !$0.isHidden }
     }
 
     /// Returns the flags to list in the help and in completions, which are the visible flags plus
     /// `--help` and `--version`.
-    func listedFlags(of command: CommandSyntax?) -> [Flag] {
-        shownFlags(of: command) + Self.standardFlags
+    func flagsInHelp(of command: CommandSyntax?) -> [Flag] {
+        visibleFlags(of: command) + Self.standardFlags
     }
 
     /// The flags that every program has.

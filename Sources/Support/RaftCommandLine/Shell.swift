@@ -42,7 +42,7 @@ extension String {
 extension ProgramSyntax {
     private var bashCompletions: String {
         let cases = commands.map { command in
-            bashCase(command.name, command.operandChoices, listedFlags(of: command))
+            bashCaseBranch(command.name, command.operandChoices, flagsInHelp(of: command))
         }
         return """
             # bash completion for \(name)
@@ -57,7 +57,7 @@ extension ProgramSyntax {
             \(bashValueCases.joined(separator: "\n"))
                 esac
                 case $command in
-            \((cases + [bashCase("*", commands.map(\.name), listedFlags(of: nil))]).joined(separator: "\n"))
+            \((cases + [bashCaseBranch("*", commands.map(\.name), flagsInHelp(of: nil))]).joined(separator: "\n"))
                 esac
                 mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
             }
@@ -66,7 +66,7 @@ extension ProgramSyntax {
             """
     }
 
-    private func bashCase(_ pattern: String, _ words: [String], _ flags: [Flag]) -> String {
+    private func bashCaseBranch(_ pattern: String, _ words: [String], _ flags: [Flag]) -> String {
         "        \(pattern)) words=\"\((words + flags.map(\.name)).joined(separator: " "))\" ;;"
     }
 
@@ -90,13 +90,13 @@ extension Flag {
         switch value {
         case .none, .optional: nil
         case .required: "COMPREPLY=()"
-        case .choice(let words): compgen("-W \"\(words.joined(separator: " "))\"")
+        case .choice(let words): compgenCommand("-W \"\(words.joined(separator: " "))\"")
         case .file: pathCompletion("-f")
         case .directory: pathCompletion("-d")
         }
     }
 
-    private func compgen(_ action: String) -> String {
+    private func compgenCommand(_ action: String) -> String {
         "mapfile -t COMPREPLY < <(compgen \(action) -- \"$word\")"
     }
 
@@ -105,7 +105,7 @@ extension Flag {
     /// Only paths use `-o filenames`, because that option makes bash treat any word as a directory
     /// if a directory with that name exists.
     private func pathCompletion(_ action: String) -> String {
-        "compopt -o filenames; \(compgen(action))"
+        "compopt -o filenames; \(compgenCommand(action))"
     }
 }
 
@@ -114,7 +114,7 @@ extension ProgramSyntax {
         let names = commands.map {
             "\(fishCommandPrefix) -n __fish_use_subcommand -f -a \($0.name) -d '\($0.summary.escapedForShell)'"
         }
-        let global = listedFlags(of: nil).map { "\(fishCommandPrefix) \($0.fishCompletion)" }
+        let global = flagsInHelp(of: nil).map { "\(fishCommandPrefix) \($0.fishCompletion)" }
         return (["# fish completion for \(name)"] + names + global + commands.flatMap(fishLines))
             .map { $0 + "\n" }.joined()
     }
@@ -145,7 +145,7 @@ extension Flag {
 
 extension ProgramSyntax {
     private func zshFlags(of command: CommandSyntax?) -> String {
-        listedFlags(of: command).map(\.zshCompletion).joined(separator: " ")
+        flagsInHelp(of: command).map(\.zshCompletion).joined(separator: " ")
     }
 
     private var zshWithoutCommands: String {

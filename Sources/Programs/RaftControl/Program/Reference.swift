@@ -4,7 +4,7 @@ internal import RaftVerdict
 extension Raftctl {
     /// The sections of the manual page that document the machine-readable output: JSON fields,
     /// finding codes and events.
-    static let referenceSections: [ProgramSyntax.Section] = [
+    static let referenceSections: [ProgramSyntax.HelpSection] = [
         .init(
             "JSON of state",
             """
