@@ -70,7 +70,7 @@ extension [ResolvedPeer] {
         let outside = filter { !$0.isLoopback }
         guard !inside.isEmpty, !outside.isEmpty else { return nil }
         return
-            "\(inside.names) \(inside.havePhrase("loopback address")), which \(outside.names) on "
+            "\(inside.names) \(inside.phraseWithHasOrHave("loopback address")), which \(outside.names) on "
             + (outside.count == 1 ? "another machine" : "other machines") + " cannot reach"
     }
 
@@ -79,8 +79,9 @@ extension [ResolvedPeer] {
         let ipv4Only = filter { $0.hasOnlyAddresses(of: .ipv4) }
         let ipv6Only = filter { $0.hasOnlyAddresses(of: .ipv6) }
         guard !ipv4Only.isEmpty, !ipv6Only.isEmpty else { return nil }
-        return "\(ipv6Only.names) \(ipv6Only.havePhrase("IPv6 address")) and \(ipv4Only.names) "
-            + "\(ipv4Only.havePhrase("IPv4 address")): they cannot talk to each other"
+        return
+            "\(ipv6Only.names) \(ipv6Only.phraseWithHasOrHave("IPv6 address")) and \(ipv4Only.names) "
+            + "\(ipv4Only.phraseWithHasOrHave("IPv4 address")): they cannot talk to each other"
     }
 
     /// One message for each address that several peers share.
@@ -99,7 +100,7 @@ extension [ResolvedPeer] {
 
     /// Returns a phrase such as "has an IPv4 address" or "have IPv4 addresses", to match the number
     /// of peers.
-    private func havePhrase(_ thing: String) -> String {
+    private func phraseWithHasOrHave(_ thing: String) -> String {
         let article = thing.hasPrefix("I") ? "an" : "a"
         return count == 1 ? "has \(article) \(thing)" : "have \(thing)es"
     }

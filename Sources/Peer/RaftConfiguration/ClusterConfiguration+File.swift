@@ -42,10 +42,10 @@ extension ClusterConfiguration {
     /// that file. If the directory holds none, the result is ``localPath``. In any other case, the
     /// method throws an error that lists the files to choose from.
     package static func fallbackPath(
-        takesOnlyCluster: Bool, in directory: String = systemDirectory
+        acceptingSoleFile: Bool, in directory: String = systemDirectory
     ) throws(ConfigurationError) -> String {
         let paths = FileUtilities.paths(matching: "\(directory)/*.json").sorted()
-        guard paths.count > (takesOnlyCluster ? 1 : 0) else { return paths.first ?? localPath }
+        guard paths.count > (acceptingSoleFile ? 1 : 0) else { return paths.first ?? localPath }
         let choices = paths.map { "--config \($0)" }.joined(separator: " or ")
         throw ConfigurationError(file: directory, found: "choose a cluster with \(choices)")
     }
@@ -55,13 +55,15 @@ extension ClusterConfiguration {
     /// In order of preference, this is the given path, the value of `RAFT_CONFIG`, `cluster.json`
     /// in the working directory, or `cluster.json` in `/etc/raft`. The result is `nil` if no path
     /// was specified and neither of the two default files exists.
-    package static func usualPath(given path: String?) -> String? {
-        self.path(given: path, variable: Environment.inherited["RAFT_CONFIG"]) {
+    package static func findClusterFile(given path: String?) -> String? {
+        self.findClusterFile(given: path, variable: Environment.inherited["RAFT_CONFIG"]) {
             FileUtilities.exists($0)
         }
     }
 
-    static func path(given path: String?, variable: String?, exists: (String) -> Bool) -> String? {
+    static func findClusterFile(given path: String?, variable: String?, exists: (String) -> Bool)
+        -> String?
+    {
         if let path { return path }
         if let variable, !variable.isEmpty { return variable }
         return [localPath, "\(systemDirectory)/\(localPath)"].first(where: exists)
@@ -106,7 +108,7 @@ extension ClusterConfiguration {
     /// Returns a warning if the `unsigned` setting is present although there is no key file.
     ///
     /// The setting says whether to accept unsigned datagrams, so it has no effect without keys.
-    package func unsignedSettingWarning(keyFile: String?) -> String? {
+    package func ineffectiveSettingWarning(keyFile: String?) -> String? {
         guard hasUnsignedSetting, keyFile == nil else { return nil }
         return "unsigned: has no effect without keys; nothing is signed"
     }

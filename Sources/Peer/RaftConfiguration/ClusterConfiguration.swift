@@ -114,7 +114,7 @@ extension ClusterConfiguration {
         } catch {
             throw JSONErrorExplainer(file: fileName, bytes: json, problem: error).error
         }
-        try file.checkKeys(
+        try file.requireKnownKeys(
             [
                 "cluster", "heartbeatMilliseconds", "electionTimeoutMilliseconds", "probing",
                 "preempt", "bootstrap", "keyFile", "unsigned", "logLevel", "peers",
@@ -199,8 +199,8 @@ extension ConfigurationValue {
     private func peer(
         distinctFrom others: [ClusterConfiguration.Peer]
     ) throws(ConfigurationError) -> ClusterConfiguration.Peer {
-        try rejectSeparatePort()
-        try checkKeys(
+        try rejectSeparatePortKey()
+        try requireKnownKeys(
             ["id", "address", "priority"], expecting: #"{ "id": 1, "address": "host:port" }"#)
         let id = NodeID(try self["id"].wholeNumber(in: 0...Term.last.number))
         if let duplicate = others.firstIndex(where: { $0.id == id }) {
@@ -221,7 +221,7 @@ extension ConfigurationValue {
 
     /// Throws if a peer has a separate `port` key, with an error that shows how to write the port
     /// in the address.
-    private func rejectSeparatePort() throws(ConfigurationError) {
+    private func rejectSeparatePortKey() throws(ConfigurationError) {
         let port = self["port"]
         guard let value = port.value else { return }
         var expected = "the port in the address"

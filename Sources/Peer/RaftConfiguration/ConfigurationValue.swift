@@ -117,7 +117,7 @@ extension ConfigurationValue {
     /// Checks that this value is an object whose keys are all known and appear only once.
     ///
     /// Keys that begin with `_` or `$` serve as comments, and are ignored.
-    func checkKeys(_ keys: [String], expecting expected: String) throws(ConfigurationError) {
+    func requireKnownKeys(_ keys: [String], expecting expected: String) throws(ConfigurationError) {
         guard let members else { throw invalidValueError(expecting: expected) }
         var seen: [String] = []
         for member in members where !["_", "$"].contains(member.key.first) {

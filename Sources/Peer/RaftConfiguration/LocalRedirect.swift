@@ -27,14 +27,15 @@ package struct LocalRedirect: Hashable, Sendable {
     ///
     /// Only clients with the given cluster file look for that name.
     package func socketName(for file: ClusterConfiguration) -> String {
-        "\(Self.prefix(for: file))\(id)/\(address)"
+        "\(Self.socketNamePrefix(for: file))\(id)/\(address)"
     }
 
     /// Returns the redirects that peers on this machine have published for clients with the given
     /// cluster file.
     package static func all(for file: ClusterConfiguration) -> [LocalRedirect] {
         let own = (try? SocketAddress.ownAddresses()) ?? []
-        return AbstractSocketName.suffixes(after: prefix(for: file)).sorted().compactMap { ending in
+        return AbstractSocketName.suffixes(after: socketNamePrefix(for: file)).sorted().compactMap {
+            ending in
             let words = ending.split(separator: "/")
             guard words.count == 2, let number = UInt64(words[0]), number <= Term.last.number,
                 let address = SocketAddress(text: String(words[1])), address.isLocal(among: own)
@@ -43,7 +44,7 @@ package struct LocalRedirect: Hashable, Sendable {
         }
     }
 
-    private static func prefix(for file: ClusterConfiguration) -> String {
+    private static func socketNamePrefix(for file: ClusterConfiguration) -> String {
         let lines = [file.cluster] + file.listedPeers.map { "\($0.id) \($0.address)" }.sorted()
         let digest = SHA256.digest(of: Array(lines.joined(separator: "\n").utf8))
         return "raft/\(digest.description.prefix(16))/"

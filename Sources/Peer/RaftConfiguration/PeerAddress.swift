@@ -137,11 +137,12 @@ extension PeerAddress {
         let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
         guard let address = SocketAddress(host: String(parts[0]), port: 0) else { return nil }
         guard parts.count == 2 else { return address.hostText }
-        return parts[0].contains(":") && isZone(parts[1]) ? "\(address.hostText)%\(parts[1])" : nil
+        return parts[0].contains(":") && isValidIPv6Zone(parts[1])
+            ? "\(address.hostText)%\(parts[1])" : nil
     }
 
     /// Returns whether a string could be the name of a network interface.
-    private static func isZone(_ zone: Substring) -> Bool {
+    private static func isValidIPv6Zone(_ zone: Substring) -> Bool {
         guard 1...15 ~= zone.utf8.count else { return false }
         return zone.utf8.allSatisfy { $0.isLetter || $0.isDigit || ".-_".utf8.contains($0) }
     }

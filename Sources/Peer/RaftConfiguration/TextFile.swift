@@ -54,15 +54,15 @@ struct TextFile {
         if start == [0xFF, 0xFE, 0, 0] || start == [0, 0, 0xFE, 0xFF] { return nil }
         guard start.count >= 2 else { return Array(bytes) }
         switch (start[0], start[1]) {
-        case (0xFF, 0xFE): return utf16(bytes.dropFirst(2)) { $0 | $1 << 8 }
-        case (0xFE, 0xFF): return utf16(bytes.dropFirst(2)) { $0 << 8 | $1 }
-        case (1..., 0): return utf16(bytes) { $0 | $1 << 8 }
-        case (0, 1...): return utf16(bytes) { $0 << 8 | $1 }
+        case (0xFF, 0xFE): return decodeUTF16(bytes.dropFirst(2)) { $0 | $1 << 8 }
+        case (0xFE, 0xFF): return decodeUTF16(bytes.dropFirst(2)) { $0 << 8 | $1 }
+        case (1..., 0): return decodeUTF16(bytes) { $0 | $1 << 8 }
+        case (0, 1...): return decodeUTF16(bytes) { $0 << 8 | $1 }
         case _: return Array(bytes)
         }
     }
 
-    private static func utf16(
+    private static func decodeUTF16(
         _ bytes: ArraySlice<UInt8>, _ unit: (UInt16, UInt16) -> UInt16
     ) -> [UInt8]? {
         guard bytes.count.isMultiple(of: 2) else { return nil }

@@ -64,8 +64,8 @@ struct RunOptions {
         options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat
         options.version = ProgramSyntax.version
         configurationPath =
-            try ClusterConfiguration.usualPath(given: arguments.value(.configuration))
-            ?? ClusterConfiguration.fallbackPath(takesOnlyCluster: arguments.has(.check))
+            try ClusterConfiguration.findClusterFile(given: arguments.value(.configuration))
+            ?? ClusterConfiguration.fallbackPath(acceptingSoleFile: arguments.has(.check))
         let file = try ClusterConfiguration.load(configurationPath)
         let chosenDirectory =
             arguments.value(.directory)
@@ -101,7 +101,7 @@ struct RunOptions {
         let mayEscape =
             !options.guardOptions.command.isEmpty && ThisProcess.mayStartUnkillableChildren
         let capabilityWarning = mayEscape ? "raftd \(Self.missingKillCapabilityWarning)" : nil
-        let unsignedWarning = configuration.unsignedSettingWarning(keyFile: options.keyFile)
+        let unsignedWarning = configuration.ineffectiveSettingWarning(keyFile: options.keyFile)
         warnings =
             [unsignedWarning, capabilityWarning].compactMap(\.self)
             + arguments.conflicts(except: ServiceOptions.repeatableFlags).map {

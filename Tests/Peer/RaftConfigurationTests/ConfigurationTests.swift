@@ -104,10 +104,10 @@ struct ConfigurationTests {
         let peers = #""peers":[{"id":1,"address":"a:1"}]"#
         let implicit = try configuration(#"{"cluster":"a",\#(peers)}"#)
         let explicit = try configuration(#"{"cluster":"a","unsigned":"refused",\#(peers)}"#)
-        #expect(implicit.unsignedSettingWarning(keyFile: nil) == nil)
-        #expect(explicit.unsignedSettingWarning(keyFile: "a.key") == nil)
+        #expect(implicit.ineffectiveSettingWarning(keyFile: nil) == nil)
+        #expect(explicit.ineffectiveSettingWarning(keyFile: "a.key") == nil)
         #expect(
-            explicit.unsignedSettingWarning(keyFile: nil)
+            explicit.ineffectiveSettingWarning(keyFile: nil)
                 == "unsigned: has no effect without keys; nothing is signed")
         let key = String(repeating: "0123456789abcdef", count: 4)
         #expect(

@@ -16,7 +16,7 @@ struct FileTests {
         func path(isCheck: Bool) -> String {
             do {
                 return try ClusterConfiguration.fallbackPath(
-                    takesOnlyCluster: isCheck, in: directory.path)
+                    acceptingSoleFile: isCheck, in: directory.path)
             } catch { return error.found }
         }
         try withDirectory {

@@ -15,7 +15,8 @@ struct PathTests {
         ] as [(String?, String?, [String], String?)])
     func path(_ given: String?, _ variable: String?, _ files: [String], _ path: String?) {
         #expect(
-            ClusterConfiguration.path(given: given, variable: variable, exists: files.contains)
+            ClusterConfiguration.findClusterFile(
+                given: given, variable: variable, exists: files.contains)
                 == path)
     }
 }

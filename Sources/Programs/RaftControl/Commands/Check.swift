@@ -89,7 +89,7 @@ extension CommandContext {
     /// Returns the errors and warnings that follow from the cluster file alone.
     private func findings(in file: ClusterConfiguration) -> [Finding] {
         let advice = [
-            file.unsignedSettingWarning(keyFile: arguments.value(.keyFile) ?? file.keyFile)
+            file.ineffectiveSettingWarning(keyFile: arguments.value(.keyFile) ?? file.keyFile)
                 .map { Finding(.unsignedWithoutKeys, detail: $0) },
             file.membership.evenNumberAdvice.map { Finding(.evenNumber, detail: $0) },
             file.peers.count == 1 ? Finding(.singlePeer) : nil,

@@ -86,9 +86,10 @@ struct CommandContext {
     func loadConfiguration() throws -> ClusterConfiguration {
         let isGuess =
             configurationPath == ClusterConfiguration.localPath
-            && ClusterConfiguration.usualPath(given: arguments.value(.configuration)) == nil
+            && ClusterConfiguration.findClusterFile(given: arguments.value(.configuration)) == nil
         return try .load(
-            isGuess ? ClusterConfiguration.fallbackPath(takesOnlyCluster: true) : configurationPath)
+            isGuess ? ClusterConfiguration.fallbackPath(acceptingSoleFile: true) : configurationPath
+        )
     }
 
     /// Loads the cluster file and the keys, and returns a client for querying the peers.

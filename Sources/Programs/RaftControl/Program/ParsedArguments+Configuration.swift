@@ -14,7 +14,7 @@ extension ParsedArguments {
     ) throws(UsageError) -> String {
         if let name = try clusterName() { return "\(directory)/\(name).json" }
         if let path = usual(value(.configuration)) { return path }
-        return (try? ClusterConfiguration.fallbackPath(takesOnlyCluster: true, in: directory))
+        return (try? ClusterConfiguration.fallbackPath(acceptingSoleFile: true, in: directory))
             ?? ClusterConfiguration.localPath
     }
 
@@ -26,7 +26,7 @@ extension ParsedArguments {
     static func preferredConfigurationPath(given path: String?) -> String? {
         let isNamed = path != nil || Environment.inherited["RAFT_CONFIG"]?.isEmpty == false
         if !isNamed, let running = DevelopmentCluster.find()?.configurationPath { return running }
-        return ClusterConfiguration.usualPath(given: path)
+        return ClusterConfiguration.findClusterFile(given: path)
     }
 
     /// Returns the validated value of `--cluster`, or `nil` if the flag is absent.
