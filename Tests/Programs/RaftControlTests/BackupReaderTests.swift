@@ -10,9 +10,9 @@ struct BackupReaderTests {
     private func read(_ bytes: [UInt8], by step: Int = 1 << 16) throws -> [BackupLine] {
         var reader = BackupReader(of: "f")
         for start in stride(from: 0, to: bytes.count, by: step) {
-            try reader.append(Array(bytes[start...].prefix(step)))
+            try reader.parseChunk(Array(bytes[start...].prefix(step)))
         }
-        return try reader.finish()
+        return try reader.finishParsing()
     }
 
     private func problem(_ bytes: [UInt8]) -> StoreProblem? {
@@ -100,12 +100,12 @@ struct BackupReaderTests {
         }
         #expect(problem(line(1, 65_537))?.message == "f, line 1: a value has at most 65536 bytes")
         var reader = BackupReader(of: "f")
-        let long = #expect(throws: StoreProblem.self) { try reader.append(line(1, 1 << 20)) }
+        let long = #expect(throws: StoreProblem.self) { try reader.parseChunk(line(1, 1 << 20)) }
         #expect(long?.message.hasPrefix("f, line 1: the line is longer than any key") == true)
         reader = BackupReader(of: "f")
-        for number in 1...63 { try reader.append(line(number, 65_536)) }
+        for number in 1...63 { try reader.parseChunk(line(number, 65_536)) }
         #expect(
-            #expect(throws: StoreProblem.self) { try reader.append(line(64, 65_536)) }?.kind
+            #expect(throws: StoreProblem.self) { try reader.parseChunk(line(64, 65_536)) }?.kind
                 == .full)
     }
 

@@ -24,7 +24,7 @@ struct ClusterRequestHandlerTests {
         let page = harness.request("/")
         let nothing = harness.request("/nothing")
         let state = harness.request("/state")
-        let hasWatcher = harness.handler.answerImmediateRequests(at: instant(0))
+        let hasWatcher = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         #expect(!hasWatcher)
         #expect(harness.status(page) == 200)
         #expect(harness.body(page).hasPrefix("<!doctype html>"))
@@ -39,7 +39,7 @@ struct ClusterRequestHandlerTests {
         let paths = ["/", "/leader", "/health", "/state", "/metrics", "/events", "/nothing"]
         let numbers = paths.map { harness.request($0, host: "evil.example:7080") }
         #expect(harness.handler.neededQueries == [])
-        let hasWatcher = harness.handler.answerImmediateRequests(at: instant(0))
+        let hasWatcher = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         #expect(!hasWatcher)
         #expect(numbers.map(harness.status) == paths.map { _ in 421 })
         #expect(
@@ -49,7 +49,7 @@ struct ClusterRequestHandlerTests {
 
                 """)
         let known = harness.request("/", host: "A.:1")
-        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         #expect(harness.status(known) == 200)
     }
 
@@ -62,7 +62,7 @@ struct ClusterRequestHandlerTests {
         let none = harness.request("/metrics")
         let text = harness.request("/metrics")
         let view = try view([.leads(1), .follows(1, 1), .nothing])
-        let mayHaveNewLeader = harness.handler.answer(view: view, at: instant(0))
+        let mayHaveNewLeader = harness.handler.answerStateRequests(view: view, at: instant(0))
         #expect(!mayHaveNewLeader, "there is nobody who watches")
         #expect(harness.body(state) == view.json)
         harness.handler.answer(metrics: nil, at: instant(0))

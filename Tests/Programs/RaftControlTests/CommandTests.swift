@@ -200,7 +200,7 @@ struct CommandTests {
             func lines(_ count: Int) throws -> [Substring] {
                 let end = Instant.now + .seconds(5)
                 while output.text.split(separator: "\n").count < count, Instant.now < end {
-                    try watch.advance(interruptedBy: pipe.descriptor)
+                    try watch.pollAndPrintLeaderChange(interruptedBy: pipe.descriptor)
                 }
                 return output.text.split(separator: "\n")
             }
@@ -232,7 +232,7 @@ struct CommandTests {
             func shows(_ text: String) throws -> Bool {
                 let end = Instant.now + .seconds(5)
                 while !output.text.contains(text), Instant.now < end {
-                    try watch.advance(interruptedBy: pipe.descriptor)
+                    try watch.pollAndPrintLeaderChange(interruptedBy: pipe.descriptor)
                 }
                 return output.text.contains(text)
             }

@@ -25,7 +25,7 @@ struct HeadlineBuilderTests {
             for: [.leads(.running, for: 8), .refuses, .follows], at: 11)
         #expect(degraded.text == headline.text)
         #expect(degraded.tone == .warning)
-        #expect(degraded.facts == ["the cluster cannot lose another peer"])
+        #expect(degraded.details == ["the cluster cannot lose another peer"])
         #expect(
             degraded.findings.map(\.text) == [
                 "db-2 does not answer (connection refused): start raftd there, or open its port in the firewall"
@@ -41,7 +41,7 @@ struct HeadlineBuilderTests {
         var harness = try Harness()
         harness.addresses = "10.0.1.99/24"
         let headline = harness.headline(for: [.follows, .leads(.running), .silent], at: 1)
-        #expect(headline.facts.first == "clients reach it at 10.0.1.99/24")
+        #expect(headline.details.first == "clients reach it at 10.0.1.99/24")
         #expect(
             headline.machineStatuses.map(\.text) == [
                 "follower", "running at 10.0.1.99/24", "unreachable",
@@ -147,13 +147,14 @@ struct HeadlineBuilderTests {
         arguments: [
             (
                 CommandReport.State.failingCheck,
-                "billing on db-1 fails its check", Tone.bad
+                "billing on db-1 fails its check", StatusTone.bad
             ),
             (.cannotStart, "billing on db-1 cannot start: unknown reason", .bad),
             (.starting, "billing moves to db-1", .unknown),
             (.stopping, "billing moves to db-1", .unknown),
         ])
-    func serviceNotRunning(_ state: CommandReport.State, _ text: String, _ tone: Tone) throws {
+    func serviceNotRunning(_ state: CommandReport.State, _ text: String, _ tone: StatusTone) throws
+    {
         var harness = try Harness()
         let headline = harness.headline(for: [.leads(state), .follows, .follows], at: 1)
         #expect(headline.text == text)
@@ -180,12 +181,12 @@ struct HeadlineBuilderTests {
 
     @Test("network jitter does not shift the time from which the headline counts its duration")
     func steady() {
-        let last = Headline(text: "a", tone: .good, since: instant(5_000))
+        let last = StatusHeadline(text: "a", tone: .good, since: instant(5_000))
         var next = last
         next.since = instant(5_040)
-        #expect(next.ignoringJitter(from: last) == last)
+        #expect(next.ignoringTimestampJitter(from: last) == last)
         next.since = instant(7_000)
-        #expect(next.ignoringJitter(from: last) == next)
+        #expect(next.ignoringTimestampJitter(from: last) == next)
     }
 }
 
@@ -209,7 +210,7 @@ private struct Harness {
         builder.machines.resolvedAddresses = ["10.0.1.11", "10.0.1.12", "10.0.1.13"]
     }
 
-    mutating func headline(for answers: [Response], at seconds: Double) -> Headline {
+    mutating func headline(for answers: [Response], at seconds: Double) -> StatusHeadline {
         let leader = answers.firstIndex { if case .leads = $0 { true } else { false } }
             .map { NodeID(UInt64($0) + 1) }
         let peers = zip(configuration.peers, answers).map { peer, answer in

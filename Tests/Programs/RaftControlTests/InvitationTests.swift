@@ -11,7 +11,7 @@ struct InvitationTests {
     private let invitation: Invitation
 
     init() throws {
-        let files = SharedFiles(
+        let files = SharedClusterFiles(
             configuration: "{ \"é\" }\n", keys: "0123\n",
             service: try ServiceDefinition(["--", "app", String(systemBytes: [0xff, 0x0a])]))
         invitation = Invitation(
@@ -143,12 +143,16 @@ struct InvitationTests {
         var edited = invitation.files
         edited.keys = "4567\n"
         #expect(
-            note.issueVersion(for: invitation.files, at: 300)
+            note.issueInvitationVersion(for: invitation.files, at: 300)
                 == .init(changedAt: 100, issuedAt: 300))
-        #expect(note.issueVersion(for: edited, at: 50) == .init(changedAt: 101, issuedAt: 201))
-        #expect(note.issueVersion(for: edited, at: 400) == .init(changedAt: 101, issuedAt: 400))
         #expect(
-            note.issueVersion(for: invitation.files, at: 500)
+            note.issueInvitationVersion(for: edited, at: 50) == .init(changedAt: 101, issuedAt: 201)
+        )
+        #expect(
+            note.issueInvitationVersion(for: edited, at: 400)
+                == .init(changedAt: 101, issuedAt: 400))
+        #expect(
+            note.issueInvitationVersion(for: invitation.files, at: 500)
                 == .init(changedAt: 500, issuedAt: 500))
     }
 

@@ -18,8 +18,8 @@ struct LeaderGapTests {
     /// If the election was ordered (`isOrdered`), the loss is recorded in term 2.
     private func history(
         of peer: UInt64, end: UInt64, _ cause: String?, isOrdered: Bool = false, next: UInt64
-    ) -> RememberedChanges {
-        RememberedChanges(
+    ) -> ReportedLeaderChanges {
+        ReportedLeaderChanges(
             peer: NodeID(peer),
             changes: [
                 .init(
@@ -33,7 +33,7 @@ struct LeaderGapTests {
     }
 
     /// Returns the cells of the history table's last row, starting with the column LED FOR.
-    private func cells(_ histories: RememberedChanges...) -> [String] {
+    private func cells(_ histories: ReportedLeaderChanges...) -> [String] {
         let line = LeaderTimeline(histories).lines(
             TextPainter(isOn: false), machines, at: instant(9_000)
         ) { _ in
@@ -70,7 +70,7 @@ struct LeaderGapTests {
 
     /// Returns the gap before the second leader, and checks that it does not depend on the order of
     /// the peers.
-    private func gap(_ histories: RememberedChanges...) -> String {
+    private func gap(_ histories: ReportedLeaderChanges...) -> String {
         let figures = [histories, histories.reversed()].map { histories in
             let tenure = LeaderTimeline(histories).tenures[1]
             let length = tenure.gap.map { "\($0.milliseconds)" } ?? "unknown"
@@ -118,7 +118,7 @@ struct LeaderGapTests {
         "the leaderless gap is unknown if only a frozen follower witnessed the old leader's end"
     )
     func pausedFollower() {
-        let successor = RememberedChanges(
+        let successor = ReportedLeaderChanges(
             peer: NodeID(2),
             changes: [.init(term: Term(2), leader: NodeID(2), cause: nil, at: instant(1_036))])
         #expect(gap(successor, history(of: 3, end: 6_000, nil, next: 6_050)) == "unknown")

@@ -15,17 +15,17 @@ struct LeaderTimelineTests {
 
     private func history(
         of peer: UInt64, _ changes: [(time: UInt64, term: UInt64, leader: UInt64?)]
-    ) -> RememberedChanges {
-        RememberedChanges(
+    ) -> ReportedLeaderChanges {
+        ReportedLeaderChanges(
             peer: NodeID(peer),
             changes: changes.map { change in
-                RememberedChanges.Change(
+                ReportedLeaderChanges.Change(
                     term: Term(change.term), leader: change.leader.map { NodeID($0) },
                     cause: change.term == 1 ? "start" : "refused", at: instant(change.time))
             })
     }
 
-    private func tableText(_ histories: [RememberedChanges], at now: UInt64) -> String {
+    private func tableText(_ histories: [ReportedLeaderChanges], at now: UInt64) -> String {
         LeaderTimeline(histories).lines(TextPainter(isOn: false), machines, at: instant(now)) {
             "\($0.microseconds / 1_000)"
         }.joined(separator: "\n")
@@ -64,19 +64,19 @@ struct LeaderTimelineTests {
     /// service.
     private func services() -> LeaderTimeline {
         func change(_ time: UInt64, _ term: UInt64, _ leader: UInt64?, _ command: UInt64? = nil)
-            -> RememberedChanges.Change
+            -> ReportedLeaderChanges.Change
         {
-            RememberedChanges.Change(
+            ReportedLeaderChanges.Change(
                 term: Term(term), leader: leader.map { NodeID($0) }, cause: "refused",
                 at: instant(time), serviceStartTime: command.map(instant))
         }
         return LeaderTimeline([
-            RememberedChanges(
+            ReportedLeaderChanges(
                 peer: NodeID(1), changes: [change(100, 1, 1, 200), change(560, 2, 2)]),
-            RememberedChanges(
+            ReportedLeaderChanges(
                 peer: NodeID(2),
                 changes: [change(101, 1, 1), change(500, 2, nil), change(555, 2, 2, 900)]),
-            RememberedChanges(
+            ReportedLeaderChanges(
                 peer: NodeID(3),
                 changes: [change(561, 2, 2), change(1_500, 3, nil), change(1_510, 3, 3)]),
         ])
@@ -87,7 +87,7 @@ struct LeaderTimelineTests {
     )
     func service() {
         #expect(services().tenures.map(\.gap) == [nil, .milliseconds(55), .milliseconds(10)])
-        let gaps = services().tenures.map { $0.serviceGap(at: instant(2_000)) }
+        let gaps = services().tenures.map { $0.downtimeBeforeServiceStart(at: instant(2_000)) }
         #expect(gaps == [nil, .milliseconds(400), .milliseconds(500)])
     }
 
@@ -99,13 +99,13 @@ struct LeaderTimelineTests {
         LeaderTimeline(
             zip(UInt64(1)..., leaders).map { term, leader in
                 func change(_ id: UInt64?, _ time: UInt64, _ command: UInt64? = nil)
-                    -> RememberedChanges.Change
+                    -> ReportedLeaderChanges.Change
                 {
                     .init(
                         term: Term(term), leader: id.map { NodeID($0) }, cause: "silent",
                         at: instant(time), serviceStartTime: command.map(instant))
                 }
-                return RememberedChanges(
+                return ReportedLeaderChanges(
                     peer: NodeID(leader.peer),
                     changes: [change(leader.peer, leader.from, leader.command)]
                         + (leader.to.map { [change(nil, $0)] } ?? []))
@@ -120,7 +120,7 @@ struct LeaderTimelineTests {
             (1, 100, 1_000, 200), (2, 1_050, 61_000, nil), (3, 61_040, nil, 61_100),
         ])
         #expect(
-            timeline.tenures.map { $0.serviceGap(at: instant(70_000)) }
+            timeline.tenures.map { $0.downtimeBeforeServiceStart(at: instant(70_000)) }
                 == [nil, nil, .milliseconds(60_100)])
         #expect(timeline.tenures.map(\.gap) == [nil, .milliseconds(50), .milliseconds(40)])
     }
@@ -145,8 +145,11 @@ struct LeaderTimelineTests {
         let timeline = LeaderTimeline([
             history(of: 2, [(100, 1, 1), (500, 1, nil), (600, 2, 2), (900, 2, nil)])
         ])
-        #expect(timeline.tenures.map { $0.serviceGap(at: instant(2_000)) } == [nil, nil])
-        #expect(timeline.serviceGap(at: instant(2_000)) == nil)
+        #expect(
+            timeline.tenures.map { $0.downtimeBeforeServiceStart(at: instant(2_000)) } == [
+                nil, nil,
+            ])
+        #expect(timeline.currentServiceDowntime(at: instant(2_000)) == nil)
     }
 
     @Test(
@@ -171,7 +174,7 @@ struct LeaderTimelineTests {
     }
 
     /// The changes that peer 3 remembers, which was started when peer 2 was already the leader.
-    private let newcomer = RememberedChanges(
+    private let newcomer = ReportedLeaderChanges(
         peer: NodeID(3),
         changes: [
             .init(
@@ -221,7 +224,7 @@ struct LeaderTimelineTests {
             }
             let page = Reply.leaderChanges(LeaderChangePage(changes: changes, hasMore: hasMore))
             return LeaderTimeline([
-                RememberedChanges(
+                ReportedLeaderChanges(
                     of: NodeID(1),
                     [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
             ])
@@ -272,7 +275,7 @@ struct LeaderTimelineTests {
             number: 1, term: Term(1), leader: NodeID(1), text: "", age: .milliseconds(900),
             commandAge: .milliseconds(300))
         let page = Reply.leaderChanges(LeaderChangePage(changes: [change], hasMore: false))
-        let history = RememberedChanges(
+        let history = ReportedLeaderChanges(
             of: NodeID(1),
             [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
         #expect(history.changes.map(\.at) == [instant(100)])

@@ -198,10 +198,10 @@ struct MultiClusterTests {
         harness.handler = ClusterRequestHandler(harness.configuration, named: "mail", hosts: hosts)
         let mail = harness.request("/cluster/mail/events")
         let beat = harness.request("/cluster/beat/events")
-        _ = harness.handler.answerImmediateRequests(at: .zero)
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: .zero)
         harness.handler.server.beginStream(to: beat, at: .zero)
         let view = answeredQuery([leader(1), nil, nil]).view(of: harness.configuration, at: .zero)
-        _ = harness.handler.answer(view: view, at: .zero)
+        _ = harness.handler.answerStateRequests(view: view, at: .zero)
         #expect(harness.text(mail).contains("event: state"))
         #expect(!harness.text(beat).contains("event: "))
     }

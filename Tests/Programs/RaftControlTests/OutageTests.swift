@@ -21,16 +21,16 @@ struct OutageTests {
     private func leader(
         _ id: UInt64, from: UInt64, to: UInt64? = nil, starts: Bool = true,
         _ gaps: [ServiceGap] = []
-    ) -> RememberedChanges {
+    ) -> ReportedLeaderChanges {
         var changes = [
-            RememberedChanges.Change(
+            ReportedLeaderChanges.Change(
                 term: Term(id), leader: NodeID(id), cause: "handover", at: instant(from),
                 serviceStartTime: starts ? instant(from + 10) : nil, gaps: gaps)
         ]
         if let to {
             changes.append(.init(term: Term(id), leader: nil, cause: "handover", at: instant(to)))
         }
-        return RememberedChanges(peer: NodeID(id), changes: changes)
+        return ReportedLeaderChanges(peer: NodeID(id), changes: changes)
     }
 
     private func rows(_ timeline: LeaderTimeline) -> [String] {

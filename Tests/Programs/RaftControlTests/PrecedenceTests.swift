@@ -89,7 +89,7 @@ struct PrecedenceTests {
             reports[3].foreignPeer = ForeignPeer(.elder, id: NodeID(1), at: "127.0.0.1:7001")
         }
         #expect(view.codes == [.awaitsReload])
-        #expect(view.verdict.cell(of: view.peers[3]).text == "no member")
+        #expect(view.verdict.statusCell(of: view.peers[3]).text == "no member")
     }
 
     @Test(
@@ -173,7 +173,10 @@ struct PrecedenceTests {
         command.failedCheck = true
         command.failures = 3
         let view = try servingView { $0[1].command = command }
-        #expect(view.peers.map { view.verdict.cell(of: $0).text } == ["running", "failed", "idle"])
+        #expect(
+            view.peers.map { view.verdict.statusCell(of: $0).text } == [
+                "running", "failed", "idle",
+            ])
         command.state = .running
         #expect(command.problemDescription == "keeps failing its check, 3 times in a row")
     }

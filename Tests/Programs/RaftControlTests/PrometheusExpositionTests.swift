@@ -11,7 +11,7 @@ struct PrometheusExpositionTests {
     func merge() {
         var exposition = PrometheusExposition()
         for peer in 1...2 {
-            exposition.add(
+            exposition.addMetrics(
                 """
                 # HELP raft_term Current term.
                 # TYPE raft_term gauge
@@ -39,7 +39,7 @@ struct PrometheusExpositionTests {
     @Test("a time series that appears twice in the metrics keeps only its last value")
     func repetition() {
         var exposition = PrometheusExposition()
-        exposition.add("# TYPE a counter\na{peer=\"1\"} 1\na{peer=\"1\"} 2\n")
+        exposition.addMetrics("# TYPE a counter\na{peer=\"1\"} 1\na{peer=\"1\"} 2\n")
         #expect(exposition.text == "# TYPE a counter\na{peer=\"1\"} 2\n")
     }
 
@@ -47,7 +47,7 @@ struct PrometheusExpositionTests {
     func histogram() {
         let text = "# TYPE a histogram\na_bucket{le=\"1\"} 1\na_sum 1\na_count 1\n"
         var exposition = PrometheusExposition()
-        exposition.add(text)
+        exposition.addMetrics(text)
         #expect(exposition.text == text)
     }
 

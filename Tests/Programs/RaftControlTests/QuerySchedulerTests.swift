@@ -26,7 +26,9 @@ struct QuerySchedulerTests {
         var scheduler = QueryScheduler(
             maximumResultAge: .milliseconds(100), timeout: .milliseconds(500))
 
-        mutating func deliversResult(_ kind: QueryScheduler.Kind, at times: UInt64...) -> [Bool] {
+        mutating func deliversResult(_ kind: QueryScheduler.QueryKind, at times: UInt64...)
+            -> [Bool]
+        {
             times.map { scheduler.deliverResult(of: kind, at: instant($0)) != nil }
         }
     }
@@ -37,24 +39,24 @@ struct QuerySchedulerTests {
     func once() {
         var harness = Harness()
         #expect(harness.scheduler.activeKinds == [])
-        #expect(harness.scheduler.isNeeded(.state, at: instant(0)))
-        harness.scheduler.begin(.state, query(), at: instant(0))
-        #expect(!harness.scheduler.isNeeded(.state, at: instant(400)))
-        #expect(harness.scheduler.isNeeded(.localState, at: instant(400)))
+        #expect(harness.scheduler.needsNewQuery(.state, at: instant(0)))
+        harness.scheduler.beginQuery(.state, query(), at: instant(0))
+        #expect(!harness.scheduler.needsNewQuery(.state, at: instant(400)))
+        #expect(harness.scheduler.needsNewQuery(.localState, at: instant(400)))
         #expect(harness.scheduler.activeKinds == [.state])
     }
 
     @Test("a query's result is delivered when all peers have replied, or else at the timeout")
     func outcome() {
         var harness = Harness()
-        harness.scheduler.begin(.state, query(), at: instant(0))
+        harness.scheduler.beginQuery(.state, query(), at: instant(0))
         #expect(harness.scheduler.deadline == instant(500))
         let atTheEnd = harness.deliversResult(.state, at: 499, 500)
         #expect(atTheEnd == [false, true])
         #expect(harness.scheduler.deadline == nil)
 
-        harness.scheduler.begin(.localState, query(), at: instant(0))
-        harness.scheduler.update(.localState, answered(query(), at: 3))
+        harness.scheduler.beginQuery(.localState, query(), at: instant(0))
+        harness.scheduler.updateQuery(.localState, answered(query(), at: 3))
         let atOnce = harness.deliversResult(.localState, at: 3)
         #expect(atOnce == [true])
     }
@@ -65,13 +67,13 @@ struct QuerySchedulerTests {
     func known() {
         var scheduler = QueryScheduler(
             maximumResultAge: .milliseconds(100), timeout: .milliseconds(500))
-        scheduler.begin(.localState, query(.slowPolling), at: instant(0))
+        scheduler.beginQuery(.localState, query(.slowPolling), at: instant(0))
         let answers = [(2, false), (3, true), (50, true), (101, true)].map { time, isKnown in
             scheduler.deliverResult(of: .localState, isKnown: isKnown, at: instant(time)) != nil
         }
         #expect(answers == [false, true, true, false])
         #expect(scheduler.activeKinds == [])
-        #expect(scheduler.isNeeded(.localState, at: instant(101)))
+        #expect(scheduler.needsNewQuery(.localState, at: instant(101)))
     }
 
     @Test(
@@ -79,19 +81,19 @@ struct QuerySchedulerTests {
     )
     func freshness() {
         var harness = Harness()
-        harness.scheduler.begin(.state, query(), at: instant(0))
-        harness.scheduler.update(.state, answered(query(), at: 3))
+        harness.scheduler.beginQuery(.state, query(), at: instant(0))
+        harness.scheduler.updateQuery(.state, answered(query(), at: 3))
         let answers = harness.deliversResult(.state, at: 3, 50, 100, 101)
         #expect(answers == [true, true, true, false])
-        #expect(!harness.scheduler.isNeeded(.state, at: instant(100)))
-        #expect(harness.scheduler.isNeeded(.state, at: instant(101)))
+        #expect(!harness.scheduler.needsNewQuery(.state, at: instant(100)))
+        #expect(harness.scheduler.needsNewQuery(.state, at: instant(101)))
     }
 
     @Test("a one-time query stops once its result is delivered, while a repeating query continues")
     func silence() {
         var harness = Harness()
-        harness.scheduler.begin(.localState, query(), at: instant(0))
-        harness.scheduler.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        harness.scheduler.beginQuery(.localState, query(), at: instant(0))
+        harness.scheduler.beginQuery(.state, query(.slowPolling), isRepeated: true, at: instant(0))
         #expect(harness.scheduler.activeKinds == [.localState, .state])
         let answers =
             harness.deliversResult(.localState, at: 500) + harness.deliversResult(.state, at: 500)
@@ -102,37 +104,38 @@ struct QuerySchedulerTests {
     @Test("the timeout of a repeating query applies only to its first result")
     func noDeadline() {
         var harness = Harness()
-        harness.scheduler.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        harness.scheduler.beginQuery(.state, query(.slowPolling), isRepeated: true, at: instant(0))
         #expect(harness.scheduler.deadline == instant(500))
-        harness.scheduler.markDelivered(.state)
+        harness.scheduler.markResultDelivered(.state)
         #expect(harness.scheduler.deadline == nil)
         #expect(harness.scheduler.activeKinds == [.state])
-        #expect(!harness.scheduler.isNeeded(.state, at: instant(9_000)))
+        #expect(!harness.scheduler.needsNewQuery(.state, at: instant(9_000)))
     }
 
     @Test("a repeating state query also answers one-time requests, so no second query is started")
     func repetition() {
         var harness = Harness()
-        harness.scheduler.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
-        harness.scheduler.update(.state, answered(query(.slowPolling), at: 3))
+        harness.scheduler.beginQuery(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        harness.scheduler.updateQuery(.state, answered(query(.slowPolling), at: 3))
         let answers = harness.deliversResult(.state, at: 900, 900)
         #expect(answers == [true, true])
-        #expect(!harness.scheduler.isNeeded(.state, at: instant(9_000)))
-        harness.scheduler.end(.state)
-        #expect(harness.scheduler.isNeeded(.state, at: instant(9_000)))
+        #expect(!harness.scheduler.needsNewQuery(.state, at: instant(9_000)))
+        harness.scheduler.discardQuery(.state)
+        #expect(harness.scheduler.needsNewQuery(.state, at: instant(9_000)))
     }
 
     @Test("all clients of the event stream share one repeating state query")
     func viewers() {
         var harness = Harness()
-        harness.scheduler.begin(.state, query(), at: instant(0))
-        harness.scheduler.beginWatching()
+        harness.scheduler.beginQuery(.state, query(), at: instant(0))
+        harness.scheduler.prepareForEventStream()
         #expect(
-            harness.scheduler.isNeeded(.state, at: instant(1)), "a one-time query is not enough")
-        harness.scheduler.begin(.state, query(.slowPolling), isRepeated: true, at: instant(1))
+            harness.scheduler.needsNewQuery(.state, at: instant(1)),
+            "a one-time query is not enough")
+        harness.scheduler.beginQuery(.state, query(.slowPolling), isRepeated: true, at: instant(1))
         for time in 2..<100 {
-            harness.scheduler.beginWatching()
-            #expect(!harness.scheduler.isNeeded(.state, at: instant(UInt64(time))))
+            harness.scheduler.prepareForEventStream()
+            #expect(!harness.scheduler.needsNewQuery(.state, at: instant(UInt64(time))))
         }
         #expect(
             harness.scheduler.queriesByKind[.state]?.startedAt == instant(1),
@@ -144,14 +147,14 @@ struct QuerySchedulerTests {
     )
     func noViewers() {
         var harness = Harness()
-        harness.scheduler.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
-        harness.scheduler.endWatching()
+        harness.scheduler.beginQuery(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        harness.scheduler.endRepeatingStateQuery()
         #expect(harness.scheduler.activeKinds == [.state])
-        harness.scheduler.markDelivered(.state)
-        harness.scheduler.endWatching()
+        harness.scheduler.markResultDelivered(.state)
+        harness.scheduler.endRepeatingStateQuery()
         #expect(harness.scheduler.activeKinds == [])
-        harness.scheduler.begin(.state, query(), at: instant(200))
-        harness.scheduler.endWatching()
+        harness.scheduler.beginQuery(.state, query(), at: instant(200))
+        harness.scheduler.endRepeatingStateQuery()
         #expect(harness.scheduler.activeKinds == [.state], "a one-time query is not ended")
     }
 }

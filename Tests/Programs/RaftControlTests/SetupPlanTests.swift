@@ -29,7 +29,7 @@ struct SetupPlanTests {
 
     private func setup(_ options: String = "") throws -> ValidatedSetup {
         let request = try Self.makeInitRequest(options)
-        let files = SharedFiles(
+        let files = SharedClusterFiles(
             configuration: request.clusterFileText, keys: "secret", service: request.service)
         return ValidatedSetup(
             files: files, configuration: request.file, id: NodeID(1), service: request.service,

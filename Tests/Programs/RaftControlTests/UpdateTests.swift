@@ -14,7 +14,7 @@ struct UpdateTests {
             case .run(let arguments) = try Raftctl.syntax.parse(
                 line.split(separator: " ").map(String.init))
         else { throw UsageError("it prints something instead") }
-        try arguments.checkRemovals()
+        try arguments.validateRemovedSettings()
         return arguments
     }
 
@@ -22,10 +22,11 @@ struct UpdateTests {
     ///
     /// The argument is split at semicolons. Its first part holds the options of `init`, and each
     /// further part holds the arguments of one `update`.
-    private func files(_ steps: String) throws -> SharedFiles {
+    private func files(_ steps: String) throws -> SharedClusterFiles {
         let lines = steps.split(separator: ";", omittingEmptySubsequences: false)
         let founding = try InitRequest(arguments("init web db1 db2 db3 \(lines[0])"))
-        var files = SharedFiles(configuration: founding.clusterFileText, service: founding.service)
+        var files = SharedClusterFiles(
+            configuration: founding.clusterFileText, service: founding.service)
         for line in lines.dropFirst() {
             let given = try arguments("update web \(line)")
             files.configuration =

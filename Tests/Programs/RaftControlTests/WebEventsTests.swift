@@ -14,7 +14,7 @@ struct WebEventsTests {
     func events() throws {
         var harness = try WebHarness()
         let first = harness.request("/events")
-        let hasWatcher = harness.handler.answerImmediateRequests(at: instant(0))
+        let hasWatcher = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         #expect(hasWatcher)
         #expect(harness.handler.neededQueries == [.state])
 
@@ -25,7 +25,7 @@ struct WebEventsTests {
             report.command = CommandReport(state: .running, timeInState: .milliseconds(time))
             let view = answeredQuery([report, nil, nil], at: time).view(
                 of: harness.configuration, at: instant(time))
-            return harness.handler.answer(view: view, at: instant(time))
+            return harness.handler.answerStateRequests(view: view, at: instant(time))
         }
         let leaderChanges = [
             publish(4, at: 0),
@@ -42,7 +42,7 @@ struct WebEventsTests {
                 timeUntilRestart: .milliseconds(left))
             let view = answeredQuery([report, nil, nil], at: time).view(
                 of: harness.configuration, at: instant(time))
-            return harness.handler.answer(view: view, at: instant(time))
+            return harness.handler.answerStateRequests(view: view, at: instant(time))
         }
         let changesDuringBackoff = [
             publish(nextTryIn: 400, at: 210), publish(nextTryIn: 310, at: 300),
@@ -50,7 +50,7 @@ struct WebEventsTests {
         #expect(changesDuringBackoff == [true, false])
 
         let second = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(300))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(300))
         let isForAll = publish(nextTryIn: 250, at: 360)
         #expect(!isForAll)
         #expect(harness.text(second).contains("event: state\ndata: [\n"))
@@ -65,11 +65,11 @@ struct WebEventsTests {
     func verdict() throws {
         var harness = try WebHarness()
         let watcher = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         func publishView(_ reports: [StateReport?], at time: UInt64) {
             let view = answeredQuery(reports, at: time).view(
                 of: harness.configuration, at: instant(time))
-            _ = harness.handler.answer(view: view, at: instant(time))
+            _ = harness.handler.answerStateRequests(view: view, at: instant(time))
         }
         func lastVerdictStarts(with verdict: String) -> Bool {
             let events = harness.text(watcher).components(after: "event: verdict\ndata: ")
@@ -130,7 +130,7 @@ struct WebEventsTests {
         var harness = try WebHarness()
         let watcher = harness.request("/events")
         let head = harness.request("/events", "HEAD")
-        let hasWatcher = harness.handler.answerImmediateRequests(at: instant(0))
+        let hasWatcher = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         #expect(hasWatcher)
         #expect(harness.text(watcher).contains("event: settings"))
         #expect(!harness.text(head).contains("event: settings"))
@@ -140,13 +140,13 @@ struct WebEventsTests {
     func watchesAfterIdlePeriod() throws {
         var harness = try WebHarness()
         let first = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(0))
-        _ = harness.handler.answer(
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
+        _ = harness.handler.answerStateRequests(
             view: try view([.leads(1), .follows(1, 1), .nothing]), at: instant(0))
         harness.handler.publish(history: "[1]", outages: "[2]", time: 1, at: instant(0))
         harness.handler.server.removeConnection(first)
         let second = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(9_000))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(9_000))
         #expect(harness.text(second).contains("event: settings"))
         #expect(!harness.text(second).contains("event: state"))
         #expect(!harness.text(second).contains("event: history"))
@@ -159,8 +159,8 @@ struct WebEventsTests {
         var harness = try WebHarness()
         func publishView(_ responses: [Saying], at time: UInt64) throws -> (Int, String) {
             let watcher = harness.request("/events")
-            _ = harness.handler.answerImmediateRequests(at: instant(time))
-            _ = harness.handler.answer(view: try view(responses), at: instant(time))
+            _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(time))
+            _ = harness.handler.answerStateRequests(view: try view(responses), at: instant(time))
             return (watcher, harness.text(watcher))
         }
         let down = [Saying.refuses, .refuses, .follows(1, 4)]
@@ -177,7 +177,7 @@ struct WebEventsTests {
     func timers() throws {
         var harness = try WebHarness()
         let watcher = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         #expect(
             harness.text(watcher).contains(
                 """
@@ -190,7 +190,7 @@ struct WebEventsTests {
             var follower = follower(2, of: 1)
             follower.electionTimer = .milliseconds(left)
             let answers = answeredQuery([leader(1), follower, nil], at: time)
-            _ = harness.handler.answer(
+            _ = harness.handler.answerStateRequests(
                 view: answers.view(of: harness.configuration, at: instant(time + 2)),
                 at: instant(time + 2))
         }
@@ -207,13 +207,13 @@ struct WebEventsTests {
     func writes() throws {
         var harness = try WebHarness()
         let watcher = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         let changes = try [0, 7, 7].enumerated().map { (time, index: UInt64) in
             let view = try changedView {
                 $0[0].commitIndex = LogIndex(index)
                 $0[0].term = Term(time < 2 ? 4 : 5)
             }
-            return harness.handler.answer(view: view, at: instant(UInt64(time)))
+            return harness.handler.answerStateRequests(view: view, at: instant(UInt64(time)))
         }
         #expect(changes == [true, false, true])
         #expect(harness.text(watcher).split(separator: "event: state").count == 4)
@@ -225,11 +225,11 @@ struct WebEventsTests {
     func answers() throws {
         var harness = try WebHarness()
         let watcher = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         func publishView(_ reports: [StateReport?], asked: [UInt64?], at time: UInt64) {
             let view = answeredQuery(reports, at: time).view(
                 of: harness.configuration, at: instant(time))
-            _ = harness.handler.answer(
+            _ = harness.handler.answerStateRequests(
                 view: view, asked: asked.map { $0.map(instant) }, at: instant(time))
         }
         let first = [leader(1), follower(2, of: 1), follower(3, of: 1)]
@@ -249,14 +249,14 @@ struct WebEventsTests {
     func history() throws {
         var harness = try WebHarness()
         let first = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(0))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         harness.handler.publish(
             history: "[1]", outages: "[2]", time: 1_764_455_000_000, at: instant(0))
         #expect(
             harness.text(first).contains(
                 "event: history\ndata: {\"now\":1764455000000,\"changes\":[1],\"outages\":[2]}\n"))
         let second = harness.request("/events")
-        _ = harness.handler.answerImmediateRequests(at: instant(9_000))
+        _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(9_000))
         #expect(!harness.text(second).contains("event: history"))
     }
 }

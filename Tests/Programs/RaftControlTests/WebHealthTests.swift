@@ -88,7 +88,7 @@ struct WebHealthTests {
             let number = harness.request("/ready")
             let view = answeredQuery([own, other, follower(3, of: 2)])
                 .view(of: harness.configuration, at: .zero)
-            _ = harness.handler.answer(view: view, at: .zero)
+            _ = harness.handler.answerStateRequests(view: view, at: .zero)
             return "\(harness.status(number) ?? 0) \(harness.body(number).dropLast())"
         }
         func refusal(_ reason: String) -> String { #"503 {"ready":false,"reason":"\#(reason)"}"# }
@@ -112,7 +112,7 @@ struct WebHealthTests {
         #expect(
             !harness.handler.canAnswerHealthChecks(from: follows, at: instant(0)),
             "the silent one may lead")
-        harness.handler.answerIfHealthy(follows, at: instant(150))
+        harness.handler.answerHealthRequestsIfHealthy(follows, at: instant(150))
         #expect(harness.status(healthy) == 200)
         #expect(harness.status(leads) == nil)
         let leadsHere = answeredQuery([nil, leader(2), nil], at: 200)

@@ -15,8 +15,9 @@ extension ClusterDirectory {
         switch context.arguments.command {
         case "state": try runState(context)
         case "check": try runCheck(context)
-        case "drain": try changeLocalPeers(context) { try Drain($1, $0, $2).vacateMachine() }
-        case "undrain": try changeLocalPeers(context) { try $0.undrain($1, $2) }
+        case "drain":
+            try drainOrUndrainLocalPeers(context) { try Drain($1, $0, $2).vacateMachine() }
+        case "undrain": try drainOrUndrainLocalPeers(context) { try $0.undrain($1, $2) }
         case "metrics": try runMetrics(context)
         case "serve": try Command.serveAll(self, context)
         default: preconditionFailure("every command with --all has a case")
@@ -71,7 +72,7 @@ extension ClusterDirectory {
             if !isSkipped { _ = try Command.metrics.run(context) }
         }
         var exposition = PrometheusExposition()
-        for outcome in outcomes { exposition.add(outcome.output) }
+        for outcome in outcomes { exposition.addMetrics(outcome.output) }
         try context.console.write(exposition.text)
         let none = exposition.text.isEmpty ? [Self.noLocalPeerMessage] : []
         return exitStatus(printingErrors: outcomes.compactMap(\.problem) + none)
@@ -84,7 +85,7 @@ extension ClusterDirectory {
     ///
     /// `change` returns the message to print. It is not called for a cluster that has no peer on
     /// this machine.
-    private func changeLocalPeers(
+    private func drainOrUndrainLocalPeers(
         _ context: CommandContext,
         _ change: @escaping @Sendable (CommandContext, [NodeID], ClusterClient) throws -> String
     ) throws -> ExitStatus {
@@ -127,7 +128,7 @@ extension CommandContext {
 
     /// Undrains the given peers, and returns the message to print.
     fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
-        for id in ids { _ = try sendRequiringAcceptance(.undrain, to: id, client) }
+        for id in ids { _ = try sendAndThrowIfRefused(.undrain, to: id, client) }
         return "\(MachineNames(client.configuration).names(ids)) may lead"
     }
 }

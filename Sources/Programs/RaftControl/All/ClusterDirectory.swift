@@ -17,7 +17,7 @@ extension Flag {
 /// make the exit status 1.
 struct ClusterDirectory {
     /// One cluster in the directory, with the path and the contents of its cluster file.
-    struct Entry: Sendable {
+    struct LoadedCluster: Sendable {
         /// The name under which the cluster appears in the output.
         ///
         /// This is the cluster's name, or its file name if an earlier file uses the same cluster
@@ -28,7 +28,7 @@ struct ClusterDirectory {
     }
 
     /// The clusters that were loaded, sorted by file name.
-    private(set) var clusters: [Entry] = []
+    private(set) var clusters: [LoadedCluster] = []
 
     /// An error message for each file that could not be loaded.
     private(set) var problems: [String] = []
@@ -70,7 +70,7 @@ struct ClusterDirectory {
             let configuration = try ClusterConfiguration.load(path)
             let isTaken = clusters.contains { $0.name == configuration.cluster }
             let name = isTaken ? fileName.printable : configuration.cluster
-            clusters.append(Entry(name: name, path: path, configuration: configuration))
+            clusters.append(LoadedCluster(name: name, path: path, configuration: configuration))
         } catch {
             problems.append("\(error)")
         }
@@ -79,8 +79,8 @@ struct ClusterDirectory {
 
 extension ClusterDirectory {
     /// The result of running a command for one cluster, together with its captured output.
-    struct Outcome<Value: Sendable>: Sendable {
-        let cluster: Entry
+    struct PerClusterResult<Value: Sendable>: Sendable {
+        let cluster: LoadedCluster
         /// The text that the command has written to standard output.
         let output: String
         let result: Result<Value, any Error>
@@ -103,9 +103,11 @@ extension ClusterDirectory {
     /// The whole run takes only as long as the slowest cluster.
     func runConcurrently<Value: Sendable>(
         _ context: CommandContext, _ action: @escaping @Sendable (CommandContext) throws -> Value
-    ) throws -> [Outcome<Value>] {
+    ) throws -> [PerClusterResult<Value>] {
         let workers = try clusters.map { service in
-            let worker = try WorkerThread<Entry, Outcome<Value>> { context.run(action, for: $0) }
+            let worker = try WorkerThread<LoadedCluster, PerClusterResult<Value>> {
+                context.run(action, for: $0)
+            }
             try worker.submit(service)
             return worker
         }
@@ -134,8 +136,8 @@ extension CommandContext {
     /// Runs an action with a copy of this context that points at one cluster, and captures its
     /// standard output.
     fileprivate func run<Value: Sendable>(
-        _ action: (CommandContext) throws -> Value, for cluster: ClusterDirectory.Entry
-    ) -> ClusterDirectory.Outcome<Value> {
+        _ action: (CommandContext) throws -> Value, for cluster: ClusterDirectory.LoadedCluster
+    ) -> ClusterDirectory.PerClusterResult<Value> {
         let printed = Locked<[UInt8]>([])
         var clusterContext = self
         clusterContext.configurationPath = cluster.path
@@ -144,6 +146,6 @@ extension CommandContext {
         }
         let result = Result { try action(clusterContext) }
         let text = printed.withLock { String(decoding: $0, as: UTF8.self) }
-        return ClusterDirectory.Outcome(cluster: cluster, output: text, result: result)
+        return ClusterDirectory.PerClusterResult(cluster: cluster, output: text, result: result)
     }
 }

@@ -10,7 +10,7 @@ internal import RaftWire
 struct MultiClusterOverview {
     /// One cluster in the grid, with the state that its peers have reported.
     struct Row {
-        let cluster: ClusterDirectory.Entry
+        let cluster: ClusterDirectory.LoadedCluster
         let view: ClusterView
 
         /// The cluster's peers, each paired with its machine's name in lower case.
@@ -45,7 +45,7 @@ struct MultiClusterOverview {
         let peers = row.peersWithMachines
         let verdict = row.view.verdict
         return machines.map { machine in
-            peers.first { $0.machine == machine }.map { verdict.cell(of: $0.peer) }
+            peers.first { $0.machine == machine }.map { verdict.statusCell(of: $0.peer) }
                 ?? .init("-", .faint)
         }
     }

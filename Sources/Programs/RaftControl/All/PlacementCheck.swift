@@ -14,14 +14,14 @@ internal import RaftVerdict
 struct PlacementCheck {
     /// A cluster, with the machine that each of its peers runs on.
     struct Cluster {
-        let entry: ClusterDirectory.Entry
+        let entry: ClusterDirectory.LoadedCluster
         fileprivate let placedPeers: [PlacedPeer]
 
         /// Determines the machine of each of the cluster's peers.
         ///
         /// `resolved` holds each peer's IP address in the order of the cluster file. A peer whose
         /// address is `nil` or missing is identified by its host name instead.
-        init(_ entry: ClusterDirectory.Entry, resolved: [String?] = []) {
+        init(_ entry: ClusterDirectory.LoadedCluster, resolved: [String?] = []) {
             let machines = MachineNames(entry.configuration)
             let peers = entry.configuration.peers
             self.entry = entry
@@ -123,7 +123,10 @@ struct PlacementCheck {
         }
         let found = machines.compactMap { failed -> Line? in
             let candidates = machines.map {
-                ($0.machineName, avoidablePileUp(on: $0.machine, afterFailureOf: failed.machine))
+                (
+                    $0.machineName,
+                    servicesPilingUpAvoidably(on: $0.machine, afterFailureOf: failed.machine)
+                )
             }
             guard let (target, names) = candidates.max(by: { $0.1.count < $1.1.count }),
                 !names.isEmpty
@@ -151,7 +154,9 @@ struct PlacementCheck {
     ///
     /// The result is empty unless the pile-up is avoidable, which means that one of these services
     /// could run on a machine with at least two fewer services.
-    private func avoidablePileUp(on target: String, afterFailureOf failed: String) -> [String] {
+    private func servicesPilingUpAvoidably(on target: String, afterFailureOf failed: String)
+        -> [String]
+    {
         let destinations = clusters.map { cluster -> String? in
             let preferred = cluster.preferredMachines(afterFailureOf: failed)
             return preferred.contains(target) ? target : preferred.first

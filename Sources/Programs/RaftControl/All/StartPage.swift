@@ -14,7 +14,7 @@ internal import RaftWire
 /// `record(_:forClusterAt:)`. Once every cluster has contributed, `response(for:at:)` returns the
 /// response.
 struct StartPage {
-    private let clusters: [ClusterDirectory.Entry]
+    private let clusters: [ClusterDirectory.LoadedCluster]
     /// The error messages about clusters that cannot be served, which the page lists.
     private let problems: [String]
 
@@ -27,7 +27,7 @@ struct StartPage {
     /// An element is `nil` until that cluster's query has finished.
     private var metrics: [String?]
 
-    init(_ clusters: [ClusterDirectory.Entry], problems: [String]) {
+    init(_ clusters: [ClusterDirectory.LoadedCluster], problems: [String]) {
         self.clusters = clusters
         self.problems = problems
         views = clusters.map { _ in nil }
@@ -36,7 +36,7 @@ struct StartPage {
 
     /// Returns the queries that one cluster still has to answer before the given URL paths can be
     /// served.
-    func neededQueries(forClusterAt index: Int, paths: [String]) -> [QueryScheduler.Kind] {
+    func neededQueries(forClusterAt index: Int, paths: [String]) -> [QueryScheduler.QueryKind] {
         let isViewRequested = paths.contains { $0 == "/" || $0 == "/state" }
         let needsView = views[index] == nil && isViewRequested
         let needsMetrics = metrics[index] == nil && paths.contains("/metrics")
@@ -44,7 +44,7 @@ struct StartPage {
     }
 
     /// Stores the state or the metrics that a query to one cluster has returned.
-    mutating func record(_ findings: ClusterSite.QueryResults, forClusterAt index: Int) {
+    mutating func record(_ findings: ClusterWebsite.QueryResults, forClusterAt index: Int) {
         views[index] = findings.view ?? views[index]
         metrics[index] = findings.metrics ?? metrics[index]
     }
@@ -81,7 +81,7 @@ struct StartPage {
     private var mergedMetrics: PrometheusExposition? {
         guard !metrics.contains(nil) else { return nil }
         var exposition = PrometheusExposition()
-        for text in metrics { exposition.add(text ?? "") }
+        for text in metrics { exposition.addMetrics(text ?? "") }
         return exposition
     }
 }
@@ -94,7 +94,7 @@ extension StartPage {
         let unhealthyCount = headlines.count { $0.tone != .good } + problems.count
         let total = pluralized(headlines.count + problems.count, "service")
         let isBad = !problems.isEmpty || headlines.contains { $0.tone == .bad }
-        let tone: Tone =
+        let tone: StatusTone =
             if isBad {
                 .bad
             } else if unhealthyCount > 0 {
@@ -131,7 +131,7 @@ extension StartPage {
     ///
     /// The start page is static, so a fixed duration replaces the `{since}` and `{for}`
     /// placeholders that a cluster's live page fills in.
-    private func headline(of row: MultiClusterOverview.Row, at now: Instant) -> Headline {
+    private func headline(of row: MultiClusterOverview.Row, at now: Instant) -> StatusHeadline {
         var watch = HeadlineBuilder(MachineNames(row.cluster.configuration))
         var headline = watch.headline(for: row.view, at: now)
         for placeholder in ["since {since}", "for {for}"] where headline.text.hasSuffix(placeholder)
@@ -144,7 +144,8 @@ extension StartPage {
 
     /// Returns the HTML table row for one cluster.
     private func htmlRow(
-        for row: MultiClusterOverview.Row, _ headline: Headline, in overview: MultiClusterOverview
+        for row: MultiClusterOverview.Row, _ headline: StatusHeadline,
+        in overview: MultiClusterOverview
     ) -> String {
         let name = row.cluster.name.htmlEscaped
         let cells = overview.cells(of: row).map {
@@ -155,7 +156,7 @@ extension StartPage {
     }
 }
 
-extension Headline.DisplayedFinding {
+extension StatusHeadline.DisplayedFinding {
     /// Returns this finding as an HTML list item that begins with the service's name.
     fileprivate func htmlListItem(serviceName service: String) -> String {
         #"<li data-tone="\#(tone.rawValue)"><b>\#(service.htmlEscaped): \#(cause.htmlEscaped)</b>"#

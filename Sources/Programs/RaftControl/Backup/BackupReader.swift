@@ -28,7 +28,7 @@ struct BackupReader {
     /// Parses the next chunk of the file.
     ///
     /// - Throws: An error that describes the first problem and gives its line number.
-    mutating func append(_ bytes: [UInt8]) throws(StoreProblem) {
+    mutating func parseChunk(_ bytes: [UInt8]) throws(StoreProblem) {
         bytesRead += bytes.count
         guard bytesRead <= Self.maximumFileSize else {
             throw StoreProblem(
@@ -41,7 +41,7 @@ struct BackupReader {
     ///
     /// - Throws: An error if the last line is invalid, or if the file has fewer keys than were
     ///   exported.
-    mutating func finish() throws(StoreProblem) -> [BackupLine] {
+    mutating func finishParsing() throws(StoreProblem) -> [BackupLine] {
         for line in try splitIntoLines(nil) { try parseAndAdd(line) }
         // Count the lines of each export separately, because several exports may have been
         // concatenated, and lines may have been added by hand.
@@ -61,7 +61,7 @@ struct BackupReader {
     private mutating func splitIntoLines(_ bytes: [UInt8]?) throws(StoreProblem) -> [LineReader
         .Line]
     {
-        do throws(LineReader.Failure) {
+        do throws(LineReader.ReadError) {
             return try reader.consume(bytes)
         } catch {
             switch error {

@@ -18,7 +18,7 @@ struct LineReader {
     }
 
     /// A reason why the input cannot be split into lines.
-    enum Failure: Error, Hashable {
+    enum ReadError: Error, Hashable {
         /// The line with this number is longer than `maximumLineLength`.
         case lineTooLong(number: Int)
         /// The input is in UTF-32, which is not supported.
@@ -52,11 +52,11 @@ struct LineReader {
     /// Consumes the next chunk of input, and returns the lines that it completes.
     ///
     /// Pass `nil` at the end of the input.
-    mutating func consume(_ bytes: [UInt8]?) throws(Failure) -> [Line] {
+    mutating func consume(_ bytes: [UInt8]?) throws(ReadError) -> [Line] {
         undecoded += bytes ?? []
         guard encoding != nil || undecoded.count >= 4 || bytes == nil else { return [] }
         if encoding == nil { encoding = try Self.detectEncoding(of: Array(undecoded.prefix(4))) }
-        var lines = try splitIntoLines(decode(isLast: bytes == nil))
+        var lines = try splitIntoLines(decodeBufferedBytes(isLast: bytes == nil))
         currentLine.hasTerminator = bytes != nil
         if bytes == nil { endLine(into: &lines) }
         return lines
@@ -66,7 +66,7 @@ struct LineReader {
     ///
     /// JSON begins with an ASCII character, so in UTF-16 one of the first two bytes is zero even if
     /// there is no byte-order mark.
-    private static func detectEncoding(of start: [UInt8]) throws(Failure) -> Encoding {
+    private static func detectEncoding(of start: [UInt8]) throws(ReadError) -> Encoding {
         let signatures: [[UInt8]] = [
             [0x1F, 0x8B], [0x28, 0xB5, 0x2F, 0xFD], [0xFD, 0x37, 0x7A, 0x58], Array("BZh".utf8),
             Array("PK\u{3}\u{4}".utf8),
@@ -84,7 +84,7 @@ struct LineReader {
     /// Removes as many buffered bytes as can be decoded, and returns them as UTF-8.
     ///
     /// Invalid UTF-16 becomes invalid UTF-8, so that the parser reports it.
-    private mutating func decode(isLast: Bool) -> [UInt8] {
+    private mutating func decodeBufferedBytes(isLast: Bool) -> [UInt8] {
         guard encoding != .utf8 else {
             defer { undecoded = [] }
             return undecoded
@@ -111,7 +111,7 @@ struct LineReader {
     }
 
     /// Appends UTF-8 text to the current line, and returns the lines that the text completes.
-    private mutating func splitIntoLines(_ text: [UInt8]) throws(Failure) -> [Line] {
+    private mutating func splitIntoLines(_ text: [UInt8]) throws(ReadError) -> [Line] {
         var lines: [Line] = []
         var start = 0
         while start < text.count {

@@ -59,12 +59,14 @@ struct StoreImport {
                     + "or leave it out", key: element.key, revision: element.revision)
         }
         func growth(_ line: BackupLine) -> Int { line.cost - (existing[line.key]?.cost ?? 0) }
-        try Self.checkRoom(for: differing.map(growth).reduce(0, +), existing: present)
+        try Self.checkStoreHasRoom(for: differing.map(growth).reduce(0, +), existing: present)
         return differing.filter { growth($0) < 0 } + differing.filter { growth($0) >= 0 }
     }
 
     /// Throws if the store cannot grow by `bytes` in addition to the keys that it already has.
-    private static func checkRoom(for bytes: Int, existing present: [StoreListing.Element]) throws {
+    private static func checkStoreHasRoom(for bytes: Int, existing present: [StoreListing.Element])
+        throws
+    {
         let room = StoreLimits.storeBytes - present.map(\.cost).reduce(0, +)
         guard bytes > room else { return }
         throw StoreProblem(

@@ -44,11 +44,12 @@ extension CommandContext {
         let file = client.configuration
         try client.resolveNames(until: deadline)
         var extraFindings =
-            findings(in: file) + client.addressProblems.map { Finding(.badFile, detail: $0) }
+            configurationFindings(in: file)
+            + client.addressProblems.map { Finding(.badFile, detail: $0) }
         var (view, roundTrips) = try client.pollClusterHealth(
             until: .now + timeout, isGood: \.verdict.isConclusive)
         try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
-        view = addingMessageDetails(to: view)
+        view = addingTimeoutAndScriptPath(to: view)
         var checklist = Checklist()
         checklist.add(
             .good,
@@ -87,7 +88,7 @@ extension CommandContext {
     }
 
     /// Returns the errors and warnings that follow from the cluster file alone.
-    private func findings(in file: ClusterConfiguration) -> [Finding] {
+    private func configurationFindings(in file: ClusterConfiguration) -> [Finding] {
         let advice = [
             file.ineffectiveSettingWarning(keyFile: arguments.value(.keyFile) ?? file.keyFile)
                 .map { Finding(.unsignedWithoutKeys, detail: $0) },

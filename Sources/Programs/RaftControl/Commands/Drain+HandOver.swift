@@ -54,7 +54,7 @@ struct Drain {
         }
         let (status, view) = try moveService(from: viewBefore, defaultTimeout: context.timeout)
         guard let agreedLeader = view.agreement.agreedLeader, status != .undecided else {
-            throw serviceError(view)
+            throw serviceNotWorkingError(view)
         }
         let outcome = "\(subjectAndVerb) drained; \(machines.describe(agreedLeader))"
         guard status == .starting else { return outcome }
@@ -77,7 +77,7 @@ struct Drain {
         }
         let (status, viewAfterMove) = try moveService(
             from: viewBefore, defaultTimeout: context.timeout * 2)
-        guard status == .works else { throw serviceError(viewAfterMove) }
+        guard status == .works else { throw serviceNotWorkingError(viewAfterMove) }
         let (newLeader, view) = try client.leader(until: .now + context.timeout) {
             $1.reasonNotToStop(ids) == nil
         }
@@ -131,7 +131,7 @@ struct Drain {
             let view = try currentView()
             wait.extendIfNeeded(for: view)
             let status = move.update(with: view, at: .now)
-            if status == .failed { throw undo(before: before, failure: view) }
+            if status == .failed { throw undoDrain(before: before, failure: view) }
             if status == .works || .now >= wait.deadline + CommandReport.probationPeriod {
                 return (status, view)
             }
@@ -141,7 +141,7 @@ struct Drain {
 
     /// Drains the peers, and waits until another peer leads.
     private func drainPeers(_ context: CommandContext) throws {
-        for id in ids { _ = try context.sendRequiringAcceptance(.drain, to: id, client) }
+        for id in ids { _ = try context.sendAndThrowIfRefused(.drain, to: id, client) }
         if try context.waitForSuccessor(client, where: { !ids.contains($0.leader) }) != nil {
             return
         }
@@ -160,17 +160,18 @@ struct Drain {
     /// describes the outcome.
     ///
     /// Peers that were already drained before this command stay drained.
-    private func undo(before: ClusterView, failure: ClusterView) -> CommandError {
+    private func undoDrain(before: ClusterView, failure: ClusterView) -> CommandError {
         let idsToUndrain = ids.filter {
             drainedByThisCommand.contains($0) || before.report(of: $0)?.isDrained == false
         }
         guard let host = idsToUndrain.first(where: { before.report(of: $0)?.priority != 0 }) else {
-            return serviceError(failure)
+            return serviceNotWorkingError(failure)
         }
-        let cause = "the service does not work on another machine: \(failureReason(in: failure))"
+        let cause =
+            "the service does not work on another machine: \(serviceFailureReason(in: failure))"
         do {
             for id in idsToUndrain {
-                _ = try context.withFreshDeadline.sendRequiringAcceptance(.undrain, to: id, client)
+                _ = try context.withFreshDeadline.sendAndThrowIfRefused(.undrain, to: id, client)
             }
         } catch {
             return CommandError(
@@ -258,13 +259,14 @@ extension Drain {
     }
 
     /// Returns the reason why the service does not work without the drained peers.
-    private func failureReason(in view: ClusterView) -> String {
+    private func serviceFailureReason(in view: ClusterView) -> String {
         view.reasonServiceIsUnproven(without: ids) ?? view.verdict.summaryWithCause
     }
 
     /// Returns an error saying that the peers stay drained, but the service does not work on any
     /// other machine.
-    private func serviceError(_ view: ClusterView) -> CommandError {
-        CommandError("\(subjectAndVerb) drained, but \(failureReason(in: view)); \(recoveryAdvice)")
+    private func serviceNotWorkingError(_ view: ClusterView) -> CommandError {
+        CommandError(
+            "\(subjectAndVerb) drained, but \(serviceFailureReason(in: view)); \(recoveryAdvice)")
     }
 }

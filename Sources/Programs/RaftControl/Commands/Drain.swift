@@ -46,7 +46,7 @@ extension Command {
         var drain = Drain([id], context, client)
         let state = try context.fetchState(of: id, client)
         if !state.isLeader {
-            let report = try context.withFreshDeadline.sendRequiringAcceptance(
+            let report = try context.withFreshDeadline.sendAndThrowIfRefused(
                 .drain, to: id, client)
             // The peer may have become leader since it reported its state.
             if report.leader != id {
@@ -72,7 +72,7 @@ extension Command {
     ) { context in
         let client = try context.makeClient()
         let id = try context.targetPeer(client)
-        let report = try context.sendRequiringAcceptance(.undrain, to: id, client)
+        let report = try context.sendAndThrowIfRefused(.undrain, to: id, client)
         let machines = MachineNames(client.configuration)
         return try context.printOutcome("\(machines.names([id])) may lead", report, machines)
     }

@@ -58,7 +58,7 @@ extension ClusterConfiguration {
     /// Returns `nil` if no peer has replied.
     func timeline(of targets: [PeerQuery.Target]) -> LeaderTimeline? {
         let histories = zip(peers, targets).compactMap { peer, target in
-            target.replies.isEmpty ? nil : RememberedChanges(of: peer.id, target.replies)
+            target.replies.isEmpty ? nil : ReportedLeaderChanges(of: peer.id, target.replies)
         }
         return histories.isEmpty ? nil : LeaderTimeline(histories)
     }

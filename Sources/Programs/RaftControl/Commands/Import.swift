@@ -53,10 +53,10 @@ extension BackupReader {
         var reader = BackupReader(of: path)
         do {
             let file = try path == "-" ? FileDescriptor(owning: 0) : FileDescriptor(reading: path)
-            while let bytes = try file.readNextChunk() { try reader.append(bytes) }
+            while let bytes = try file.readNextChunk() { try reader.parseChunk(bytes) }
         } catch let error as SystemError {
             throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")
         }
-        return try reader.finish()
+        return try reader.finishParsing()
     }
 }

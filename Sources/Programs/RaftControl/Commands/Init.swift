@@ -78,26 +78,27 @@ extension Command {
         var executor = SetupExecutor(
             installation: machine, context: context, interruptionMonitor: interruptions)
         if machine.installedState.hasUnfinishedInit {
-            let facts = try machine.facts(cluster: founding.name)
+            let facts = try machine.readMachineFacts(cluster: founding.name)
             let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
             if !context.isDryRun { context.console.printNotice("undoing an unfinished init") }
             try executor.run(undo)
             if context.isDryRun {
-                try founding.makeCheckedSetup(on: machine).requireSuitableUnits()
+                try founding.makeValidatedSetup(on: machine).requireSuitableUnits()
                 context.console.printNotice(
                     "init would first undo an unfinished init, and then begin again")
                 return try context.reportDryRun(undo, machine.paths)
             }
         }
         if let blocker = machine.installedState.reasonToRefuseInit { throw CommandError(blocker) }
-        let setup = try founding.makeCheckedSetup(on: machine)
+        let setup = try founding.makeValidatedSetup(on: machine)
         let id = setup.id
         try setup.requireSuitableUnits()
         if let taken = setup.service.options.addresses.first(where: \.isAssignedWithLifetime) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
-        executor.reservation = try setup.checkOtherMachines(isForced: context.arguments.has(.force))
+        executor.reservation = try setup.reservePortAndProbeOtherMachines(
+            isForced: context.arguments.has(.force))
         for warning in setup.warnings { context.console.printNotice("warning: \(warning)") }
         var trial = try machine.healthCheckTrial(of: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
@@ -108,14 +109,14 @@ extension Command {
                 of: setup.service, id: id, in: setup.configuration, nil)
             try interruptions.throwIfInterrupted()
             if let failure {
-                throw HealthCheckTrial.failureError(failure, remedy: "Correct --check-command")
+                throw HealthCheckTrial.failedTrialError(failure, remedy: "Correct --check-command")
             }
         }
-        let facts = try machine.facts(for: setup)
+        let facts = try machine.readMachineFacts(for: setup)
         let plan = SetupPlan.initializing(founding, setup, on: facts)
         try executor.run(plan)
         if context.isDryRun { return try context.reportDryRun(plan, machine.paths) }
-        for gate in facts.formerGates(after: setup) {
+        for gate in facts.obsoleteGateDropInPaths(after: setup) {
             context.console.printNotice(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
@@ -136,13 +137,13 @@ extension Command {
 extension InitRequest {
     /// Generates the cluster's key, and checks that this machine can run the first peer and the
     /// service.
-    fileprivate func makeCheckedSetup(on machine: Installation) throws -> ValidatedSetup {
+    fileprivate func makeValidatedSetup(on machine: Installation) throws -> ValidatedSetup {
         let id = try machine.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
             throw CommandError("this machine is a witness; type init on one that runs the service")
         }
-        let files = SharedFiles(
-            configuration: clusterFileText, keys: KeyFile.randomLine(), service: service)
+        let files = SharedClusterFiles(
+            configuration: clusterFileText, keys: KeyFile.randomKeyLine(), service: service)
         return try machine.validate(files, file, as: id, running: service)
     }
 }
@@ -159,7 +160,7 @@ extension ValidatedSetup {
     /// at that moment would be rejected, and both machines would bootstrap a cluster.
     ///
     /// - Returns: A reservation that holds this machine's port until its peer starts.
-    fileprivate func checkOtherMachines(isForced: Bool) throws -> PortReservation {
+    fileprivate func reservePortAndProbeOtherMachines(isForced: Bool) throws -> PortReservation {
         let reservation = PortReservation(configuration.peers[0].address.port)
         let secondProbeTime = Instant.now + .milliseconds(600)
         try checkPortIsClosedElsewhere(isForced: isForced)

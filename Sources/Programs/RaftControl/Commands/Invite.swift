@@ -37,15 +37,15 @@ extension Command {
 extension Installation {
     /// Reads the cluster file, the key file and the service that are currently installed on this
     /// machine.
-    func readSharedFiles() throws -> SharedFiles {
+    func readSharedFiles() throws -> SharedClusterFiles {
         let installedState = installedState
         if let blocker = installedState.reasonToRefuseInvite { throw CommandError(blocker) }
         let file = try ClusterConfiguration.load(paths.clusterFile)
         if let path = file.keyFile { _ = try KeyFile.load(path) }
-        return SharedFiles(
+        return SharedClusterFiles(
             configuration: try readText(of: paths.clusterFile),
             keys: try file.keyFile.map(readText),
-            service: try readService(in: file, installedState))
+            service: try readServiceDefinition(in: file, installedState))
     }
 
     /// Creates an invitation from this machine's files.
@@ -56,7 +56,7 @@ extension Installation {
         let files = try readSharedFiles()
         let installedState = installedState
         var note = installedState.note ?? SetupNote()
-        let age = note.issueVersion(for: files, at: WallClock.millisecondsSince1970)
+        let age = note.issueInvitationVersion(for: files, at: WallClock.millisecondsSince1970)
         if note != installedState.note { try write(note) }
         return Invitation(
             name: paths.name, files: files, clusterIDs: installedState.clusterIDs, version: age)
@@ -66,7 +66,8 @@ extension Installation {
     ///
     /// A witness votes but never runs the service, so its unit defines none. On a witness, the
     /// definition comes from the invitation that it joined with.
-    private func readService(in file: ClusterConfiguration, _ traces: InstalledState) throws
+    private func readServiceDefinition(in file: ClusterConfiguration, _ traces: InstalledState)
+        throws
         -> ServiceDefinition
     {
         let line = try validatedExecStartLine()
@@ -78,7 +79,9 @@ extension Installation {
                 "\(paths.peerUnit) has \(pathFlag.name), but an invitation has only \(paths.clusterFile) "
                     + "and the key file that it names", status: .badConfiguration)
         }
-        guard !line.serviceArguments.isEmpty else { return try savedService(in: file, traces) }
+        guard !line.serviceArguments.isEmpty else {
+            return try savedServiceDefinition(in: file, traces)
+        }
         do throws(UsageError) {
             return try ServiceDefinition(line)
         } catch {
@@ -92,7 +95,8 @@ extension Installation {
     /// It is the fallback if this machine's `raftd` unit defines no service.
     /// - Throws: `CommandError` if this machine has left the cluster, or is a witness that does not
     ///   know the service.
-    private func savedService(in file: ClusterConfiguration, _ traces: InstalledState) throws
+    private func savedServiceDefinition(in file: ClusterConfiguration, _ traces: InstalledState)
+        throws
         -> ServiceDefinition
     {
         let savedArguments = traces.note?.serviceArguments ?? []

@@ -75,7 +75,7 @@ extension CommandContext {
         }
         let setup = try machine.validate(invitation.files)
         try verifyNewHealthCheck(of: setup, on: machine, view)
-        let facts = try machine.facts(for: setup)
+        let facts = try machine.readMachineFacts(for: setup)
         var outcome = SetupOutcome(
             installing: setup, over: try? machine.readSharedFiles(), on: facts, view)
         if facts.peer == nil { outcome.isChanged = true }
@@ -109,7 +109,7 @@ extension CommandContext {
         if report == nil {
             remedy += ". If the check works on the leader, repair or stop the service here instead"
         }
-        throw HealthCheckTrial.failureError(failure, remedy: remedy)
+        throw HealthCheckTrial.failedTrialError(failure, remedy: remedy)
     }
 
     /// Prints the result of `join` or `update`, as text or as JSON.

@@ -48,7 +48,7 @@ extension Command {
         let hasClusterFiles =
             installedState.hasConfiguration || installedState.hasDropIn
             || installedState.note != nil
-        guard hasClusterFiles || !machine.gatedUnits(of: cluster).isEmpty else {
+        guard hasClusterFiles || !machine.leaseGatedUnits(of: cluster).isEmpty else {
             throw CommandError("this machine has no cluster \(name)")
         }
         let view = try? context.makeClient().view(until: .now + .seconds(1))
@@ -57,7 +57,8 @@ extension Command {
         try context.checkUndoIsAllowed(installedState, view)
         let canRevertInit = installedState.note?.undoCommands != nil || installedState.record == nil
         if installedState.hasUnfinishedInit, canRevertInit {
-            let plan = SetupPlan.undoingInit(on: try machine.facts(cluster: name), data: .setAside)
+            let plan = SetupPlan.undoingInit(
+                on: try machine.readMachineFacts(cluster: name), data: .setAside)
             return try executor.run(plan, thenPrint: ["This machine is as it was before init."])
         }
         return try executor.leaveAndUndoSetup(cluster)
@@ -88,7 +89,7 @@ extension SetupExecutor {
     /// Runs a plain `leave`, which stops and disables the peer and the service's units, but keeps
     /// the files and the data.
     fileprivate func leave(_ cluster: String) throws -> ExitStatus {
-        let facts = try installation.facts(cluster: cluster)
+        let facts = try installation.readMachineFacts(cluster: cluster)
         let generated = facts.gatedUnits.filter { facts.unitFileKinds[$0] == .generated }
         let disabled = facts.gatedUnits.filter { !generated.contains($0) }.map(\.description)
         let names = ([facts.paths.peerUnit] + disabled).listed(with: "and")
@@ -116,7 +117,8 @@ extension SetupExecutor {
             ?? ServiceDefinition(installedState.note?.serviceArguments ?? []).resolvingUnitAliases)
             .options
         let isLastMember = installedState.currentMembers(consulting: view) == [installedState.owner]
-        let facts = try installation.facts(cluster: cluster, units: serviceArguments.units)
+        let facts = try installation.readMachineFacts(
+            cluster: cluster, units: serviceArguments.units)
         var lines = ["This machine no longer has the cluster \(facts.paths.name)."]
         for unit in serviceArguments.units {
             switch (isLastMember, facts.unitFileKinds[unit] == .generated) {

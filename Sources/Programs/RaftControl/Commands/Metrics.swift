@@ -82,7 +82,7 @@ extension ClusterConfiguration {
         exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
         if let view { exposition.add(view.verdict, of: cluster) }
         exposition.add(peerOutages: (view ?? partial)?.outagesKnownToSinglePeers ?? [], of: cluster)
-        for (_, text) in texts { exposition.add(text ?? "") }
+        for (_, text) in texts { exposition.addMetrics(text ?? "") }
         return exposition.text
     }
 }

@@ -69,7 +69,7 @@ extension CommandContext {
                 "the leader is on \(host), "
                     + (isPaused ? "so type this there" : "which is in charge of the service"))
         }
-        _ = try context.withFreshDeadline.sendRequiringAcceptance(
+        _ = try context.withFreshDeadline.sendAndThrowIfRefused(
             .pause(isPaused), to: leader, client)
         return name
     }

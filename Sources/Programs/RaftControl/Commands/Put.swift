@@ -45,7 +45,7 @@ extension Command {
         let value =
             try operand == "-"
             ? context.readStandardInput(atMost: StoreLimits.valueBytes) : operand.systemBytes
-        try context.changeKey(key, .put(key, value: value))
+        try context.putOrDeleteKey(key, .put(key, value: value))
         return .done
     }
 
@@ -67,7 +67,7 @@ extension Command {
     ) { context in
         guard !context.arguments.has(.prefix) else { return try context.deletePrefix() }
         let key = try context.storeKey()
-        try context.changeKey(key, .delete(key))
+        try context.putOrDeleteKey(key, .delete(key))
         return .done
     }
 }
@@ -108,7 +108,7 @@ extension CommandContext {
     }
 
     /// Writes or deletes one key, subject to the condition that `--create` or `--if-revision` sets.
-    fileprivate func changeKey(_ key: StoreKey, _ change: StoreChange) throws {
+    fileprivate func putOrDeleteKey(_ key: StoreKey, _ change: StoreChange) throws {
         let revision = try arguments.number(.ifRevision, in: 0...UInt64(Int64.max))
         guard revision == nil || !arguments.has(.create) else {
             throw arguments.usageError("--create and --if-revision exclude each other")

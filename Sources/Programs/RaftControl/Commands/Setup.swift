@@ -16,7 +16,7 @@ extension Command {
             excluding: [.configuration, .cluster, .keyFile, .timeout, .json],
             examples: ["(umask 077; raftctl keygen > cluster.key)"])
     ) { context in
-        try context.console.write(KeyFile.randomLine())
+        try context.console.write(KeyFile.randomKeyLine())
         return .done
     }
 
@@ -45,7 +45,7 @@ extension Command {
 
 extension KeyFile {
     /// Generates a random key, and returns it as a line for the key file.
-    static func randomLine() -> String {
+    static func randomKeyLine() -> String {
         formatKey((0..<Key.byteCount).map { _ in UInt8.random(in: .min ... .max) }) + "\n"
     }
 }

@@ -62,7 +62,7 @@ extension CommandContext {
     }
 
     /// Sends one control request to a peer and returns its reply, or throws if the peer refuses.
-    func sendRequiringAcceptance(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
+    func sendAndThrowIfRefused(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
         -> ControlReport
     {
         let report = try sendControlRequest(query, to: id, client)

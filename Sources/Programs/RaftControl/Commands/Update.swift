@@ -28,7 +28,7 @@ extension Command {
     ///
     /// 1. `Raftctl.runCommand(_:on:)` parses the command line, and calls the closure below.
     /// 2. `Installation` locks out other setup commands, and reads the current cluster file, key
-    ///    file and service into `SharedFiles`.
+    ///    file and service into `SharedClusterFiles`.
     /// 3. The closure queries the peers for their state. It continues even if none replies, because
     ///    an update needs no majority.
     /// 4. `CommandContext.applyUpdate(to:on:_:)` applies the options to the files in memory,
@@ -37,7 +37,7 @@ extension Command {
     ///    carries them out.
     /// 6. `Rollout` works out which commands the operator must run next.
     ///
-    /// If no option asks for a change, `CommandContext.renewOutdatedGates(on:_:_:)` runs instead of
+    /// If no option asks for a change, `CommandContext.rewriteOutdatedGateDropIns(on:_:_:)` runs instead of
     /// steps 4 to 6.
     static let update = Command(
         syntax: CommandSyntax(
@@ -65,7 +65,7 @@ extension Command {
             ])
     ) { baseContext in
         let arguments = baseContext.arguments
-        try arguments.checkRemovals()
+        try arguments.validateRemovedSettings()
         let machine = try Installation(
             arguments.instanceName(), for: "update", isDryRun: baseContext.isDryRun)
         let oldFiles = try machine.readSharedFiles()
@@ -84,7 +84,7 @@ extension Command {
             return try context.applyUpdate(to: oldFiles, on: machine, view)
         }
         let currentSettings = ["raftctl update", machine.paths.name] + oldFiles.shellArguments
-        return try context.renewOutdatedGates(
+        return try context.rewriteOutdatedGateDropIns(
             on: machine, view, currentSettings.joined(separator: " "))
     }
 }
@@ -96,17 +96,17 @@ extension CommandContext {
     /// A gate is the systemd drop-in that keeps a unit from starting unless this machine holds the
     /// lease. `settingsLine` shows the current settings in the form of a `raftctl update` command
     /// line.
-    fileprivate func renewOutdatedGates(
+    fileprivate func rewriteOutdatedGateDropIns(
         on installation: Installation, _ view: ClusterView, _ settingsLine: String
     ) throws -> ExitStatus {
         let file = try loadConfiguration()
-        let facts = try installation.facts(cluster: file.cluster)
+        let facts = try installation.readMachineFacts(cluster: file.cluster)
         let id = try installation.ownID(in: file, owner: facts.installedState.owner)
         let units = try facts.gatedUnits.map { try GatedUnit($0, cluster: file.cluster) }
         let outdated = units.filter(\.hasOutdatedGate).map {
-            ValidatedSetup.Gate(unit: $0.gate.unit, text: $0.dropIn)
+            ValidatedSetup.GateDropIn(unit: $0.gate.unit, text: $0.dropIn)
         }
-        let plan = SetupPlan.renewingGates(outdated, on: facts)
+        let plan = SetupPlan.rewritingGateDropIns(outdated, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
         if !isJSON {
             for gate in outdated where !isDryRun {
@@ -155,7 +155,7 @@ extension CommandContext {
             if let failure = try machine.runHealthCheck(
                 of: service, id: setup.id, in: loadConfiguration(), report)
             {
-                throw HealthCheckTrial.failureError(failure, remedy: "Correct --check-command")
+                throw HealthCheckTrial.failedTrialError(failure, remedy: "Correct --check-command")
             }
             lines = ["The new health check has passed."]
         }
@@ -168,7 +168,7 @@ extension CommandContext {
     /// All checks come before the first change, so an error in the options leaves the machine as it
     /// was. `view` is the state of the cluster before the update.
     fileprivate func applyUpdate(
-        to old: SharedFiles, on installation: Installation, _ view: ClusterView
+        to old: SharedClusterFiles, on installation: Installation, _ view: ClusterView
     )
         throws -> ExitStatus
     {
@@ -187,7 +187,7 @@ extension CommandContext {
         let setup = try installation.validate(files)
         let file = setup.configuration
         let service = setup.files.service
-        let facts = try installation.facts(for: setup)
+        let facts = try installation.readMachineFacts(for: setup)
         let formerID = try installation.ownID(in: oldFile, owner: installedState.owner)
         // An earlier update may still be waiting for a restart of the peer.
         let pending = SetupOutcome(of: formerID, in: oldFile, on: facts, view)
@@ -333,13 +333,15 @@ extension ParsedArguments {
     var removedSettingNames: [String] { values(.without).map { String($0.drop { $0 == "-" }) } }
 
     /// Returns whether `--without` names the given flag.
-    func removes(_ flag: Flag) -> Bool { removedSettingNames.contains { "--\($0)" == flag.name } }
+    func removesSetting(_ flag: Flag) -> Bool {
+        removedSettingNames.contains { "--\($0)" == flag.name }
+    }
 
     /// Throws if `--without` names an unknown setting, or one that the same command line also sets.
     ///
     /// The exception is `--witness`. That flag only adds to the current witnesses, so it may be
     /// combined with `--without witness`.
-    func checkRemovals() throws(UsageError) {
+    func validateRemovedSettings() throws(UsageError) {
         for name in removedSettingNames where name != "witness" {
             let flag = (ClusterFileEditor.flags + ServiceOptions.flags).first {
                 $0.name == "--\(name)"

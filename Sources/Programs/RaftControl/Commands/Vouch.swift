@@ -49,7 +49,7 @@ extension Command {
         }
         let client = try context.makeClient()
         let id = try context.peerID(named: context.arguments.operands[0], client)
-        _ = try context.sendRequiringAcceptance(isForFile ? .vouchForFile : .vouch, to: id, client)
+        _ = try context.sendAndThrowIfRefused(isForFile ? .vouchForFile : .vouch, to: id, client)
         try context.console.write("peer \(id) may vote\n")
         return .done
     }

@@ -24,7 +24,7 @@ extension Command {
         var watch = try ClusterWatch(context)
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
         while signals.next() == nil, StandardStream.output.hasReader {
-            try watch.advance(interruptedBy: signals.descriptor)
+            try watch.pollAndPrintLeaderChange(interruptedBy: signals.descriptor)
         }
         return .done
     }
@@ -55,7 +55,7 @@ struct ClusterWatch {
     ///
     /// The wait also ends when a timer is due, when the `signals` descriptor becomes readable, or
     /// when the reader of standard output closes its pipe.
-    mutating func advance(interruptedBy signals: CInt) throws {
+    mutating func pollAndPrintLeaderChange(interruptedBy signals: CInt) throws {
         let limit = detector.deadline ?? .now + RetryPolicy.slowPolling.longestDelay
         try client.advance(
             &query, until: limit, or: [signals], hangUpOf: StandardStream.output.descriptor)

@@ -21,7 +21,7 @@ struct LeaderTimeline: Equatable {
     /// Marks a reported duration as an upper or a lower bound on the true duration.
     ///
     /// The raw values appear in the output of `raftctl history --json`.
-    enum Bound: String { case atMost, atLeast }
+    enum DurationBound: String { case atMost, atLeast }
 
     /// A gap between leaders that is known only as a lower bound is not reported if it is shorter
     /// than this.
@@ -51,11 +51,11 @@ struct LeaderTimeline: Equatable {
         /// bound.
         ///
         /// It is `nil` if that time is known exactly.
-        var endBound: Bound?
+        var endBound: DurationBound?
         /// Whether a follower, and not only the leader itself, remembers the end of the tenure.
         var isEndSeenByFollower = false
         /// How long each follower was without a leader before this tenure began.
-        var measuredGaps: [MeasuredGap] = []
+        var measuredGaps: [LeaderlessInterval] = []
         /// A single word that says why the leader was elected.
         ///
         /// It is `nil` if no peer knows the cause.
@@ -67,7 +67,7 @@ struct LeaderTimeline: Equatable {
         /// Whether `gap` is only an upper or a lower bound.
         ///
         /// It is `nil` if the gap is exact.
-        var gapBound: Bound?
+        var gapBound: DurationBound?
         /// When this leader first started the service.
         ///
         /// It is `nil` if the leader has not started a service, or if the time is unknown.
@@ -79,7 +79,7 @@ struct LeaderTimeline: Equatable {
         /// Whether the outage that begins at `serviceEnd` is only an upper or a lower bound.
         ///
         /// It is `nil` if the length is exact.
-        var serviceBound: Bound?
+        var serviceBound: DurationBound?
         /// The peers that remember this tenure.
         var reportingPeers: [NodeID]
         /// The outages of the service during this tenure, as the leader remembers them.
@@ -100,19 +100,19 @@ struct LeaderTimeline: Equatable {
     /// Merges the leader changes that the peers remember.
     ///
     /// Each peer's list must begin with its oldest change since it was started.
-    init(_ histories: [RememberedChanges]) {
+    init(_ histories: [ReportedLeaderChanges]) {
         for history in histories {
             for change in history.changes { mergeChange(change, from: history) }
         }
         tenures.sort { $0.leadership.term < $1.leadership.term }
         for history in histories { recordTenureEnds(in: history) }
-        computeGaps()
+        computeGapsBetweenTenures()
     }
 
     /// Merges one peer's record of a new leader into the matching tenure, creating the tenure if
     /// necessary.
     private mutating func mergeChange(
-        _ change: RememberedChanges.Change, from history: RememberedChanges
+        _ change: ReportedLeaderChanges.Change, from history: ReportedLeaderChanges
     ) {
         guard let leader = change.leader else { return }
         let leadership = LeaderAndTerm(leader: leader, term: change.term)
@@ -142,9 +142,9 @@ struct LeaderTimeline: Equatable {
     /// leader after each.
     ///
     /// A tenure ends when the peer loses its leader, unless that leader returns in the same term.
-    private mutating func recordTenureEnds(in history: RememberedChanges) {
+    private mutating func recordTenureEnds(in history: ReportedLeaderChanges) {
         var last: LeaderAndTerm?
-        var end: RememberedChanges.Change?
+        var end: ReportedLeaderChanges.Change?
         for change in history.changes {
             if let leader = change.leader {
                 let leadership = LeaderAndTerm(leader: leader, term: change.term)
@@ -152,9 +152,9 @@ struct LeaderTimeline: Equatable {
                 if let last, let end, leadership != last, history.peer != last.leader,
                     let index = tenures.firstIndex(where: { $0.leadership == leadership })
                 {
-                    let gap = MeasuredGap(
+                    let gap = LeaderlessInterval(
                         peer: history.peer, oldLeadership: last, since: end.at, until: change.at,
-                        bound: Bound(after: end, of: last, isOwn: false))
+                        bound: DurationBound(after: end, of: last, isOwn: false))
                     tenures[index].measuredGaps.append(gap)
                 }
                 last = leadership
@@ -172,7 +172,7 @@ struct LeaderTimeline: Equatable {
     /// If the leader noticed the end before a follower did, the leader cannot have been frozen, so
     /// its time is exact.
     private mutating func recordTenureEnd(
-        of leadership: LeaderAndTerm?, _ end: RememberedChanges.Change?, by peer: NodeID
+        of leadership: LeaderAndTerm?, _ end: ReportedLeaderChanges.Change?, by peer: NodeID
     ) {
         guard let end, let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
             return
@@ -182,7 +182,7 @@ struct LeaderTimeline: Equatable {
         let isEarliest = tenure.until.map { end.at < $0 } ?? true
         if isEarliest {
             tenure.until = end.at
-            tenure.endBound = Bound(after: end, of: tenure.leadership, isOwn: isOwn)
+            tenure.endBound = DurationBound(after: end, of: tenure.leadership, isOwn: isOwn)
         }
         if !isOwn { tenure.isEndSeenByFollower = true }
         if tenure.isEndSeenByFollower, tenure.endBound == .atLeast { tenure.endBound = nil }
@@ -201,24 +201,24 @@ struct LeaderTimeline: Equatable {
     /// Whether the outage that begins at `serviceEnd` is only an upper or a lower bound.
     ///
     /// It is `nil` if the length is exact.
-    private(set) var serviceBound: Bound?
+    private(set) var serviceBound: DurationBound?
 
     /// Computes the leaderless time and the service's downtime between consecutive tenures.
     ///
     /// A tenure ends at the latest when the next one begins, even if the old leader learned of its
     /// successor later.
-    private mutating func computeGaps() {
+    private mutating func computeGapsBetweenTenures() {
         for index in tenures.indices.dropFirst() {
             var old = tenures[index - 1]
             var new = tenures[index]
-            old.correctEnd(before: new)
+            old.correctEndTime(before: new)
             if old.endBound == .atLeast, let end = old.until,
                 new.since - end < Self.minimumLowerBound
             {
                 old.until = nil
                 if new.reportingPeers == [old.leadership.leader] { new.beganEarlier = true }
             }
-            recordServiceEnd(after: &old, noLaterThan: new.since)
+            recordServiceStopTime(after: &old, noLaterThan: new.since)
             if old.openOutage?.cause == .failed,
                 new.cause == ElectionCause.leadershipTransfer.rawValue
             {
@@ -235,7 +235,7 @@ struct LeaderTimeline: Equatable {
             tenures[index] = new
         }
         guard var last = tenures.last else { return }
-        recordServiceEnd(after: &last, noLaterThan: last.until)
+        recordServiceStopTime(after: &last, noLaterThan: last.until)
         tenures[tenures.count - 1] = last
     }
 
@@ -250,8 +250,9 @@ struct LeaderTimeline: Equatable {
     /// Unless the leader remembers an earlier stop, the service is assumed to stop when the tenure
     /// ends, but no later than `limit`. If the leader never started the service, `serviceEnd` stays
     /// as it is.
-    private mutating func recordServiceEnd(after tenure: inout Tenure, noLaterThan limit: Instant?)
-    {
+    private mutating func recordServiceStopTime(
+        after tenure: inout Tenure, noLaterThan limit: Instant?
+    ) {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
         tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
         guard !tenure.hadNoService, hasService else { return }
@@ -262,7 +263,7 @@ struct LeaderTimeline: Equatable {
     /// Returns how long the service has been down in a cluster that currently has no leader.
     ///
     /// The result is `nil` if there is a leader, or if it is unknown when the service stopped.
-    func serviceGap(at now: Instant) -> Duration? {
+    func currentServiceDowntime(at now: Instant) -> Duration? {
         leaderlessSince == nil ? nil : serviceEnd.map { now - $0 }
     }
 }
@@ -273,7 +274,7 @@ extension LeaderTimeline.Tenure {
     ///
     /// The clocks of two peers can be compared only to within the delays of their replies. A gap
     /// computed from two peers' times would therefore differ from query to query.
-    fileprivate mutating func correctEnd(before next: Self) {
+    fileprivate mutating func correctEndTime(before next: Self) {
         guard let gap = next.measuredGaps.bestMeasurement(from: leadership, to: next) else {
             // A follower that was frozen dates the old leader's last heartbeat too late.
             if isEndSeenByFollower, let end = until, end > next.since { until = nil }
@@ -305,7 +306,7 @@ extension LeaderTimeline.Tenure {
     ///
     /// If the leader has yet to start it, the time counts up to `now`. The result is `nil` if the
     /// beginning or the end of the downtime is unknown.
-    func serviceGap(at now: Instant) -> Duration? {
+    func downtimeBeforeServiceStart(at now: Instant) -> Duration? {
         let isStartPending = until == nil && hadNoService
         let pendingEnd = isStartPending ? now : nil
         guard let serviceEnd, let end = serviceStartTime ?? pendingEnd else { return nil }
@@ -313,14 +314,14 @@ extension LeaderTimeline.Tenure {
     }
 }
 
-extension LeaderTimeline.Bound {
+extension LeaderTimeline.DurationBound {
     /// Determines whether a peer's record of losing its leader gives an upper or a lower bound on
     /// the leaderless time.
     ///
     /// The result is `nil` if the record is exact. `isOwn` says whether that peer is the lost
     /// leader itself.
     fileprivate init?(
-        after change: RememberedChanges.Change, of leadership: LeaderAndTerm, isOwn: Bool
+        after change: ReportedLeaderChanges.Change, of leadership: LeaderAndTerm, isOwn: Bool
     ) {
         if isOwn {
             // A frozen leader learns that it was replaced only when it runs again.

@@ -14,7 +14,7 @@ struct Outage: Equatable {
     /// Whether the outage's length is only an upper or a lower bound.
     ///
     /// It is `nil` if the length is exact.
-    var bound: LeaderTimeline.Bound?
+    var bound: LeaderTimeline.DurationBound?
     /// Why the service stopped while its peer was still the leader.
     ///
     /// It is `nil` if the service ended because the leader was lost.

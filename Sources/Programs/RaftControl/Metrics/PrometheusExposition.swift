@@ -16,7 +16,7 @@ struct PrometheusExposition {
 
     /// Adds all metrics in a text that is in the Prometheus format, such as the complete reply of
     /// one peer.
-    mutating func add(_ text: String) {
+    mutating func addMetrics(_ text: String) {
         var current = ""
         for line in text.split(separator: "\n") {
             if line.hasPrefix("#") {
@@ -65,7 +65,7 @@ struct PrometheusExposition {
         let samples = reachable.map {
             "\(name){cluster=\"\(cluster)\",peer=\"\($0.peer)\"} \($0.isReachable ? 1 : 0)\n"
         }
-        add(
+        addMetrics(
             "# HELP \(name) Whether the peer answered raftctl.\n# TYPE \(name) gauge\n"
                 + samples.joined())
     }
@@ -73,12 +73,12 @@ struct PrometheusExposition {
     /// Adds the gauges `raft_healthy` and `raft_finding`, which report a cluster's health verdict.
     mutating func add(_ verdict: Verdict, of cluster: String) {
         let name = "raft_healthy"
-        add(
+        addMetrics(
             "# HELP \(name) Whether the service runs once and can move, as raftctl check says.\n"
                 + "# TYPE \(name) gauge\n\(name){cluster=\"\(cluster)\"} \(verdict.passesCheck ? 1 : 0)\n"
         )
         for finding in verdict.allFindings where finding.severity > .advice {
-            add(
+            addMetrics(
                 """
                 # HELP raft_finding A finding of raftctl check, or a consequence that it hides.
                 # TYPE raft_finding gauge
@@ -91,7 +91,7 @@ struct PrometheusExposition {
     mutating func add(peerOutages: [Finding], of cluster: String) {
         for finding in peerOutages {
             for peer in finding.peers {
-                add(
+                addMetrics(
                     """
                     # HELP raft_peer_outage Why the service does not work or may run twice, as one peer knows.
                     # TYPE raft_peer_outage gauge

@@ -189,17 +189,17 @@ struct CommandContext {
     ///
     /// If some peers have not replied, the summary can say how long the command waited for them.
     func healthSummary(of view: ClusterView) -> String {
-        addingMessageDetails(to: view).verdict.description
+        addingTimeoutAndScriptPath(to: view).verdict.description
     }
 
     /// Returns a copy of the view that knows the command's timeout and the path of
     /// `run-cluster.sh`, for use in diagnostics.
     ///
     /// The path is added only if that script started the cluster.
-    func addingMessageDetails(to view: ClusterView) -> ClusterView {
+    func addingTimeoutAndScriptPath(to view: ClusterView) -> ClusterView {
         var view = view
         view.replyTimeout = timeout
-        view.script = DevelopmentCluster.find()?.scriptPath(ifRunning: view.fileName)
+        view.script = DevelopmentCluster.find()?.launchScriptPath(forClusterFile: view.fileName)
         return view
     }
 

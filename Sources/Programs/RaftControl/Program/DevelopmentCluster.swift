@@ -50,12 +50,12 @@ struct DevelopmentCluster {
             let name = FileUtilities.realPath(link).split(separator: "/").last
         else { return nil }
         let appliedPath = "\(runDirectory)/\(name)"
-        return peersUseEditableFile(appliedPath: appliedPath) ? editablePath : appliedPath
+        return peersUseClusterFileInCheckout(appliedPath: appliedPath) ? editablePath : appliedPath
     }
 
     /// Returns the path of `run-cluster.sh` if the given cluster file belongs to this cluster, and
     /// `nil` otherwise.
-    func scriptPath(ifRunning file: String) -> String? {
+    func launchScriptPath(forClusterFile file: String) -> String? {
         let isOwn = [editablePath, "\(runDirectory)/running.json"].contains {
             FileUtilities.realPath($0) == FileUtilities.realPath(file)
         }
@@ -98,7 +98,7 @@ struct DevelopmentCluster {
     ///
     /// If the file has been edited, this queries the peers, because only they know whether somebody
     /// has sent them SIGHUP since.
-    private func peersUseEditableFile(appliedPath: String) -> Bool {
+    private func peersUseClusterFileInCheckout(appliedPath: String) -> Bool {
         guard
             FileUtilities.realPath("\(runDirectory)/cluster.json")
                 == FileUtilities.realPath(editablePath),

@@ -18,10 +18,10 @@ struct AllowedHostNames {
     /// A request without the header is allowed, because every browser sends it.
     func allows(_ host: String?) -> Bool {
         guard let host, !host.isEmpty else { return true }
-        return Self.isAddress(host) || names.contains(Self.normalized(host))
+        return Self.isIPAddress(host) || names.contains(Self.normalized(host))
     }
 
-    private static func isAddress(_ host: String) -> Bool {
+    private static func isIPAddress(_ host: String) -> Bool {
         guard let address = try? PeerAddress(listeningOn: "\(host):0") else { return false }
         return !address.isName
     }
@@ -38,7 +38,7 @@ extension Response {
     ///
     /// "An origin server sends 421 to reject a target URI that does not match an origin for which
     /// the server has been configured" (RFC 9110, §15.5.20).
-    static func misdirected(_ host: String) -> Response {
+    static func misdirectedRequest(_ host: String) -> Response {
         Response(
             .misdirectedRequest, .text,
             """

@@ -18,21 +18,21 @@ extension ClusterRequestHandler {
     /// crash, the failover would have to wait for such a client, and load balancers poll
     /// constantly.
     mutating func answerHealthChecks(from query: PeerQuery, at now: Instant) {
-        let leader = localLeader(query, at: now)
+        let leader = localLeaderReport(query, at: now)
         let text = healthCheckBody(
             for: leader ?? localReports(query, at: now).first, leadsHere: leader != nil)
         respond(
             Response(leader == nil ? .serviceUnavailable : .ok, .json, text), to: "/leader", at: now
         )
-        answerIfHealthy(query, at: now)
+        answerHealthRequestsIfHealthy(query, at: now)
         respond(Response(.serviceUnavailable, .json, text), to: "/health", at: now)
     }
 
     /// Answers `/health` with status 200 as soon as any local peer is in contact with a leader.
     ///
     /// It does not wait for the replies of the other local peers.
-    mutating func answerIfHealthy(_ query: PeerQuery, at now: Instant) {
-        let leader = localLeader(query, at: now)
+    mutating func answerHealthRequestsIfHealthy(_ query: PeerQuery, at now: Instant) {
+        let leader = localLeaderReport(query, at: now)
         guard let report = leader ?? localReports(query, at: now).first(where: \.hearsLeader)
         else { return }
         let text = healthCheckBody(for: report, leadsHere: leader != nil)
@@ -43,7 +43,7 @@ extension ClusterRequestHandler {
     /// restart.
     ///
     /// A rolling restart waits for this before it stops the next peer.
-    mutating func answerReady(_ view: ClusterView, at now: Instant) {
+    mutating func answerReadinessChecks(_ view: ClusterView, at now: Instant) {
         let blockers = localPeerIndices.map { view.notReadyMessage(for: view.peers[$0]) }
         let isReady = blockers.contains(nil)
         let text = JSONWriter.line { json in
@@ -61,7 +61,7 @@ extension ClusterRequestHandler {
     ///
     /// Further replies then cannot change the responses.
     func canAnswerHealthChecks(from query: PeerQuery, at now: Instant) -> Bool {
-        localLeader(query, at: now) != nil
+        localLeaderReport(query, at: now) != nil
             || localPeerIndices.allSatisfy { index in
                 !query.targets[index].replies.isEmpty || query.targets[index].unreachable != nil
             }
@@ -69,7 +69,7 @@ extension ClusterRequestHandler {
 
     /// Returns the state of the local peer that leads and holds the lease, or `nil` if no recent
     /// reply shows such a peer.
-    private func localLeader(_ query: PeerQuery, at now: Instant) -> StateReport? {
+    private func localLeaderReport(_ query: PeerQuery, at now: Instant) -> StateReport? {
         localReports(query, at: now, notOlderThan: maximumResultAge).first {
             $0.isLeader && $0.holdsLease
         }

@@ -7,7 +7,7 @@ internal import RaftVerdict
 
 /// Answers the HTTP requests that `raftctl serve` receives about one cluster.
 ///
-/// The handler performs no I/O. It tells its `ClusterSite` which queries the waiting requests need,
+/// The handler performs no I/O. It tells its `ClusterWebsite` which queries the waiting requests need,
 /// and turns the results into responses.
 ///
 /// A client that requests `/events`, as the live page does, becomes a *watcher* and receives
@@ -47,7 +47,7 @@ struct ClusterRequestHandler {
     private var confirmationTimes: [Instant?] = []
     /// Builds the page's headline, which says where the service runs or how long it has been down.
     var headlineBuilder: HeadlineBuilder
-    private var lastHeadline: Headline?
+    private var lastHeadline: StatusHeadline?
     /// The connections that have opened the event stream but have not received the cluster's state
     /// yet.
     private var newWatchers: [Int] = []
@@ -91,15 +91,15 @@ struct ClusterRequestHandler {
 
     /// The kinds of queries that are needed to answer the waiting requests and to feed the event
     /// streams.
-    var neededQueries: [QueryScheduler.Kind] {
+    var neededQueries: [QueryScheduler.QueryKind] {
         var needs = waitingRequests.compactMap { queryKind(for: $0.path) }
         if !watchers.isEmpty { needs.append(.state) }
-        return QueryScheduler.Kind.allCases.filter(needs.contains)
+        return QueryScheduler.QueryKind.allCases.filter(needs.contains)
     }
 
     /// Returns the kind of peer query that is needed to serve a URL path, or `nil` if none is
     /// needed.
-    private func queryKind(for path: String) -> QueryScheduler.Kind? {
+    private func queryKind(for path: String) -> QueryScheduler.QueryKind? {
         switch path {
         case "/leader", "/health": .localState
         case "/state", "/ready": .state
@@ -112,17 +112,17 @@ struct ClusterRequestHandler {
     /// name.
     ///
     /// - Returns: Whether a client has started to watch the event stream.
-    mutating func answerImmediateRequests(at now: Instant) -> Bool {
+    mutating func answerRequestsThatNeedNoQuery(at now: Instant) -> Bool {
         for (number, request) in server.waitingRequests {
             guard let host = request.host, !hosts.allows(host) else { continue }
-            server.respond(.misdirected(host), to: number, at: now)
+            server.respond(.misdirectedRequest(host), to: number, at: now)
         }
         var hasNewWatcher = false
         for (number, path) in waitingRequests where queryKind(for: path) == nil {
             switch path {
             case "/": server.respond(page, to: number, at: now)
             case "*": server.respond(Response(.ok), to: number, at: now)
-            case "/events": if beginWatching(number, at: now) { hasNewWatcher = true }
+            case "/events": if startEventStream(number, at: now) { hasNewWatcher = true }
             default: server.respond(Response(.notFound), to: number, at: now)
             }
         }
@@ -136,14 +136,14 @@ struct ClusterRequestHandler {
     /// clients is out of date. A HEAD request gets no events.
     ///
     /// - Returns: Whether the stream was started.
-    private mutating func beginWatching(_ number: Int, at now: Instant) -> Bool {
+    private mutating func startEventStream(_ number: Int, at now: Instant) -> Bool {
         guard server.beginStream(to: number, at: now) else { return false }
         streams = watchers + [number]
         // The peers were not polled while nobody was watching, so the earlier observations are
         // discarded.
         if watchers.count == 1 { headlineBuilder = HeadlineBuilder(headlineBuilder.machines) }
         newWatchers.append(number)
-        publish("settings", configuration.settingsEventJSON, to: [number], at: now)
+        publishEvent("settings", configuration.settingsEventJSON, to: [number], at: now)
         return true
     }
 
@@ -164,9 +164,11 @@ extension ClusterRequestHandler {
     /// For each peer, `asked` holds the send time of the last request that it has answered.
     /// - Returns: Whether the peers' leader history may have changed. New log entries alone do not
     ///   change it.
-    mutating func answer(view: ClusterView, asked: [Instant?] = [], at now: Instant) -> Bool {
+    mutating func answerStateRequests(view: ClusterView, asked: [Instant?] = [], at now: Instant)
+        -> Bool
+    {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
-        answerReady(view, at: now)
+        answerReadinessChecks(view, at: now)
         defer {
             newWatchers = []
             confirmationTimes = asked
@@ -174,8 +176,8 @@ extension ClusterRequestHandler {
         guard !watchers.isEmpty else { return false }
         publishHeadline(of: view, at: now)
         guard view.withoutTimers != lastView else {
-            publish(view, to: newWatchers, at: now)
-            publishTimers(of: view, asked, at: now)
+            publishClusterState(view, to: newWatchers, at: now)
+            publishElectionTimers(of: view, asked, at: now)
             return false
         }
         let mayHaveNewHistory =
@@ -184,7 +186,7 @@ extension ClusterRequestHandler {
         lastView = view.withoutTimers
         lastVerdict = view.verdictEventJSON
         timersSentAt = now
-        publish(view, to: watchers, at: now)
+        publishClusterState(view, to: watchers, at: now)
         return mayHaveNewHistory
     }
 
@@ -192,22 +194,24 @@ extension ClusterRequestHandler {
     ///
     /// If the headline is unchanged, only new clients receive it.
     private mutating func publishHeadline(of view: ClusterView, at now: Instant) {
-        let headline = headlineBuilder.headline(for: view, at: now).ignoringJitter(
+        let headline = headlineBuilder.headline(for: view, at: now).ignoringTimestampJitter(
             from: lastHeadline)
         let receivers = headline == lastHeadline ? newWatchers : watchers
-        publish("headline", headline.json(at: now), to: receivers, at: now)
+        publishEvent("headline", headline.json(at: now), to: receivers, at: now)
         lastHeadline = headline
     }
 
     /// Sends the `verdict` and `state` events to the given connections.
-    private mutating func publish(_ view: ClusterView, to numbers: [Int], at now: Instant) {
+    private mutating func publishClusterState(
+        _ view: ClusterView, to numbers: [Int], at now: Instant
+    ) {
         guard !numbers.isEmpty else { return }
-        publish("verdict", view.verdictEventJSON, to: numbers, at: now)
-        publish("state", view.json, to: numbers, at: now)
+        publishEvent("verdict", view.verdictEventJSON, to: numbers, at: now)
+        publishEvent("state", view.json, to: numbers, at: now)
     }
 
     /// Sends an event to the given connections, or to all watching clients if `numbers` is `nil`.
-    private mutating func publish(
+    private mutating func publishEvent(
         _ name: String, _ data: String, to numbers: [Int]? = nil, at now: Instant
     ) {
         let event = ServerSentEvent.event(name, data: data)
@@ -219,16 +223,17 @@ extension ClusterRequestHandler {
     ///
     /// The timers are sent periodically because they change all the time, whereas the other events
     /// are sent only after a change.
-    private mutating func publishTimers(of view: ClusterView, _ asked: [Instant?], at now: Instant)
-    {
+    private mutating func publishElectionTimers(
+        of view: ClusterView, _ asked: [Instant?], at now: Instant
+    ) {
         if let lastSent = timersSentAt, now - lastSent < maximumResultAge { return }
         timersSentAt = now
         publishReplyAges(asked, at: now)
-        publish("timers", view.timersEventJSON, at: now)
+        publishEvent("timers", view.timersEventJSON, at: now)
         let verdict = view.verdictEventJSON
         guard verdict != lastVerdict else { return }
         lastVerdict = verdict
-        publish("verdict", verdict, at: now)
+        publishEvent("verdict", verdict, at: now)
     }
 
     /// Sends the `answers` event, which gives the age in milliseconds of each peer's displayed
@@ -240,7 +245,7 @@ extension ClusterRequestHandler {
     private mutating func publishReplyAges(_ asked: [Instant?], at now: Instant) {
         guard !asked.isEmpty else { return }
         let ages = asked.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
-        publish("answers", "[\(ages.joined(separator: ","))]", at: now)
+        publishEvent("answers", "[\(ages.joined(separator: ","))]", at: now)
     }
 
     /// Answers the requests for `/metrics` with the given text, or with status 503 if `text` is
@@ -256,7 +261,7 @@ extension ClusterRequestHandler {
     /// The event includes this machine's time, because a client's clock may differ. `changes` is
     /// the array that `raftctl history --json` prints, and `time` is in milliseconds since 1970.
     mutating func publish(history changes: String, outages: String, time: UInt64, at now: Instant) {
-        publish(
+        publishEvent(
             "history", #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages)}"#, at: now)
     }
 }

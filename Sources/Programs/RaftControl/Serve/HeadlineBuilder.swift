@@ -35,7 +35,7 @@ struct HeadlineBuilder {
 
     init(_ machines: MachineNames) { self.machines = machines }
 
-    mutating func headline(for view: ClusterView, at now: Instant) -> Headline {
+    mutating func headline(for view: ClusterView, at now: Instant) -> StatusHeadline {
         firstObservationTime = firstObservationTime ?? now
         serviceName = view.serviceName ?? serviceName
         let verdict = view.verdict
@@ -44,13 +44,13 @@ struct HeadlineBuilder {
             ?? headlineWithoutLeader(verdict, at: now)
         if isInNormalFailover(verdict, at: now) { headline.tone = .unknown }
         // A normal failover is not an alarm, so nothing below the headline is red either.
-        func tone(_ colour: Colour) -> Tone { colour == .bad ? headline.tone : colour.tone }
+        func tone(_ colour: Colour) -> StatusTone { colour == .bad ? headline.tone : colour.tone }
         headline.findings = verdict.findings.map { finding in
             let (cause, remedy) = verdict.sentence(for: finding)
             return .init(cause: cause, remedy: remedy, tone: tone(finding.severity.colour))
         }
         headline.machineStatuses = view.peers.map { peer in
-            let cell = verdict.cell(of: peer)
+            let cell = verdict.statusCell(of: peer)
             let address = peer.report?.command?.heldAddresses.map { " at \($0)" } ?? ""
             return .init(
                 machine: machines.name(of: peer.id), text: cell.text + address,
@@ -73,12 +73,12 @@ struct HeadlineBuilder {
     private mutating func headlineWithLeader(
         _ leader: StateReport, _ verdict: Verdict, at now: Instant
     )
-        -> Headline
+        -> StatusHeadline
     {
         let service = serviceName ?? verdict.view.cluster
         let machine = machines.name(of: leader.id)
         let timeInState = leader.command.map { now - $0.timeInState }
-        var headline = Headline(
+        var headline = StatusHeadline(
             text: "\(machines.sentenceInitialName(of: leader.id)) leads", tone: verdict.colour.tone)
         if verdict.leaderServiceStatus == .failing {
             headline.text =
@@ -100,7 +100,7 @@ struct HeadlineBuilder {
                     "\(service) runs on \(machines.nameWithAddress(of: leader.id)) since {since}"
             }
         }
-        headline.facts = [
+        headline.details = [
             leader.command?.heldAddresses.map { "clients reach it at \($0)" },
             verdict.redundancySummary,
             verdict.view.store.flatMap { $0.revision > .zero ? "the store has \($0.text)" : nil },
@@ -108,15 +108,15 @@ struct HeadlineBuilder {
         return headline
     }
 
-    private func headlineWithoutLeader(_ verdict: Verdict, at now: Instant) -> Headline {
+    private func headlineWithoutLeader(_ verdict: Verdict, at now: Instant) -> StatusHeadline {
         let view = verdict.view
         let tone = verdict.colour.tone
         if verdict.worstFinding(among: [.twoLeaders]) != nil {
-            return Headline(text: "Two leaders at once", tone: tone)
+            return StatusHeadline(text: "Two leaders at once", tone: tone)
         }
         guard let absent = verdict.worstFinding(among: [.noMajority])?.peers else {
             return isInNormalFailover(verdict, at: now)
-                ? Headline(text: "The peers of \(view.cluster) elect a leader", tone: tone)
+                ? StatusHeadline(text: "The peers of \(view.cluster) elect a leader", tone: tone)
                 : outageHeadline(verdict, "no peer wins an election")
         }
         // A silent peer may only be unreachable from here. The outage is certain only if the peers
@@ -126,18 +126,18 @@ struct HeadlineBuilder {
             return outageHeadline(
                 verdict, "start raftd on \(view.describeNeededForMajority(among: absent))")
         }
-        return Headline(
+        return StatusHeadline(
             text: view.reports.isEmpty
                 ? "No peer of \(view.cluster) answers: check the network of this machine"
                 : "No majority of \(view.cluster) answers: bring back \(view.describeNeededForMajority(among: absent))",
             tone: tone,
-            facts: ["the service is down, unless a majority is only out of this machine's reach"])
+            details: ["the service is down, unless a majority is only out of this machine's reach"])
     }
 
     /// Returns the headline for a service that is down or a cluster that has no leader.
     ///
     /// It includes the duration of the outage if that is known.
-    private func outageHeadline(_ verdict: Verdict, _ remedy: String) -> Headline {
+    private func outageHeadline(_ verdict: Verdict, _ remedy: String) -> StatusHeadline {
         let since = lastSeen ?? reportedOutageStart
         let what =
             switch (serviceName != nil, since != nil) {
@@ -146,7 +146,7 @@ struct HeadlineBuilder {
             case (false, true): "has had no leader for {for}"
             case (false, false): "has no leader"
             }
-        return Headline(
+        return StatusHeadline(
             text: "\(serviceName ?? verdict.view.cluster) \(what): \(remedy)",
             tone: verdict.colour.tone,
             since: since)

@@ -8,7 +8,7 @@ internal import RaftClient
 /// clients. While a client watches the event stream, the state query repeats continuously.
 struct QueryScheduler {
     /// What a query asks the peers for.
-    enum Kind: Int, CaseIterable {
+    enum QueryKind: Int, CaseIterable {
         /// The state of the peers on this machine, which answers `/leader` and `/health`.
         case localState
         /// The state of all peers.
@@ -35,7 +35,7 @@ struct QueryScheduler {
         var hasDeliveredResult = false
     }
 
-    private(set) var queriesByKind: [Kind: ScheduledQuery] = [:]
+    private(set) var queriesByKind: [QueryKind: ScheduledQuery] = [:]
 
     /// How long a result may be reused, which is also the minimum time between two queries of the
     /// same kind.
@@ -48,48 +48,50 @@ struct QueryScheduler {
     ///
     /// A query that does not repeat is over once it has delivered its result, even if some peers
     /// have not answered.
-    var activeKinds: [Kind] {
-        Kind.allCases.filter { kind in
+    var activeKinds: [QueryKind] {
+        QueryKind.allCases.filter { kind in
             queriesByKind[kind].map { !$0.hasDeliveredResult || $0.isRepeated } ?? false
         }
     }
 
     /// Returns whether a new query of this kind has to be started, because none is in progress and
     /// no result is fresh enough.
-    func isNeeded(_ kind: Kind, at now: Instant) -> Bool {
+    func needsNewQuery(_ kind: QueryKind, at now: Instant) -> Bool {
         guard let round = queriesByKind[kind] else { return true }
         return !round.isRepeated && round.hasDeliveredResult
             && now - round.startedAt > maximumResultAge
     }
 
-    mutating func begin(
-        _ kind: Kind, _ query: PeerQuery, isRepeated: Bool = false, at now: Instant
+    mutating func beginQuery(
+        _ kind: QueryKind, _ query: PeerQuery, isRepeated: Bool = false, at now: Instant
     ) {
         queriesByKind[kind] = ScheduledQuery(
             query: query, startedAt: now, deadline: now + timeout, isRepeated: isRepeated)
     }
 
-    mutating func end(_ kind: Kind) { queriesByKind[kind] = nil }
+    mutating func discardQuery(_ kind: QueryKind) { queriesByKind[kind] = nil }
 
     /// Discards any one-time state query when a client opens the event stream, so that a repeating
     /// query replaces it.
     ///
     /// If a repeating query is already in progress, it serves the new client too.
-    mutating func beginWatching() {
-        if queriesByKind[.state]?.isRepeated != true { end(.state) }
+    mutating func prepareForEventStream() {
+        if queriesByKind[.state]?.isRepeated != true { discardQuery(.state) }
     }
 
     /// Ends the repeating state query after the last client has stopped watching.
     ///
     /// If the query has not delivered its first result yet, it continues, because other clients may
     /// be waiting for that result.
-    mutating func endWatching() {
+    mutating func endRepeatingStateQuery() {
         if let round = queriesByKind[.state], round.isRepeated, round.hasDeliveredResult {
-            end(.state)
+            discardQuery(.state)
         }
     }
 
-    mutating func update(_ kind: Kind, _ query: PeerQuery) { queriesByKind[kind]?.query = query }
+    mutating func updateQuery(_ kind: QueryKind, _ query: PeerQuery) {
+        queriesByKind[kind]?.query = query
+    }
 
     /// Returns the query of the given kind if its result is ready, and marks that result as
     /// delivered.
@@ -98,7 +100,8 @@ struct QueryScheduler {
     /// out, or when the caller passes `isKnown` because the missing replies cannot matter. A result
     /// that was already delivered is returned again only while it is fresh. In all other cases the
     /// method returns `nil`.
-    mutating func deliverResult(of kind: Kind, isKnown: Bool = false, at now: Instant) -> PeerQuery?
+    mutating func deliverResult(of kind: QueryKind, isKnown: Bool = false, at now: Instant)
+        -> PeerQuery?
     {
         guard let round = queriesByKind[kind] else { return nil }
         let isReady = isKnown || round.query.isFinished || now >= round.deadline
@@ -113,7 +116,9 @@ struct QueryScheduler {
 
     /// Records that a repeating query has delivered its first result, after which its deadline no
     /// longer applies.
-    mutating func markDelivered(_ kind: Kind) { queriesByKind[kind]?.hasDeliveredResult = true }
+    mutating func markResultDelivered(_ kind: QueryKind) {
+        queriesByKind[kind]?.hasDeliveredResult = true
+    }
 
     /// The earliest deadline among the queries that have not delivered a result yet.
     ///

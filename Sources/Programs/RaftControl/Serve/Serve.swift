@@ -69,8 +69,8 @@ extension Command {
         -> ExitStatus
     {
         let hosts = try allowedHostNames(context, services.clusters.map(\.configuration))
-        var sites: [ClusterSite] = []
-        var served: [ClusterDirectory.Entry] = []
+        var sites: [ClusterWebsite] = []
+        var served: [ClusterDirectory.LoadedCluster] = []
         var problems: [String] = []
         for service in services.clusters {
             var clusterContext = context
@@ -78,7 +78,7 @@ extension Command {
             do {
                 let client = try clusterContext.makeClient()
                 try findLocalPeer(client, clusterContext)
-                let site = ClusterSite(
+                let site = ClusterWebsite(
                     client, named: service.name, hosts: hosts, timeout: clusterContext.timeout)
                 site.context = clusterContext
                 sites.append(site)

@@ -7,7 +7,7 @@ internal import RaftClient
 /// The event loop of `raftctl serve`, which queries the peers and answers the HTTP clients on a
 /// single thread.
 ///
-/// The server has one `ClusterSite` for each cluster. With `--all`, a `StartPage` handles the paths
+/// The server has one `ClusterWebsite` for each cluster. With `--all`, a `StartPage` handles the paths
 /// that cover all clusters. In each iteration, the server:
 ///
 /// 1. lets the sites start the queries that the waiting requests need,
@@ -20,7 +20,7 @@ struct WebServer: ~Copyable {
     private var sockets: HTTPSockets
     private var server = HTTPServer()
     private let hosts: AllowedHostNames
-    private let sites: [ClusterSite]
+    private let sites: [ClusterWebsite]
     /// The handler of the paths that cover all clusters.
     ///
     /// It is `nil` if the server has only one cluster, whose site then handles all paths.
@@ -32,7 +32,7 @@ struct WebServer: ~Copyable {
         _ client: ClusterClient, _ listener: consuming TCPListener, hosts: AllowedHostNames,
         timeout: Duration, context: CommandContext? = nil
     ) throws(SystemError) {
-        let site = ClusterSite(client, named: nil, hosts: hosts, timeout: timeout)
+        let site = ClusterWebsite(client, named: nil, hosts: hosts, timeout: timeout)
         site.context = context
         try self.init([site], startPage: nil, listener, hosts: hosts)
     }
@@ -40,7 +40,7 @@ struct WebServer: ~Copyable {
     /// Creates a server for the given clusters, which must be in the same order as on the start
     /// page.
     init(
-        _ sites: [ClusterSite], startPage: StartPage?, _ listener: consuming TCPListener,
+        _ sites: [ClusterWebsite], startPage: StartPage?, _ listener: consuming TCPListener,
         hosts: AllowedHostNames
     ) throws(SystemError) {
         let sockets = try HTTPSockets(
@@ -94,15 +94,15 @@ struct WebServer: ~Copyable {
         // The first site waits on the descriptors of all sites. The other sites then only read what
         // has arrived.
         let others = sites.dropFirst()
-        try sites[0].advance(
+        try sites[0].sendQueriesAndAwaitReply(
             until: limits.compactMap(\.self).min(),
             or: [sockets.descriptor, descriptor] + others.flatMap(\.client.descriptors))
-        for site in others { try site.advance(until: now) }
+        for site in others { try site.sendQueriesAndAwaitReply(until: now) }
     }
 
     private mutating func answerWaitingRequests(at now: Instant) {
         for (index, site) in sites.enumerated() {
-            let results = site.answer(&server, at: now)
+            let results = site.answerHTTPRequests(&server, at: now)
             startPage?.record(results, forClusterAt: index)
         }
         for (number, request) in startPageRequests {

@@ -80,7 +80,8 @@ struct ClusterFileEditor {
     private mutating func setTiming(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Timing().heartbeatInterval * 2...Timing.longestMinimumTimeout
         let given = try arguments.duration(.electionTimeout, in: range, unit: .milliseconds)
-        let isNew = given.map { $0.milliseconds != timeout } ?? arguments.removes(.electionTimeout)
+        let isNew =
+            given.map { $0.milliseconds != timeout } ?? arguments.removesSetting(.electionTimeout)
         guard isNew || peers.isEmpty else { return }
         let new = Timing(shortestTimeout: given ?? Timing.recommendedTimeout).electionTimeout
         json[Self.electionTimeoutKey] = .list(
@@ -95,7 +96,7 @@ struct ClusterFileEditor {
     {
         let port =
             try arguments.number(.port, in: 1...65_535).map { UInt16($0) }
-            ?? (arguments.removes(.port) ? Self.defaultPort : nil)
+            ?? (arguments.removesSetting(.port) ? Self.defaultPort : nil)
         let named = try arguments.operands.dropFirst().map(arguments.parseMachine)
         var known = allKnownPeers(including: record)
         var new = named.isEmpty ? peers : []
@@ -148,10 +149,12 @@ struct ClusterFileEditor {
     private mutating func setPriorities(_ arguments: ParsedArguments) throws(UsageError) {
         let witnesses = try arguments.values(.witness).map(arguments.parseMachine)
             .map { index(of: $0, in: peers) }
-        if arguments.removes(.prefer) { json["preempt"] = nil }
+        if arguments.removesSetting(.prefer) { json["preempt"] = nil }
         for (index, peer) in peers.enumerated() {
-            let restored = arguments.removes(.prefer) ? peer[Self.originalPriorityKey]?.number : nil
-            let promoted: UInt64? = peer.priority == 0 && arguments.removes(.witness) ? 1 : nil
+            let restored =
+                arguments.removesSetting(.prefer) ? peer[Self.originalPriorityKey]?.number : nil
+            let promoted: UInt64? =
+                peer.priority == 0 && arguments.removesSetting(.witness) ? 1 : nil
             let isWitness = witnesses.contains(index)
             let priority = isWitness ? 0 : (restored ?? promoted)
             guard let priority else { continue }
@@ -165,14 +168,14 @@ struct ClusterFileEditor {
             throw arguments.invalidValueError(
                 for: .prefer, expected: "a machine that runs the service", found: name)
         }
-        preferPeer(at: index)
+        setPreferredLeader(at: index)
     }
 
     /// Turns on preemption, and makes the peer at the given index the only one with the highest
     /// priority.
     ///
     /// Every priority that changes is saved, so that `--without prefer` can restore it.
-    private mutating func preferPeer(at chosen: Int) {
+    private mutating func setPreferredLeader(at chosen: Int) {
         json["preempt"] = .bool(true)
         let highestOther =
             peers.indices.filter { $0 != chosen }.map { peers[$0].priority }.max() ?? 0

@@ -68,7 +68,7 @@ struct HealthCheckTrial {
     ///
     /// `failure` completes a sentence that begins with "the new health check", such as "fails:
     /// connection refused".
-    static func failureError(_ failure: String, remedy: String) -> CommandError {
+    static func failedTrialError(_ failure: String, remedy: String) -> CommandError {
         CommandError(
             "nothing was changed, because the new health check \(failure). \(remedy). If it cannot "
                 + "pass yet, as a check for the next version, add \(Flag.untriedCheck.name)")

@@ -9,7 +9,7 @@ internal import RaftResources
 extension Installation {
     /// Finds this machine's peer in the given cluster file, and verifies that the machine can run
     /// that peer and its service.
-    func validate(_ files: SharedFiles) throws -> ValidatedSetup {
+    func validate(_ files: SharedClusterFiles) throws -> ValidatedSetup {
         let state = installedState
         let file = try ClusterConfiguration(
             json: files.configuration.systemBytes, fileName: paths.clusterFile)
@@ -24,7 +24,7 @@ extension Installation {
     /// Verifies that this machine can run the peer `id` with the given files and service, and
     /// returns what has to be installed.
     func validate(
-        _ files: SharedFiles, _ configuration: ClusterConfiguration, as id: NodeID,
+        _ files: SharedClusterFiles, _ configuration: ClusterConfiguration, as id: NodeID,
         running service: ServiceDefinition
     ) throws -> ValidatedSetup {
         if let program = service.options.command.first, program.contains("/"), program.first != "/"
@@ -54,7 +54,7 @@ extension Installation {
                 .filter { clusterControlling($0, otherThan: configuration.cluster) == nil }
         }
         let gates = try units.map {
-            ValidatedSetup.Gate(
+            ValidatedSetup.GateDropIn(
                 unit: $0, text: try GatedUnit($0, cluster: configuration.cluster).dropIn)
         }
         return ValidatedSetup(
@@ -84,7 +84,7 @@ extension Installation {
     /// Runs `raftd --check` on temporary copies of the new files, and returns its warnings or
     /// throws its errors.
     private func runPreflightCheck(
-        _ files: SharedFiles, _ service: ServiceDefinition, with raftd: String
+        _ files: SharedClusterFiles, _ service: ServiceDefinition, with raftd: String
     ) throws
         -> [String]
     {
@@ -128,7 +128,7 @@ extension Installation {
     private func clusterControlling(_ unit: UnitName, otherThan cluster: String) -> String? {
         FileUtilities.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
             .compactMap { try? ClusterConfiguration.load($0).cluster }
-            .first { $0 != cluster && gatedUnits(of: $0).contains(unit) }
+            .first { $0 != cluster && leaseGatedUnits(of: $0).contains(unit) }
     }
 }
 

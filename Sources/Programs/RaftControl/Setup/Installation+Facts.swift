@@ -7,8 +7,8 @@ internal import RaftResources
 extension Installation {
     /// Reads the state of this machine's files, units and processes, in order to plan the
     /// installation of `setup`.
-    func facts(for setup: ValidatedSetup) throws -> MachineFacts {
-        var facts = try facts(cluster: setup.configuration.cluster, units: setup.units)
+    func readMachineFacts(for setup: ValidatedSetup) throws -> MachineFacts {
+        var facts = try readMachineFacts(cluster: setup.configuration.cluster, units: setup.units)
         if let path = setup.configuration.keyFile { facts.files[path] = try readFile(at: path) }
         facts.overridingDropIn = try overridingDropIn()
         for address in setup.service.options.addresses where address.isAssignedLocally {
@@ -31,9 +31,9 @@ extension Installation {
     ///
     /// `units` are the systemd units of its service. If it is `nil`, they are the units that
     /// already have a gate drop-in of this cluster.
-    func facts(cluster: String, units: [UnitName]? = nil) throws -> MachineFacts {
+    func readMachineFacts(cluster: String, units: [UnitName]? = nil) throws -> MachineFacts {
         var facts = MachineFacts(installedState: installedState, cluster: cluster)
-        facts.gatedUnits = gatedUnits(of: cluster)
+        facts.gatedUnits = leaseGatedUnits(of: cluster)
         let units = units ?? facts.gatedUnits
         let allUnits = Array(Set(units + facts.gatedUnits))
         for unit in allUnits { facts.unitFileKinds[unit] = try unitFileKind(of: unit) }
@@ -50,7 +50,7 @@ extension Installation {
             paths.clusterFile, paths.note, paths.dropIn, paths.dropInUntilRestart,
             facts.startingConfigurationPath, facts.restartMarkPath,
         ]
-        for path in ownFiles + allUnits.map(facts.gatePath) {
+        for path in ownFiles + allUnits.map(facts.gateDropInPath) {
             facts.files[path] = try readFile(at: path)
         }
         facts.dataPaths = dataPaths
@@ -72,10 +72,10 @@ extension Installation {
     /// Reads the text, permissions and owner of a file.
     ///
     /// The result is `nil` if the file does not exist or cannot be read.
-    func readFile(at path: String) throws -> MachineFacts.File? {
+    func readFile(at path: String) throws -> MachineFacts.FileSnapshot? {
         guard let content = try? FileUtilities.content(of: path, atMost: Invitation.maximumSize)
         else { return nil }
-        return MachineFacts.File(
+        return MachineFacts.FileSnapshot(
             text: String(systemBytes: content.bytes), permissions: content.permissions,
             owner: try shell("stat -L -c %u:%g \(path.shellQuoted)"))
     }

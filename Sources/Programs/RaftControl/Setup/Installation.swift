@@ -117,7 +117,7 @@ final class Installation {
     /// Returns the systemd units that have a gate drop-in for the given cluster.
     ///
     /// A gate keeps a unit from starting unless this machine's peer holds the lease.
-    func gatedUnits(of cluster: String) -> [UnitName] {
+    func leaseGatedUnits(of cluster: String) -> [UnitName] {
         ((try? FileUtilities.names(in: "/etc/systemd/system")) ?? []).sorted()
             .filter { $0.hasSuffix(".service.d") }.compactMap { UnitName(String($0.dropLast(2))) }
             .filter { FileUtilities.exists(UnitGate($0, cluster: cluster).dropInPath) }

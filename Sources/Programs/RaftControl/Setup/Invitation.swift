@@ -6,7 +6,7 @@ internal import RaftPOSIX
 
 /// The configuration that all machines of a cluster share: the cluster file, the key file and the
 /// service.
-struct SharedFiles: Equatable {
+struct SharedClusterFiles: Equatable {
     /// The text of `/etc/raft/NAME.json`.
     var configuration: String
 
@@ -30,7 +30,7 @@ struct SharedFiles: Equatable {
     }
 
     /// Describes the settings that were removed or added since `old`, with one line per setting.
-    func differences(from old: SharedFiles) -> [String] {
+    func differences(from old: SharedClusterFiles) -> [String] {
         let oldSettings = old.shellArguments + ClusterFileEditor(old.configuration).otherSettings
         let newSettings = shellArguments + ClusterFileEditor(configuration).otherSettings
         return oldSettings.filter { !newSettings.contains($0) }.map { "Removed: \($0)" }
@@ -73,7 +73,7 @@ struct Invitation: Equatable {
     /// The NAME in `/etc/raft/NAME.json` and in the systemd unit `raftd@NAME`.
     var name: String
 
-    var files: SharedFiles
+    var files: SharedClusterFiles
 
     /// The cluster's current id, preceded by any earlier ids that it has had.
     ///
@@ -120,7 +120,7 @@ extension Invitation {
         let remedy = "pipe the output of raftctl invite NAME into raftctl join"
         guard !bytes.isEmpty else { throw CommandError("the input is empty; \(remedy)") }
         let damaged = CommandError("the input is no invitation, or is cut or altered; \(remedy)")
-        guard let json = Self.extractObject(from: bytes.convertedToUTF8),
+        guard let json = Self.extractJSONObject(from: bytes.convertedToUTF8),
             let format = json["invitation"]?.number
         else { throw damaged }
         guard format == Self.format else {
@@ -137,7 +137,8 @@ extension Invitation {
         }
         self.init(
             name: name,
-            files: SharedFiles(configuration: file, keys: json["keys"]?.text, service: service),
+            files: SharedClusterFiles(
+                configuration: file, keys: json["keys"]?.text, service: service),
             clusterIDs: histories, version: Version(changedAt: changed, issuedAt: issued))
         guard json["sha256"]?.text == checksum else { throw damaged }
     }
@@ -147,7 +148,7 @@ extension Invitation {
     ///
     /// If the JSON was reformatted, the other lines must not contain braces. The result is `nil` if
     /// no valid object is found.
-    private static func extractObject(from text: [UInt8]) -> JSONValue? {
+    private static func extractJSONObject(from text: [UInt8]) -> JSONValue? {
         let open = UInt8(ascii: "{")
         let close = UInt8(ascii: "}")
         // Every JSON value and every escape takes memory to parse, so reject input that has far
@@ -188,15 +189,15 @@ extension String {
 extension JSONValue {
     /// Converts every element of a JSON array, and returns `nil` if this is not an array or an
     /// element cannot be converted.
-    private func elements<Element>(_ read: (JSONValue) -> Element?) -> [Element]? {
+    private func mapArrayElements<Element>(_ read: (JSONValue) -> Element?) -> [Element]? {
         guard case .list(let values) = self else { return nil }
         let elements = values.compactMap(read)
         return elements.count == values.count ? elements : nil
     }
 
-    var texts: [String]? { elements(\.text) }
+    var texts: [String]? { mapArrayElements(\.text) }
 
-    var numbers: [UInt64]? { elements(\.number) }
+    var numbers: [UInt64]? { mapArrayElements(\.number) }
 
     /// This value as a timestamp in milliseconds.
     ///

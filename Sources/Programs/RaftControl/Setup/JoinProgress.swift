@@ -27,7 +27,7 @@ struct JoinProgress {
     var linesAboutMembers: [String] {
         let lines = blockers.map { reason in
             reason.hasSuffix(MembersStatus.catchingUpSuffix)
-                ? "The cluster is getting ready: \(reason)." : Self.blockedMessage(reason)
+                ? "The cluster is getting ready: \(reason)." : Self.clusterIsWaitingMessage(reason)
         }
         return lines + invitationReminder
     }
@@ -36,7 +36,7 @@ struct JoinProgress {
     /// invited yet.
     private var blockers: [String] {
         let uninvited = members.uninvitedPeers(excluding: ownID)
-        return members.reasons(ignoring: uninvited.new + uninvited.outdated)
+        return members.reasonsForWaiting(ignoring: uninvited.new + uninvited.outdated)
     }
 
     /// Returns the lines to print once the members match the cluster file, given the cluster's
@@ -55,7 +55,7 @@ struct JoinProgress {
             } else if finding.isTransient(in: verdict.view) {
                 isSettling = true
             } else {
-                lines.append(Self.blockedMessage(verdict.text(of: finding)))
+                lines.append(Self.clusterIsWaitingMessage(verdict.text(of: finding)))
             }
         }
         guard lines.isEmpty, isSettling else { return lines }
@@ -64,7 +64,7 @@ struct JoinProgress {
         ]
     }
 
-    private static func blockedMessage(_ reason: String) -> String {
+    private static func clusterIsWaitingMessage(_ reason: String) -> String {
         "The cluster waits: \(reason)."
     }
 

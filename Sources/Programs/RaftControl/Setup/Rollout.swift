@@ -15,7 +15,7 @@ internal import RaftWire
 ///    majority.
 /// 3. Restart the peers for which a reload is not enough. Usually the followers restart one at a
 ///    time and the leader last, but a change of the timing needs the order of
-///    `restartsForNewTiming`.
+///    `restartCommandsForNewTiming`.
 /// 4. Wait until the cluster is ready, and run `leave` on the removed machines.
 ///
 /// If machines are added together with a new timing, the restarts come before the membership
@@ -77,14 +77,14 @@ struct Rollout {
         let members = Set(listedPeers) == Set(view.members) ? [] : ["\(raftctl) \(subcommand)"]
         let staying = answeringPeers.filter(listedPeers.contains)
         let steps =
-            if !answeringPeers.contains(where: hasOldTiming) {
-                members + rollingRestarts(staying.filter(peersNeedingRestart.contains))
+            if !answeringPeers.contains(where: usesOldTimingSettings) {
+                members + rollingRestartCommands(staying.filter(peersNeedingRestart.contains))
             } else if listedPeers.allSatisfy(view.members.contains) {
-                members + restartsForNewTiming(staying, of: listedPeers.count)
+                members + restartCommandsForNewTiming(staying, memberCount: listedPeers.count)
             } else {
                 // A new peer starts with the new timing, so it can only join after the restarts.
-                restartsForNewTiming(
-                    answeringPeers.filter(view.members.contains), of: view.members.count)
+                restartCommandsForNewTiming(
+                    answeringPeers.filter(view.members.contains), memberCount: view.members.count)
                     + members
             }
         let endsWithWait = steps.last?.hasSuffix(waitCommand) == true
@@ -92,30 +92,30 @@ struct Rollout {
             + leaving.map { commandLine(on: $0, running: "raftctl leave \(name)") }
     }
 
-    private func hasOldTiming(_ id: NodeID) -> Bool {
+    private func usesOldTimingSettings(_ id: NodeID) -> Bool {
         view.report(of: id)?.configuration?.hasSameTiming(as: file.digest) == false
     }
 
     /// Returns the commands that restart the given peers one at a time, with the leader last.
-    private func rollingRestarts(_ ids: [NodeID]) -> [String] {
+    private func rollingRestartCommands(_ ids: [NodeID]) -> [String] {
         let followers = ids.filter { !isLeader($0) }.map {
             "\(restartCommand(for: $0)) && \(waitCommand)"
         }
         guard let leader = ids.first(where: isLeader) else { return followers }
-        let successors = temporarySuccessors(of: leader)
+        let successors = interimLeaders(duringRestartOf: leader)
         guard !successors.isEmpty else {
             return followers + ["\(restartCommand(for: leader)) && \(waitCommand)"]
         }
         return followers
-            + commandsDraining(
-                successors, during: ["\(restartCommand(for: leader)) && \(raftctl) wait"])
+            + addingDrainCommands(
+                for: successors, around: ["\(restartCommand(for: leader)) && \(raftctl) wait"])
     }
 
     /// Returns the peers that could lead briefly while the preferred leader restarts.
     ///
     /// Such a peer would soon hand leadership back, which would restart the service twice. These
     /// peers are therefore drained (kept from leading) during the leader's restart.
-    private func temporarySuccessors(of leader: NodeID) -> [NodeID] {
+    private func interimLeaders(duringRestartOf leader: NodeID) -> [NodeID] {
         guard file.isPreempting, mayLead(leader), let priority = file.peer(leader)?.priority else {
             return []
         }
@@ -135,7 +135,7 @@ struct Rollout {
 
     /// Surrounds `commands` with the commands that drain and undrain the given peers, so that those
     /// peers do not lead in between.
-    private func commandsDraining(_ ids: [NodeID], during commands: [String]) -> [String] {
+    private func addingDrainCommands(for ids: [NodeID], around commands: [String]) -> [String] {
         ids.map { "\(raftctl) drain \(quotedHost($0))" } + commands
             + ids.map { "\(raftctl) undrain \(quotedHost($0))" }
     }
@@ -152,18 +152,18 @@ struct Rollout {
     /// majority with peers 2 and 3, so the service stops only for that restart. Peers 4 and 5
     /// follow. If peer 1 came last, as in an ordinary rolling restart, it would unexpectedly lose
     /// its majority as soon as peer 4 restarts.
-    private func restartsForNewTiming(_ ids: [NodeID], of count: Int) -> [String] {
+    private func restartCommandsForNewTiming(_ ids: [NodeID], memberCount count: Int) -> [String] {
         let eligible = ids.filter(mayLead)
         let leader = eligible.first(where: isLeader) ?? eligible.first
         let drained = eligible.filter { $0 != leader && listedPeers.contains($0) }
-        let due = ids.filter { hasOldTiming($0) || peersNeedingRestart.contains($0) }
+        let due = ids.filter { usesOldTimingSettings($0) || peersNeedingRestart.contains($0) }
         var restarts = due.filter { $0 != leader }.map(restartCommand)
         if let leader, due.contains(leader) {
             let upToDateCount = ids.count - due.count
             let position = min(restarts.count, max(0, count / 2 - upToDateCount))
             restarts.insert("\(restartCommand(for: leader)) && \(raftctl) wait", at: position)
         }
-        return commandsDraining(drained, during: restarts)
+        return addingDrainCommands(for: drained, around: restarts)
     }
 
     private func restartCommand(for id: NodeID) -> String {

@@ -35,7 +35,7 @@ struct ServiceDefinition: Equatable {
             } ?? []
         let unmentioned = ServiceOptions.flags.filter { flag in
             let isReplacedByCommand = given.trailingArguments != nil && flag.name == Flag.unit.name
-            return !given.has(flag) && !given.removes(flag) && !isReplacedByCommand
+            return !given.has(flag) && !given.removesSetting(flag) && !isReplacedByCommand
         }
         // A flag that has the default value of `init` is not kept, so that it gets the default for
         // the new service.
@@ -43,7 +43,7 @@ struct ServiceDefinition: Equatable {
             let hasDefaultValue =
                 arguments.commandLine(for: [flag]) == options.defaultArguments(for: flag)
             let isScopeOfRemovedCheck =
-                flag.name == Flag.checkOn.name && given.removes(.checkCommand)
+                flag.name == Flag.checkOn.name && given.removesSetting(.checkCommand)
             return !hasDefaultValue && !isScopeOfRemovedCheck
         }
         // `nginx` and `nginx.service` name the same unit, so keep the old spelling if the units are

@@ -64,7 +64,9 @@ struct SetupExecutor {
 
     /// Undoes a plan after a step has failed with `error`, and returns the error to report to the
     /// operator.
-    private func performUndo(_ undo: SetupPlan.Undo, after error: any Error) throws -> any Error {
+    private func performUndo(_ undo: SetupPlan.UndoStrategy, after error: any Error) throws
+        -> any Error
+    {
         switch undo {
         case .nothing:
             return error
@@ -82,7 +84,7 @@ struct SetupExecutor {
             guard installation.installedState.hasUnfinishedInit else { return error }
             console.printNotice("\(error)")
             console.printNotice("undoing init, which waits for the service")
-            let facts = try installation.facts(cluster: paths.name)
+            let facts = try installation.readMachineFacts(cluster: paths.name)
             try run(.undoingInit(on: facts, data: .delete(keeping: kept)))
             return CommandError(
                 "this machine is as it was; you can type init again", status: ExitStatus(error))
@@ -124,7 +126,7 @@ struct SetupExecutor {
         case .runUndoCommand(let command): try runUndoCommand(command)
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)
-        case .setDataAside: try setDataAside()
+        case .setDataAside: try moveDataToBackupDirectory()
         case .deleteData(let kept):
             for path in installation.dataPaths where !kept.contains(path) {
                 try shell("rm -rf \(path.shellQuoted)")
@@ -147,7 +149,7 @@ struct SetupExecutor {
     ///
     /// An unchanged file is left alone, because it may be the very file that the failed step could
     /// not write.
-    private func restore(_ file: MachineFacts.File?, at path: String) throws {
+    private func restore(_ file: MachineFacts.FileSnapshot?, at path: String) throws {
         guard try installation.readFile(at: path) != file else { return }
         guard let file else { return try FileUtilities.remove(path) }
         try installation.write(file.text, to: path, permissions: file.permissions)
@@ -196,7 +198,7 @@ struct SetupExecutor {
     /// Moves the content of the data directory to a backup directory, and prints the new location.
     ///
     /// The directory itself is not moved, because it can be a mount point.
-    private func setDataAside() throws {
+    private func moveDataToBackupDirectory() throws {
         guard FileUtilities.exists(paths.dataDirectory) else { return }
         let target = "\(paths.dataDirectory).undone/\(WallClock.millisecondsSince1970)"
         try shell(

@@ -30,7 +30,7 @@ struct SetupNote: Equatable {
     /// accepted invitation.
     var version = Invitation.Version()
 
-    /// The digest of the `SharedFiles` that `version` refers to.
+    /// The digest of the `SharedClusterFiles` that `version` refers to.
     var digest = ""
 
     /// The `raftd` arguments that define the service.
@@ -60,7 +60,9 @@ struct SetupNote: Equatable {
     ///
     /// The version is never older than that of an accepted invitation, even if this machine's clock
     /// is behind.
-    mutating func issueVersion(for files: SharedFiles, at now: UInt64) -> Invitation.Version {
+    mutating func issueInvitationVersion(for files: SharedClusterFiles, at now: UInt64)
+        -> Invitation.Version
+    {
         if files.digest != digest {
             version.changedAt = max(now, version.changedAt + 1)
             digest = files.digest

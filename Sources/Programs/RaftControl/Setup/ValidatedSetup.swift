@@ -7,12 +7,12 @@ internal import RaftResources
 struct ValidatedSetup {
     /// A systemd drop-in that keeps a unit from starting unless this machine's peer holds the
     /// leader's lease.
-    struct Gate {
+    struct GateDropIn {
         let unit: UnitName
         let text: String
     }
 
-    let files: SharedFiles
+    let files: SharedClusterFiles
     /// The parsed form of the cluster file in `files`.
     let configuration: ClusterConfiguration
 
@@ -26,7 +26,7 @@ struct ValidatedSetup {
     ///
     /// A witness runs no service, but gets these drop-ins for any of the units that happen to be
     /// installed on it.
-    let gates: [Gate]
+    let gates: [GateDropIn]
     /// The current `ExecStart=` line of the peer's unit.
     ///
     /// The new drop-in keeps its machine-specific flags.

@@ -21,7 +21,7 @@ extension ClusterView {
             peer.write(to: &json)
             guard let file = peer.report?.configuration else { return }
             for (other, key) in [(common, "differsFromMost"), (here, "differsFromHere")] {
-                guard let difference = file.difference(from: other) else { continue }
+                guard let difference = file.firstDifferingPart(from: other) else { continue }
                 json.write(difference.rawValue, key)
             }
         }
@@ -167,12 +167,12 @@ extension ConfigurationDigest {
     /// `cluster.json`.
     ///
     /// Each is `nil` if it is unknown.
-    typealias Parts = (safety: String?, layout: String?)
+    typealias PartDigests = (safety: String?, layout: String?)
 
     /// A part of `cluster.json` that has its own digest.
     ///
     /// The raw values appear in the output of `raftctl state --json`.
-    enum Part: String {
+    enum ClusterFilePart: String {
         /// The peer ids and the timing, on which all peers must agree.
         case safety
         /// The remaining settings, such as addresses and priorities.
@@ -183,7 +183,7 @@ extension ConfigurationDigest {
     /// another one.
     ///
     /// The result is `nil` if all digests that are known in `other` are equal.
-    func difference(from other: Parts) -> Part? {
+    func firstDifferingPart(from other: PartDigests) -> ClusterFilePart? {
         if let other = other.safety, other != safety { return .safety }
         if let other = other.layout, other != layout { return .layout }
         return nil

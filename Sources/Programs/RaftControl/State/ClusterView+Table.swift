@@ -69,7 +69,7 @@ private struct StateColumn: Sendable {
     static func allColumns(_ verdict: Verdict) -> [Self] {
         [
             Self(title: "ROLE") { peer in
-                verdict.condition(of: peer.id).map {
+                verdict.problemCell(of: peer.id).map {
                     .init("\(peer.role.rawValue), \($0.text)", $0.colour)
                 }
                     ?? .init(peer.role.rawValue, peer.isLeader ? .good : .plain)
@@ -96,7 +96,7 @@ private struct StateColumn: Sendable {
                 "\($0.command?.heldAddresses ?? "-")"
             },
             Self(title: "COMMAND", hasValue: { $0.command != nil }) {
-                .init(verdict.commandText(of: $0), verdict.activity(of: $0).colour)
+                .init(verdict.commandColumnText(of: $0), verdict.activityCell(of: $0).colour)
             },
             Self(title: "WHY") { "\($0.cause?.leaderChangeCauseDescription ?? "")" },
         ]
@@ -108,7 +108,7 @@ extension PeerView {
         let name: [Table.Cell] = ["\(id)", "\(peer.address)"]
         return switch status {
         case .answered(let report): name + columns.map { $0.cell(report) }
-        case .unreachable: name + [verdict.cell(of: self)]
+        case .unreachable: name + [verdict.statusCell(of: self)]
         }
     }
 }
@@ -117,7 +117,7 @@ extension Verdict {
     /// Returns a peer's text for the `COMMAND` column.
     ///
     /// It omits details that are already explained below the table.
-    fileprivate func commandText(of peer: StateReport) -> String {
+    fileprivate func commandColumnText(of peer: StateReport) -> String {
         guard var command = peer.command else { return "-" }
         let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)
         if codes.contains(.cleanupFailed) { command.cleanupFailure = nil }
@@ -126,7 +126,7 @@ extension Verdict {
         }
         guard findingHasDetails else { return command.text }
         return command.timeUntilRestart.map { "next try in \($0.inWords)" }
-            ?? activity(of: peer).text
+            ?? activityCell(of: peer).text
     }
 }
 

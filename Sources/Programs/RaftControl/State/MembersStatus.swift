@@ -42,7 +42,7 @@ struct MembersStatus {
 
     var machines: MachineNames { MachineNames(file) }
 
-    private func name(_ id: NodeID) -> String { machines.names([id]) }
+    private func machineName(_ id: NodeID) -> String { machines.names([id]) }
 
     /// The ids of the peers in the cluster file, which are to become the members.
     private var desiredMembers: [NodeID] { file.listedPeers.map(\.id).sorted() }
@@ -63,12 +63,12 @@ struct MembersStatus {
     /// Whether every peer in the cluster file answers and lists the same peer ids.
     ///
     /// A membership change can then finish without the operator.
-    var allPeersAgreeOnIDs: Bool { !hasSilentPeer && reports.allSatisfy(hasSameIDs) }
+    var allPeersAgreeOnIDs: Bool { !hasSilentPeer && reports.allSatisfy(listsSamePeerIDs) }
 
     private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
 
     /// Returns whether the reporting peer's cluster file lists the same peer ids as this machine's.
-    private func hasSameIDs(_ report: MembersReport) -> Bool {
+    private func listsSamePeerIDs(_ report: MembersReport) -> Bool {
         report.digest.hasSameIDs(as: file.digest)
     }
 
@@ -81,31 +81,31 @@ struct MembersStatus {
     /// The membership is settled once the committed members match the cluster file and each member
     /// still has its recorded disk. In addition, no peer may be hearing from another cluster with
     /// the same name.
-    var waitingFor: [String] { reasons(ignoring: []) }
+    var waitingFor: [String] { reasonsForWaiting(ignoring: []) }
 
     /// Returns the other machines that have not accepted their invitation yet.
     ///
     /// These are the new peers that do not answer, and the outdated peers whose cluster file lists
     /// different ids.
     func uninvitedPeers(excluding own: NodeID) -> (new: [NodeID], outdated: [NodeID]) {
-        guard let record, report(of: own).map(hasSameIDs) == true else { return ([], []) }
+        guard let record, report(of: own).map(listsSamePeerIDs) == true else { return ([], []) }
         let new = desiredMembers.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
-        return (new, reports.filter { !hasSameIDs($0) }.map(\.id))
+        return (new, reports.filter { !listsSamePeerIDs($0) }.map(\.id))
     }
 
     /// Returns the reasons why the membership is not settled yet.
     ///
     /// Unlike `waitingFor`, it omits reasons that are normal while the given peers await their
     /// invitation.
-    func reasons(ignoring uninvited: [NodeID]) -> [String] {
+    func reasonsForWaiting(ignoring uninvited: [NodeID]) -> [String] {
         // A peer with a new disk reports its old disk as a foreign peer. While there is a leader,
         // that does not hold up the recovery, so such a report is ignored.
         let relevantReports = reports.filter { report in
-            let hearsOldDisk = report.foreignPeer?.kind == .member && hasNewDisk(report)
+            let hearsOldDisk = report.foreignPeer?.kind == .member && hasReplacedDisk(report)
             return !(hearsOldDisk && isLeaderHeard)
         }
         let misplaced = moved.filter { desiredMembers.contains($0.id) }.map {
-            "\(name($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
+            "\(machineName($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
         }
         let foreignPeers = ForeignPeer.findings(relevantReports.map { ($0.id, $0.foreignPeer) })
         let view = ClusterView(of: states, in: file)
@@ -124,10 +124,10 @@ struct MembersStatus {
                     "the cluster is fixed until it has a leader that hears all peers"
                 ]
                 : silent.map {
-                    "the cluster is fixed: \(name($0)) does not answer, or runs an earlier version"
+                    "the cluster is fixed: \(machineName($0)) does not answer, or runs an earlier version"
                 }
         }
-        let newDisks = reports.filter(hasNewDisk)
+        let newDisks = reports.filter(hasReplacedDisk)
         let isCommitted = record.membership().isQuorum { id in
             guard let header = report(of: id)?.digest.membershipHeader else { return false }
             return header.clusterID == record.clusterID && !header.isUnsaved
@@ -139,15 +139,15 @@ struct MembersStatus {
         guard !isComplete else { return [] }
         let absent = desiredMembers.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
         var reasons = absent.filter { !uninvited.contains($0) }.map {
-            "\(name($0)) does not answer"
+            "\(machineName($0)) does not answer"
         }
         if record.ids != desiredMembers { reasons += fileMismatchMessages(ignoring: uninvited) }
         reasons += reports.compactMap(\.waitingFor)
-            .filter { !isRoutine($0, whileAwaiting: uninvited) }
+            .filter { !isExpectedReasonToWait($0, whileAwaiting: uninvited) }
             .map(machines.replacingIDs).filter { !reasons.contains($0) }
         // The operator is asked to stop only one old disk at a time, because the old disks may be
         // the majority.
-        reasons += newDisks.compactMap { oldDiskMessage(for: $0.id) }.prefix(1)
+        reasons += newDisks.compactMap { adviceToStopReplacedPeer(for: $0.id) }.prefix(1)
         if !hasMajority, !isLeaderHeard {
             reasons.append(
                 "a majority of the members does not answer; start them, or see raftctl recover")
@@ -155,7 +155,7 @@ struct MembersStatus {
             reasons.append("there is a leader, but too few members answer this machine")
         }
         guard reasons.isEmpty, uninvited.isEmpty else { return reasons }
-        return newDisks.map { "the new disk of \(name($0.id)) has no vote yet" }
+        return newDisks.map { "the new disk of \(machineName($0.id)) has no vote yet" }
             + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
     }
 
@@ -164,7 +164,7 @@ struct MembersStatus {
     static let catchingUpSuffix = "is getting the log"
 
     /// Returns whether the leader's reason for waiting is a normal step of every membership change.
-    private static func isNormalStep(_ reason: String) -> Bool {
+    private static func isNormalMembershipChangeStep(_ reason: String) -> Bool {
         let steps = [
             catchingUpSuffix, "has not answered for 2 s yet",
             "a majority has not saved the members and the log yet",
@@ -177,9 +177,10 @@ struct MembersStatus {
     ///
     /// The leader reports its reason only as text. Any text that is not recognized here counts as a
     /// real problem.
-    private func isRoutine(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool {
+    private func isExpectedReasonToWait(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool
+    {
         guard !uninvited.isEmpty else { return false }
-        return Self.isNormalStep(reason)
+        return Self.isNormalMembershipChangeStep(reason)
             || uninvited.contains {
                 reason == "peer \($0) does not answer"
                     || reason.hasPrefix("peer \($0) has other ids")
@@ -190,7 +191,7 @@ struct MembersStatus {
     /// change the result of `waitingFor`.
     var needsStates: Bool {
         guard record != nil else { return false }
-        return !hasMajority || reports.contains(where: hasNewDisk)
+        return !hasMajority || reports.contains(where: hasReplacedDisk)
     }
 
     /// Whether a majority of the members answers this machine.
@@ -205,7 +206,7 @@ struct MembersStatus {
 
     /// Returns whether a voting member's disk has been replaced, judging by the disk id in the
     /// membership record.
-    private func hasNewDisk(_ report: MembersReport) -> Bool {
+    private func hasReplacedDisk(_ report: MembersReport) -> Bool {
         record?[report.id].map { $0.isVoting && $0.disk != report.digest.membershipHeader?.disk }
             ?? false
     }
@@ -228,22 +229,22 @@ struct MembersStatus {
     ///
     /// That instance still runs on the old disk, although a peer with a new disk answers under the
     /// same id. The result is `nil` if no peer hears from the old instance.
-    private func oldDiskMessage(for id: NodeID) -> String? {
+    private func adviceToStopReplacedPeer(for id: NodeID) -> String? {
         states.flatMap(\.moved).first { $0.id == id }.map {
-            "the old disk of \(name(id)) still runs at \($0.address); stop it, and the new one gets "
+            "the old disk of \(machineName(id)) still runs at \($0.address); stop it, and the new one gets "
                 + "its vote"
         }
     }
 
     /// Returns messages about the peers whose cluster file lists different ids than this machine's.
     private func fileMismatchMessages(ignoring uninvited: [NodeID]) -> [String] {
-        guard reports.contains(where: hasSameIDs) else {
+        guard reports.contains(where: listsSamePeerIDs) else {
             return [
                 "no peer has the ids of this machine's \(fileName); invite from the machine with the right file, or copy it and reload"
             ]
         }
-        return reports.filter { !hasSameIDs($0) && !uninvited.contains($0.id) }.map {
-            "\(name($0.id)) has other ids in its file than this machine; invite it, or copy the right file and reload"
+        return reports.filter { !listsSamePeerIDs($0) && !uninvited.contains($0.id) }.map {
+            "\(machineName($0.id)) has other ids in its file than this machine; invite it, or copy the right file and reload"
         }
     }
 
@@ -264,9 +265,10 @@ struct MembersStatus {
             let kind: Table.Cell =
                 switch report(of: peer.id) {
                 case nil: .init("no answer", .bad)
-                case let report? where !hasSameIDs(report): .init("other ids", .doubtful)
+                case let report? where !listsSamePeerIDs(report): .init("other ids", .doubtful)
                 case let report?
-                where report.digest.difference(from: (file.digest.safety, file.digest.layout))
+                where report.digest.firstDifferingPart(
+                    from: (file.digest.safety, file.digest.layout))
                     != nil:
                     .init("same ids", .doubtful)
                 case _?: "same"
@@ -281,7 +283,9 @@ struct MembersStatus {
         let present = record == nil ? [] : ["the members are \(names)"]
         let done = paint("the members are \(names), as in \(fileName)", .good)
         // The leader may still report a step of the change that has just been completed.
-        let remarks = reports.compactMap(\.waitingFor).filter { !Self.isNormalStep($0) }.map {
+        let remarks = reports.compactMap(\.waitingFor).filter {
+            !Self.isNormalMembershipChangeStep($0)
+        }.map {
             paint(machines.replacingIDs(in: $0).printable, .doubtful)
         }
         return table.lines(paint, width: width) + [""]
@@ -301,7 +305,7 @@ struct MembersStatus {
                 json.write(membershipLabel(of: peer.id), "part")
                 json.write(report(of: peer.id) != nil, "reachable")
                 guard let report = report(of: peer.id) else { return }
-                json.write(hasSameIDs(report), "sameIds")
+                json.write(listsSamePeerIDs(report), "sameIds")
                 json.write(report.digest.membershipHeader?.disk, "disk")
                 json.write(report.digest.membershipHeader?.clusterID, "history")
                 if let remark = report.waitingFor { json.write(remark, "remark") }

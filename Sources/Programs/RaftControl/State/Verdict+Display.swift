@@ -8,7 +8,7 @@ internal import RaftWire
 /// The colour in which the web page shows a status.
 ///
 /// The raw values appear in the JSON that the page receives.
-enum Tone: String {
+enum StatusTone: String {
     case good, warning, bad
     /// The neutral colour, for a status that is neither good nor bad, or is about to change.
     case unknown
@@ -16,7 +16,7 @@ enum Tone: String {
 
 extension Colour {
     /// The colour on the web page that corresponds to this terminal colour.
-    var tone: Tone {
+    var tone: StatusTone {
         switch self {
         case .plain, .faint: .unknown
         case .good: .good
@@ -98,7 +98,8 @@ extension Verdict {
     /// Returns a table cell with the label of a peer's most severe finding.
     ///
     /// Only findings that have an entry in `labels` count. The result is `nil` if there is none.
-    private func cell(_ labels: [Finding.Code: String], about id: NodeID) -> Table.Cell? {
+    private func worstFindingCell(_ labels: [Finding.Code: String], about id: NodeID) -> Table.Cell?
+    {
         worstFinding(among: Array(labels.keys), about: id).map {
             .init(labels[$0.code] ?? "", $0.severity.colour)
         }
@@ -107,15 +108,16 @@ extension Verdict {
     /// Returns a table cell that names a peer's problem, such as "disk full".
     ///
     /// The result is `nil` if the peer is a fully working member.
-    func condition(of id: NodeID) -> Table.Cell? {
+    func problemCell(of id: NodeID) -> Table.Cell? {
         let isNonMember = view.report(of: id) != nil && !view.members.contains(id)
-        return isNonMember ? .init("no member", .doubtful) : cell(Self.conditionLabels, about: id)
+        return isNonMember
+            ? .init("no member", .doubtful) : worstFindingCell(Self.conditionLabels, about: id)
     }
 
     /// Returns a table cell that says in a word or two what a peer is doing for the service, such
     /// as "running" or "witness".
-    func activity(of peer: StateReport) -> Table.Cell {
-        if let failure = cell(Self.failureLabels, about: peer.id) { return failure }
+    func activityCell(of peer: StateReport) -> Table.Cell {
+        if let failure = worstFindingCell(Self.failureLabels, about: peer.id) { return failure }
         if peer.priority == 0 { return .init("witness", .faint) }
         let absence = worstFinding(
             among: [.leaderLacksCommand, .leaderWarming, .serviceNotRunning], about: peer.id)
@@ -129,9 +131,9 @@ extension Verdict {
 
     /// Returns a table cell that combines a peer's activity with any problem that it has, such as
     /// "running, disk full".
-    func cell(of peer: PeerView) -> Table.Cell {
-        let activity = peer.report.map(activity)
-        let condition = condition(of: peer.id)
+    func statusCell(of peer: PeerView) -> Table.Cell {
+        let activity = peer.report.map(activityCell)
+        let condition = problemCell(of: peer.id)
         guard let activity, let condition, activity.colour != .faint else {
             return condition ?? activity ?? "-"
         }

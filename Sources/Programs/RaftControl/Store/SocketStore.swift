@@ -114,7 +114,7 @@ struct SocketStore: StoreAccess {
 
     /// Waits up to a second for the socket's directory to exist, because `raftd` recreates the
     /// directory if it has been removed.
-    private func awaitDirectory() throws {
+    private func waitForSocketDirectory() throws {
         guard let slash = path.lastIndex(of: "/") else { return }
         let directory = String(path[...slash])
         let limit = Instant.now + min(timeout, .seconds(1))
@@ -134,7 +134,7 @@ struct SocketStore: StoreAccess {
     ///
     /// If the socket is missing or closed, the error says that this peer's leadership has ended.
     private func connect() throws -> FileDescriptor {
-        try awaitDirectory()
+        try waitForSocketDirectory()
         do throws(SystemError) {
             let connection = try FileDescriptor(connectedTo: path)
             try connection.makeBlocking()

@@ -24,10 +24,13 @@ extension LeaderTimeline {
             table.rows.append([
                 "\(clock(since))", "-", .init("nobody", .bad),
                 .init(now - since, tenures.last?.endBound), "-",
-                .init(serviceGap(at: now), serviceBound), "no leader now",
+                .init(currentServiceDowntime(at: now), serviceBound), "no leader now",
             ])
         }
-        let gaps = tenures.map { $0.serviceGap(at: now) } + [serviceGap(at: now)]
+        let gaps =
+            tenures.map { $0.downtimeBeforeServiceStart(at: now) } + [
+                currentServiceDowntime(at: now)
+            ]
         if gaps.allSatisfy({ $0 == nil }), tenures.allSatisfy(\.outagesWithinTenure.isEmpty) {
             table.removeColumn(at: numbers.count)
         }
@@ -50,7 +53,7 @@ extension LeaderTimeline {
             json.write(tenure.until != nil, "isOver")
             json.write(milliseconds: tenure.gap, "nobodyBeforeMilliseconds")
             if let bound = tenure.gapBound { json.write(bound.rawValue, "nobodyBeforeIs") }
-            if let gap = tenure.serviceGap(at: now) {
+            if let gap = tenure.downtimeBeforeServiceStart(at: now) {
                 json.write(milliseconds: gap, "noServiceBeforeMilliseconds")
                 if let bound = tenure.serviceBound {
                     json.write(bound.rawValue, "noServiceBeforeIs")
@@ -58,7 +61,7 @@ extension LeaderTimeline {
             }
             json.write(tenure.cause, "cause")
             json.write(tenure.reportingPeers.map(\.number), "rememberedBy")
-            if let failure = tenure.previousFailureMessage(MachineNames(configuration)) {
+            if let failure = tenure.previousLeaderFailureMessage(MachineNames(configuration)) {
                 json.write(failure, "why")
             }
             guard !tenure.outagesWithinTenure.isEmpty else { return }
@@ -76,7 +79,7 @@ extension LeaderTimeline.Tenure {
     /// Returns a message saying that the service failed on the previous leader.
     ///
     /// The result is `nil` if that was not the reason for the hand-over.
-    fileprivate func previousFailureMessage(_ machines: MachineNames) -> String? {
+    fileprivate func previousLeaderFailureMessage(_ machines: MachineNames) -> String? {
         failedLeader.map { "the service failed on \(machines.name(of: $0))" }
     }
 
@@ -91,8 +94,9 @@ extension LeaderTimeline.Tenure {
         let first: [Table.Cell] = [
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
             .init(length(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
-            .init(serviceGap(at: now), serviceBound),
-            .init(previousFailureMessage(machines) ?? cause?.leaderChangeCauseDescription ?? ""),
+            .init(downtimeBeforeServiceStart(at: now), serviceBound),
+            .init(
+                previousLeaderFailureMessage(machines) ?? cause?.leaderChangeCauseDescription ?? ""),
         ]
         return outagesWithinTenure.reduce(into: [first]) { rows, gap in
             let why = "\(gap.cause?.inWords ?? "")\(gap.until == nil ? "; it is still down" : "")"
@@ -118,7 +122,7 @@ extension Table.Cell {
     /// a bound.
     ///
     /// An unknown duration appears as a hyphen.
-    fileprivate init(_ duration: Duration?, _ bound: LeaderTimeline.Bound?) {
+    fileprivate init(_ duration: Duration?, _ bound: LeaderTimeline.DurationBound?) {
         let words = bound.map { $0 == .atMost ? "at most " : "at least " } ?? ""
         self.init(duration.map { words + $0.inWords } ?? "-")
     }

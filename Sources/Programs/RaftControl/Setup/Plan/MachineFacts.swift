@@ -7,7 +7,7 @@ internal import RaftResources
 /// to the machine, so plans can be tested without root or systemd.
 struct MachineFacts {
     /// A file's content and metadata, saved so that a failed setup command can restore the file.
-    struct File: Equatable {
+    struct FileSnapshot: Equatable {
         var text: String
         var permissions: UInt32 = 0o644
 
@@ -50,7 +50,7 @@ struct MachineFacts {
 
     /// An IP address that is assigned to an interface of this machine, in the form that `ip
     /// address` accepts.
-    struct Address {
+    struct AssignedAddress {
         let cidr: String
         let interface: String
     }
@@ -65,7 +65,7 @@ struct MachineFacts {
     /// The files that a plan may overwrite or remove, keyed by path.
     ///
     /// A file that does not exist has no entry.
-    var files: [String: File] = [:]
+    var files: [String: FileSnapshot] = [:]
 
     /// The systemd units that already have one of this cluster's gates.
     ///
@@ -83,7 +83,7 @@ struct MachineFacts {
     var runningUnits: [String] = []
 
     /// The service's floating addresses that are already assigned to this machine.
-    var addresses: [Address] = []
+    var addresses: [AssignedAddress] = []
 
     /// The peer's process, which is `nil` if the peer is not running.
     var peer: RunningPeer?
@@ -124,7 +124,7 @@ struct MachineFacts {
     /// service's definition has changed.
     var restartMarkPath: String { ServiceOptions.restartMarkerPath(of: invocationID) }
 
-    func gatePath(of unit: UnitName) -> String { UnitGate(unit, cluster: cluster).dropInPath }
+    func gateDropInPath(of unit: UnitName) -> String { UnitGate(unit, cluster: cluster).dropInPath }
 
     func allBootLinks(of units: [String]) -> [BootLink] { units.flatMap { bootLinks[$0] ?? [] } }
 
@@ -132,7 +132,7 @@ struct MachineFacts {
     /// service.
     ///
     /// A gate keeps a unit from starting without the leader's lease.
-    func formerGates(after setup: ValidatedSetup) -> [String] {
-        gatedUnits.filter { !setup.units.contains($0) }.map(gatePath)
+    func obsoleteGateDropInPaths(after setup: ValidatedSetup) -> [String] {
+        gatedUnits.filter { !setup.units.contains($0) }.map(gateDropInPath)
     }
 }

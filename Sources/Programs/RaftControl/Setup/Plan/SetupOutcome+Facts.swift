@@ -35,23 +35,23 @@ extension SetupOutcome {
     ///
     /// `facts` and `view` describe the machine and the cluster before the change.
     init(
-        installing setup: ValidatedSetup, over old: SharedFiles?, on facts: MachineFacts,
+        installing setup: ValidatedSetup, over old: SharedClusterFiles?, on facts: MachineFacts,
         _ view: ClusterView?
     ) {
         let present = facts.files[facts.paths.clusterFile]
         let isFileNew = present?.text != setup.files.configuration
         var after = facts
-        after.configuredService = facts.service(after: setup)
+        after.configuredService = facts.effectiveService(afterInstalling: setup)
         if isFileNew, facts.files[facts.startingConfigurationPath] == nil {
             after.files[facts.startingConfigurationPath] = present
         }
         self.init(of: setup.id, in: setup.configuration, on: after, isFileNew ? nil : view)
-        blockedUnits = facts.unitsToBlock(for: setup)
+        blockedUnits = facts.unitsToStopOnWitness(for: setup)
         differences = old.map(setup.files.differences) ?? []
         isChanged = !differences.isEmpty || !facts.hasInstalled(setup)
         isOverridden = after.configuredService != setup.service
         if old?.service.options.units != setup.files.service.options.units {
-            formerGates = facts.formerGates(after: setup)
+            formerGates = facts.obsoleteGateDropInPaths(after: setup)
         }
         preflightWarnings = setup.warnings
     }

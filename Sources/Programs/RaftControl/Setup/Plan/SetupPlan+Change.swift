@@ -29,9 +29,11 @@ extension SetupPlan {
 
     /// Returns the plan for `raftctl update` without options, which only rewrites the given systemd
     /// drop-ins.
-    static func renewingGates(_ gates: [ValidatedSetup.Gate], on facts: MachineFacts) -> SetupPlan {
+    static func rewritingGateDropIns(_ gates: [ValidatedSetup.GateDropIn], on facts: MachineFacts)
+        -> SetupPlan
+    {
         guard !gates.isEmpty else { return SetupPlan(steps: []) }
-        let writes = gates.map { SetupStep.write(facts.gatePath(of: $0.unit), text: $0.text) }
+        let writes = gates.map { SetupStep.write(facts.gateDropInPath(of: $0.unit), text: $0.text) }
         return planWithFileRollback(steps: writes + [.reloadSystemd], gates.map(\.unit), on: facts)
     }
 
@@ -58,17 +60,17 @@ extension SetupPlan {
         if let peer = facts.peer, let running = peer.service,
             running.needsRoot != setup.service.needsRoot
         {
-            steps.append(keepUserUntilRestart(peer.user, facts.paths))
+            steps.append(stepToKeepUserUntilRestart(peer.user, facts.paths))
         }
         steps += writeFileSteps(for: setup, on: facts)
         // A new peer has no earlier files to go back to. Once its unit is enabled it can start, and
         // if an undo then removed its drop-in, it would lead without running the service.
         if facts.peer == nil, !facts.installedState.hasDropIn { steps.append(.commit) }
         steps += enablePeerSteps(for: setup, on: facts)
-        steps += facts.unitsToBlock(for: setup).map(SetupStep.stop)
+        steps += facts.unitsToStopOnWitness(for: setup).map(SetupStep.stop)
         guard facts.peer != nil else { return steps }
         let mark = facts.restartMarkPath
-        if facts.peer?.service != facts.service(after: setup) {
+        if facts.peer?.service != facts.effectiveService(afterInstalling: setup) {
             steps.append(.write(mark, text: ""))
         } else if facts.files[mark] != nil {
             steps.append(.remove(mark))
@@ -83,7 +85,8 @@ extension SetupPlan {
     /// to the new user when it runs `ExecStop=`, and the peer could no longer shut a gate or save a
     /// vote. The drop-in removes itself after the stop, and makes any start fail until then, so the
     /// new service never starts as the old user.
-    private static func keepUserUntilRestart(_ user: String, _ paths: SetupPaths) -> SetupStep {
+    private static func stepToKeepUserUntilRestart(_ user: String, _ paths: SetupPaths) -> SetupStep
+    {
         let text = """
             [Service]
             User=\(user)
@@ -104,7 +107,7 @@ extension SetupPlan {
     )
         -> SetupPlan
     {
-        let newGates = units.map(facts.gatePath).filter { facts.files[$0] == nil }
+        let newGates = units.map(facts.gateDropInPath).filter { facts.files[$0] == nil }
         var undo: [SetupStep] = []
         for step in steps.prefix(while: { $0 != .commit }) {
             switch step {
@@ -126,7 +129,7 @@ extension MachineFacts {
     ///
     /// If another drop-in overrides `ExecStart=`, the service stays as it is. The result is `nil`
     /// if that service cannot be read.
-    func service(after setup: ValidatedSetup) -> ServiceDefinition? {
+    func effectiveService(afterInstalling setup: ValidatedSetup) -> ServiceDefinition? {
         overridingDropIn == nil ? setup.service : configuredService
     }
 
@@ -134,7 +137,7 @@ extension MachineFacts {
     /// which only votes.
     ///
     /// A witness's peer manages no units, so it would leave a copy of the service running.
-    func unitsToBlock(for setup: ValidatedSetup) -> [String] {
+    func unitsToStopOnWitness(for setup: ValidatedSetup) -> [String] {
         guard !setup.service.needsRoot, peer?.service?.needsRoot != true else { return [] }
         return setup.units.map(\.description)
     }

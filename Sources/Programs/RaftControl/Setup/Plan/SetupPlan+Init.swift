@@ -4,7 +4,7 @@ internal import RaftResources
 
 extension SetupPlan {
     /// What happens to the data directory when `init` is undone.
-    enum DataDisposal {
+    enum DataDirectoryDisposal {
         /// Moves the data to a backup directory instead of deleting it.
         ///
         /// The data comes from an earlier command, and may have been in use since.
@@ -51,7 +51,7 @@ extension SetupPlan {
     ///
     /// If other machines have already joined the cluster, the plan keeps the cluster and fails with
     /// an error instead.
-    static func undoingInit(on facts: MachineFacts, data: DataDisposal) -> SetupPlan {
+    static func undoingInit(on facts: MachineFacts, data: DataDirectoryDisposal) -> SetupPlan {
         guard var note = facts.installedState.note, note.unfinishedCommand == .founding else {
             return SetupPlan(steps: [])
         }
@@ -94,7 +94,7 @@ extension SetupPlan {
     private static func undoCommands(before setup: ValidatedSetup, on facts: MachineFacts)
         -> [String]
     {
-        let gates = (setup.units + facts.gatedUnits).map(facts.gatePath)
+        let gates = (setup.units + facts.gatedUnits).map(facts.gateDropInPath)
         let files = ([facts.paths.dropIn] + gates).filter { facts.files[$0] != nil }
         let links = facts.allBootLinks(of: [facts.paths.peerUnit] + setup.units.map(\.description))
         var commands = (files + links.map(\.path)).map {

@@ -40,7 +40,7 @@ extension SetupPlan {
         var steps: [SetupStep] = [.disablePeer]
         for unit in facts.gatedUnits {
             if !kept.contains(unit) { steps += disableSteps(for: unit, on: facts) }
-            steps.append(.removeDropIn(facts.gatePath(of: unit)))
+            steps.append(.removeDropIn(facts.gateDropInPath(of: unit)))
         }
         return steps + [.removeDropIn(facts.paths.dropIn), .reloadSystemd]
     }

@@ -8,7 +8,7 @@ internal import RaftResources
 /// All four commands first read the machine, then compute a plan, and only then change anything.
 /// For example, `raftctl update` works as follows:
 ///
-/// 1. **Edit.** `Installation` takes the setup lock and reads the current `SharedFiles`.
+/// 1. **Edit.** `Installation` takes the setup lock and reads the current `SharedClusterFiles`.
 ///    `ClusterFileEditor` and `ServiceDefinition` apply the arguments to them in memory.
 /// 2. **Validate.** `Installation.validate` runs `raftd --check` on temporary copies of the new
 ///    files, and returns a `ValidatedSetup`.
@@ -41,7 +41,7 @@ struct SetupPlan: Equatable {
     /// `init` can safely do more, because its cluster has a single member. No other machine can be
     /// running the service under its lease, or be relying on its vote. As soon as a second member
     /// has joined, `undoingInit(on:data:)` refuses to undo anything.
-    enum Undo: Equatable {
+    enum UndoStrategy: Equatable {
         /// Nothing is undone.
         ///
         /// Every step is safe to repeat, so the operator can run the command again.
@@ -57,7 +57,7 @@ struct SetupPlan: Equatable {
     }
 
     var steps: [SetupStep]
-    var undo = Undo.nothing
+    var undo = UndoStrategy.nothing
 
     /// Returns the lines with which `--dry-run` describes the steps, without duplicates.
     func preview(_ paths: SetupPaths) -> [String] {
@@ -84,7 +84,7 @@ extension SetupPlan {
             .write(facts.paths.clusterFile, text: setup.files.configuration)
         ]
         for gate in setup.gates {
-            steps.append(.write(facts.gatePath(of: gate.unit), text: gate.text))
+            steps.append(.write(facts.gateDropInPath(of: gate.unit), text: gate.text))
         }
         // Until it is restarted, the peer may still run a unit that is no longer part of the
         // service, so the drop-in covers the old gates too.

@@ -11,7 +11,7 @@ enum SetupStep: Equatable {
     /// Restores the file at a path to its earlier content, permissions and owner.
     ///
     /// A `nil` snapshot means that the file did not exist before, so it is removed.
-    case restore(String, MachineFacts.File?)
+    case restore(String, MachineFacts.FileSnapshot?)
 
     /// Removes a systemd drop-in, and also its directory if that becomes empty.
     case removeDropIn(String)

@@ -3,12 +3,12 @@ internal import Raft
 
 /// The summary at the top of the live page, which says where the service runs or why it is down,
 /// and what the operator should do.
-struct Headline: Equatable {
+struct StatusHeadline: Equatable {
     /// A result of the cluster's health check as the web page shows it, with a cause and a remedy.
     struct DisplayedFinding: Equatable {
         let cause: String
         let remedy: String
-        let tone: Tone
+        let tone: StatusTone
 
         var text: String { "\(cause): \(remedy)" }
     }
@@ -16,14 +16,14 @@ struct Headline: Equatable {
     /// A short label for one machine's role in the service, such as "running" or "witness".
     struct MachineStatus: Equatable {
         let machine, text: String
-        let tone: Tone
+        let tone: StatusTone
     }
 
     /// The sentence to display, in which the page replaces `{since}` with a time of day and `{for}`
     /// with a duration.
     var text: String
 
-    var tone: Tone
+    var tone: StatusTone
 
     /// When the state that `text` describes began.
     ///
@@ -31,13 +31,13 @@ struct Headline: Equatable {
     var since: Instant?
 
     /// Short additional details, such as the address at which clients reach the service.
-    var facts: [String] = []
+    var details: [String] = []
 
     var findings: [DisplayedFinding] = []
 
     var machineStatuses: [MachineStatus] = []
 
-    var advice: [String] { facts + findings.map(\.text) }
+    var advice: [String] { details + findings.map(\.text) }
 
     /// Returns the JSON data of the `headline` event that the live page receives.
     func json(at now: Instant) -> String {
@@ -46,7 +46,7 @@ struct Headline: Equatable {
             json.write(tone.rawValue, "tone")
             json.write(milliseconds: since.map { now - $0 }, "sinceMilliseconds")
             json.write(advice.joined(separator: "; "), "advice")
-            json.write(facts.joined(separator: "; "), "facts")
+            json.write(details.joined(separator: "; "), "facts")
         }
         let findings = JSONWriter.lines(findings) { finding, json in
             json.write(finding.cause, "cause")
@@ -68,7 +68,7 @@ struct Headline: Equatable {
     /// That is the case if their texts are equal and their times differ by less than a second. Such
     /// a small difference only reflects the delay of a peer's reply, and is not worth an update of
     /// the page.
-    func ignoringJitter(from last: Headline?) -> Headline {
+    func ignoringTimestampJitter(from last: StatusHeadline?) -> StatusHeadline {
         guard let since, let before = last?.since, last?.text == text else { return self }
         var headline = self
         let difference = since < before ? before - since : since - before

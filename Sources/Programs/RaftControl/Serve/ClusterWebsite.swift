@@ -18,7 +18,7 @@ internal import RaftWire
 /// `sendQueriesAndAwaitReply`, and then `answerHTTPRequests`. While there are HTTP clients, the
 /// site also follows changes to the cluster file, the keys and the membership, so the server does
 /// not have to be restarted for them.
-final class ClusterSite {
+final class ClusterWebsite {
     /// The cluster's state and metrics, if they are available in the current iteration of the
     /// server's loop.
     ///
@@ -86,11 +86,11 @@ final class ClusterSite {
     ///
     /// A query is skipped if it is already in progress or has a fresh result.
     func startQueries(
-        for server: inout HTTPServer, and others: [QueryScheduler.Kind], at now: Instant
+        for server: inout HTTPServer, and others: [QueryScheduler.QueryKind], at now: Instant
     ) {
         withServer(&server) {
             var neededQueries = handler.neededQueries + others
-            if !neededQueries.isEmpty { reloadFiles(at: now) }
+            if !neededQueries.isEmpty { reloadClusterFileAndKeys(at: now) }
             let needsLocalPeers = neededQueries.contains(.localState) || hasReadinessRequest
             if needsLocalPeers { findLocalPeers(at: now) }
             // If the cluster file omits this machine's peer, only the other peers can report its
@@ -101,10 +101,10 @@ final class ClusterSite {
             }
             // The metrics include the cluster's health verdict, which is computed from the state.
             if neededQueries.contains(.metrics) { neededQueries.append(.state) }
-            for kind in neededQueries where scheduler.isNeeded(kind, at: now) {
+            for kind in neededQueries where scheduler.needsNewQuery(kind, at: now) {
                 startQuery(kind, at: now)
             }
-            if handler.watchers.isEmpty { scheduler.endWatching() }
+            if handler.watchers.isEmpty { scheduler.endRepeatingStateQuery() }
         }
     }
 
@@ -114,14 +114,16 @@ final class ClusterSite {
 
     /// Sends the requests that are due, and waits until a peer replies, one of the descriptors
     /// becomes readable, or `limit` is reached.
-    func advance(until limit: Instant?, or descriptors: [CInt] = []) throws(SystemError) {
+    func sendQueriesAndAwaitReply(until limit: Instant?, or descriptors: [CInt] = [])
+        throws(SystemError)
+    {
         let activeKinds = scheduler.activeKinds
         var queries = activeKinds.compactMap { scheduler.queriesByKind[$0]?.query }
         try client.advance(&queries, until: limit, or: descriptors)
-        for (kind, query) in zip(activeKinds, queries) { scheduler.update(kind, query) }
+        for (kind, query) in zip(activeKinds, queries) { scheduler.updateQuery(kind, query) }
     }
 
-    private func startQuery(_ kind: QueryScheduler.Kind, at now: Instant) {
+    private func startQuery(_ kind: QueryScheduler.QueryKind, at now: Instant) {
         // One peer's reply may become stale while the server waits for another peer or for a
         // connectivity check, so the requests are repeated.
         let policy = RetryPolicy(
@@ -130,15 +132,16 @@ final class ClusterSite {
         case .localState:
             var query = client.makeQuery(.state, policy)
             query.restrict(toPeersAt: handler.localPeerIndices)
-            scheduler.begin(kind, query, at: now)
+            scheduler.beginQuery(kind, query, at: now)
         case .state:
             let isWatched = !handler.watchers.isEmpty
-            scheduler.begin(
+            scheduler.beginQuery(
                 kind, client.makeQuery(.paths, isWatched ? .slowPolling : policy),
                 isRepeated: isWatched,
                 at: now)
-        case .metrics: scheduler.begin(kind, client.makeQuery(.metrics(after: 0)), at: now)
-        case .history: scheduler.begin(kind, client.makeQuery(.leaderChanges(after: 0)), at: now)
+        case .metrics: scheduler.beginQuery(kind, client.makeQuery(.metrics(after: 0)), at: now)
+        case .history:
+            scheduler.beginQuery(kind, client.makeQuery(.leaderChanges(after: 0)), at: now)
         }
     }
 
@@ -162,35 +165,37 @@ final class ClusterSite {
 
     /// Answers this cluster's waiting HTTP requests from the peer queries that have finished, and
     /// returns the query results.
-    func answer(_ server: inout HTTPServer, at now: Instant) -> QueryResults {
+    func answerHTTPRequests(_ server: inout HTTPServer, at now: Instant) -> QueryResults {
         withServer(&server) { answerWaitingRequests(at: now) }
     }
 
     private func answerWaitingRequests(at now: Instant) -> QueryResults {
-        if handler.answerImmediateRequests(at: now) {
-            scheduler.beginWatching()
+        if handler.answerRequestsThatNeedNoQuery(at: now) {
+            scheduler.prepareForEventStream()
             needsHistoryRefresh = true
         }
         // A request may be answered from a fresh result without starting a query, so the local
         // peers have to be looked up here too.
         if hasReadinessRequest { findLocalPeers(at: now) }
         answerHealthChecks(at: now)
-        let view = answerState(at: now)
+        let view = answerStateRequests(at: now)
         if let view { lastView = (view, now) }
-        let results = QueryResults(view: view, metrics: answerMetrics(at: now))
-        updateHistory(at: now)
-        if let view = results.view ?? localView(at: now) { followMembers(in: view, at: now) }
+        let results = QueryResults(view: view, metrics: answerMetricsRequests(at: now))
+        updateLeaderHistory(at: now)
+        if let view = results.view ?? viewFromLocalPeers(at: now) {
+            trackMembershipChanges(in: view, at: now)
+        }
         return results
     }
 
-    private func localView(at now: Instant) -> ClusterView? {
+    private func viewFromLocalPeers(at now: Instant) -> ClusterView? {
         scheduler.queriesByKind[.localState]?.query.view(of: client.configuration, at: now)
     }
 
     /// Reloads the cluster file and the keys, and restarts the queries if either has changed.
     ///
     /// A file that cannot be read, or that belongs to another cluster, is ignored.
-    private func reloadFiles(at now: Instant) {
+    private func reloadClusterFileAndKeys(at now: Instant) {
         guard let context, now >= nextFileReload else { return }
         nextFileReload = now + Self.refreshInterval
         if let file = try? ClusterConfiguration.load(context.configurationPath),
@@ -212,7 +217,7 @@ final class ClusterSite {
     /// Updates the set of peers to query when the membership differs from the cluster file.
     ///
     /// Members that the file omits are added, and are dropped again once they leave the cluster.
-    private func followMembers(in view: ClusterView, at now: Instant) {
+    private func trackMembershipChanges(in view: ClusterView, at now: Instant) {
         guard !client.dropFormerMembers(in: view) else { return resetQueries() }
         guard view.hasUnknownMembers, now >= nextMemberLookup else { return }
         nextMemberLookup = now + Self.refreshInterval
@@ -225,7 +230,7 @@ final class ClusterSite {
         handler.configuration = client.configuration
         handler.localPeerIndices = []
         lastLocalPeerSearch = nil
-        for kind in QueryScheduler.Kind.allCases { scheduler.end(kind) }
+        for kind in QueryScheduler.QueryKind.allCases { scheduler.discardQuery(kind) }
         needsHistoryRefresh = true
     }
 
@@ -237,16 +242,16 @@ final class ClusterSite {
         if let query = scheduler.deliverResult(of: .localState, isKnown: isKnown, at: now) {
             handler.answerHealthChecks(from: query, at: now)
         } else if !round.hasDeliveredResult {
-            handler.answerIfHealthy(round.query, at: now)
+            handler.answerHealthRequestsIfHealthy(round.query, at: now)
         }
     }
 
     /// Publishes the leader history on the event stream once the peers have reported it.
     ///
     /// If the history is out of date, this starts a new query.
-    private func updateHistory(at now: Instant) {
+    private func updateLeaderHistory(at now: Instant) {
         if let query = scheduler.deliverResult(of: .history, at: now) {
-            scheduler.end(.history)
+            scheduler.discardQuery(.history)
             let timeline = client.configuration.timeline(of: query.targets)
             handler.headlineBuilder.machines.resolvedAddresses = query.targets.indices.map(
                 client.address)
@@ -256,7 +261,7 @@ final class ClusterSite {
             if let changes = timeline?.json(of: client.configuration, at: now, clock: clock) {
                 let outages = JSONWriter.lines(timeline?.outages ?? []) { outage, json in
                     outage.write(to: &json, at: now, clock: clock)
-                    json.write(Tone.bad.rawValue, "tone")
+                    json.write(StatusTone.bad.rawValue, "tone")
                 }
                 handler.publish(
                     history: changes, outages: outages, time: WallClock.millisecondsSince1970,
@@ -276,7 +281,7 @@ final class ClusterSite {
     ///
     /// The result is `nil` until both the metrics and the cluster's state have arrived. The state
     /// is needed for the health verdict.
-    private func answerMetrics(at now: Instant) -> String? {
+    private func answerMetricsRequests(at now: Instant) -> String? {
         guard let round = scheduler.queriesByKind[.metrics] else { return nil }
         let view = lastView.flatMap {
             $0.at + scheduler.maximumResultAge >= round.startedAt ? $0.view : nil
@@ -292,7 +297,7 @@ final class ClusterSite {
 
     /// Passes the result of the state query to the request handler and returns it, or returns `nil`
     /// if there is no result yet.
-    private func answerState(at now: Instant) -> ClusterView? {
+    private func answerStateRequests(at now: Instant) -> ClusterView? {
         guard let round = scheduler.queriesByKind[.state] else { return nil }
         guard round.isRepeated else {
             var view = round.query.view(of: client.configuration, at: now)
@@ -303,18 +308,20 @@ final class ClusterSite {
                 return nil
             }
             view.markUnconfirmedPathsAsCut(of: round.query, since: round.startedAt)
-            _ = handler.answer(view: view, at: now)
+            _ = handler.answerStateRequests(view: view, at: now)
             return view
         }
         let view = round.query.view(
             of: client.configuration, at: now, notOlderThan: scheduler.timeout)
         guard view.isComplete || now >= round.deadline else { return nil }
-        scheduler.markDelivered(.state)
+        scheduler.markResultDelivered(.state)
         let requestTime = round.query.targets.map { $0.replies.last?.requestTime }
-        if handler.answer(view: view, asked: requestTime, at: now) { needsHistoryRefresh = true }
+        if handler.answerStateRequests(view: view, asked: requestTime, at: now) {
+            needsHistoryRefresh = true
+        }
         var query = round.query
         query.adjustPollingRate(isLeaderLost: view.agreement.agreedLeader == nil, at: now)
-        scheduler.update(.state, query)
+        scheduler.updateQuery(.state, query)
         return view
     }
 }

@@ -5,7 +5,7 @@ internal import RaftWire
 /// The leader changes that one peer remembers, oldest first.
 ///
 /// `LeaderTimeline` merges these lists from all peers.
-struct RememberedChanges: Equatable {
+struct ReportedLeaderChanges: Equatable {
     /// A leader change, with its times converted to this machine's clock.
     struct Change: Equatable {
         let term: Term
@@ -34,7 +34,7 @@ struct RememberedChanges: Equatable {
     let changes: [Change]
 }
 
-extension RememberedChanges {
+extension ReportedLeaderChanges {
     /// Reads the leader changes from a peer's paginated reply.
     ///
     /// Each change is dated by subtracting its age from the arrival time of its page.
