@@ -10,7 +10,7 @@ extension RunOptions {
     ///
     /// - Returns: The daemon's options with the units filled in, and the handles.
     /// - Throws: `ResourceError` or `MissingGatesError`, whose message says what to do.
-    func prepareResources() throws -> (DaemonOptions, HeldResources) {
+    func prepareResources() throws -> (DaemonOptions, LeaderResources) {
         if let problem = floatingAddressConflict { throw problem }
         var daemonOptions = daemonOptions
         for unit in try service.units.map(InstalledUnit.init(_:))
@@ -24,7 +24,7 @@ extension RunOptions {
         guard ungated.isEmpty else { throw MissingGatesError(units: ungated) }
         return (
             daemonOptions,
-            try HeldResources(daemonOptions.guardOptions, cluster: cluster, id: "\(id)")
+            try LeaderResources(daemonOptions.guardOptions, cluster: cluster, id: "\(id)")
         )
     }
 

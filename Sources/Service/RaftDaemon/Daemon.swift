@@ -68,7 +68,7 @@ package struct Daemon: ~Copyable {
     /// - Throws: `HostFailure` if the disk or a system call fails permanently.
     package static func run(
         _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions,
-        holding resources: HeldResources = HeldResources()
+        holding resources: LeaderResources = LeaderResources()
     ) throws(HostFailure) -> CInt {
         try Daemon(id, of: configuration, options).run(holding: resources)
     }
@@ -76,7 +76,7 @@ package struct Daemon: ~Copyable {
     /// Completes the start-up, runs the peer until it is stopped, and returns the exit status.
     ///
     /// - Throws: `HostFailure` if the disk or a system call fails permanently.
-    consuming func run(holding resources: HeldResources = HeldResources()) throws(HostFailure)
+    consuming func run(holding resources: LeaderResources = LeaderResources()) throws(HostFailure)
         -> CInt
     {
         let id = files.id
@@ -126,7 +126,7 @@ package struct Daemon: ~Copyable {
             .prepared(commandProblem: options.commandProblem, cleanupProblem: cleanup.problem)
         ])
         var network = try HostFailure.wrappingSystemError { () throws(SystemError) in
-            try NetworkWatch(options.guardOptions.addresses)
+            try NetworkInterfaceWatch(options.guardOptions.addresses)
         }
         loop.add(network.checkInterfaces())
         let guardEnvironment = storeDriver.guardEnvironment(from: environment)
@@ -145,7 +145,7 @@ package struct Daemon: ~Copyable {
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
             storeDriver: storeDriver, networkWatch: network)
-        host.serviceWatch = ServiceWatch(
+        host.serviceWatch = ServiceStartabilityWatch(
             program: options.guardOptions.command.first,
             units: options.guardOptions.units.map(\.name),
             cluster: configuration.cluster)

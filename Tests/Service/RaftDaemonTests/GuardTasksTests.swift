@@ -162,7 +162,7 @@ struct GuardTasksTests {
                 guard case .spawned = tasks.spawn(.command, in: Term(1)),
                     Self.wait(for: "ready", in: directory)
                 else { throw Unexpected() }
-                if isMainFirst { tasks.terminateMain() } else { tasks.terminateAll() }
+                if isMainFirst { tasks.terminateMainProcess() } else { tasks.terminateAll() }
                 if isMainFirst {
                     // The worker keeps running, and exits later by itself.
                     let end = Instant.now + .seconds(20)

@@ -73,7 +73,7 @@ struct StoreSocketDriverTests {
             #expect(driver.respondToClients(ServiceActions(), of: Fixture.server(at: .zero)) == [])
             #expect(driver.descriptor == nil)
             #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: "\(path)/99") }
-            driver.close()
+            driver.closeSocketAndRemoveDirectory()
             #expect(throws: SystemError.self) { _ = try UnixSocketListener(at: "\(path)/1") }
         }
     }
@@ -109,7 +109,7 @@ struct StoreSocketDriverTests {
             while inputs.isEmpty, Instant.now < end { inputs = driver.receive { _ in true } }
             #expect(inputs.count == 1)
             _ = consume client
-            driver.close()
+            driver.closeSocketAndRemoveDirectory()
         }
     }
 

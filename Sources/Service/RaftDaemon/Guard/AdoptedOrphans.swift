@@ -24,7 +24,7 @@ struct AdoptedOrphans {
         }
         let remaining = ProcessID.current.descendants(except: spared)
         let refusals = remaining.compactMap { process in
-            process.kill().map { (process, errno: $0) }
+            process.killReturningErrno().map { (process, errno: $0) }
         }
         for process in remaining { ChildReaper.reap(process) }
         guard refusals.count == remaining.count else { return [] }
@@ -49,7 +49,7 @@ extension ProcessID {
     /// Sends SIGKILL to the process, and returns the `errno` if that fails.
     ///
     /// The result is `nil` if the signal was sent or the process no longer exists.
-    func kill() -> UInt32? {
+    func killReturningErrno() -> UInt32? {
         do throws(SystemError) {
             try send(.kill)
             return nil

@@ -20,7 +20,7 @@ internal import RaftService
 struct GuardDriver: ~Copyable {
     private let program: String
     private var options: GuardOptions
-    private let resources: HeldResources
+    private let resources: LeaderResources
     private let environment: Environment
     private let sharedDescriptors: [CInt]
     private let daemonWatch: ProcessExitMonitor?
@@ -50,7 +50,7 @@ struct GuardDriver: ~Copyable {
     /// - Throws: `SystemError` if the guard cannot be started.
     init(
         _ options: GuardOptions, environment: Environment, socket: CInt, lock: CInt,
-        resources: HeldResources = HeldResources(), program: String = "/proc/self/exe"
+        resources: LeaderResources = LeaderResources(), program: String = "/proc/self/exe"
     ) throws(SystemError) {
         self.program = program
         self.options = options
@@ -60,10 +60,10 @@ struct GuardDriver: ~Copyable {
         daemonWatch = try? ProcessExitMonitor(.current)
         supervisor = GuardSupervisor(options.plan, at: .now)
         try ThisProcess.adoptOrphans()
-        try start()
+        try spawnGuardProcess()
     }
 
-    private mutating func start() throws(SystemError) {
+    private mutating func spawnGuardProcess() throws(SystemError) {
         var pair = try SocketPair()
         let guardEnd = pair.takeFirst()
         let watched = daemonWatch.map { [$0.descriptor] } ?? []
@@ -150,7 +150,7 @@ struct GuardDriver: ~Copyable {
                 switch action {
                 case .start(let lostTerm):
                     options.pendingCleanupTerm = lostTerm
-                    unhandled += tryToStart()
+                    unhandled += tryToSpawnGuardProcess()
                 case .sendOrder(let order): unhandled += write(order)
                 case .killCommand: killCommand()
                 case .killGuard: killGuard()
@@ -167,9 +167,9 @@ struct GuardDriver: ~Copyable {
         return serverInputs
     }
 
-    private mutating func tryToStart() -> [GuardSupervisor.Input] {
+    private mutating func tryToSpawnGuardProcess() -> [GuardSupervisor.Input] {
         do throws(SystemError) {
-            try start()
+            try spawnGuardProcess()
             return []
         } catch {
             return [.cannotStart("\(error)")]
@@ -228,7 +228,7 @@ struct GuardDriver: ~Copyable {
     /// This is a separate function because the optimizer of Swift 6.3 crashes if the call is inside
     /// the loop.
     @inline(never)
-    private borrowing func wait() {
+    private borrowing func waitForReportOrDeadline() {
         _ = try? Poll.wait(
             for: descriptor.map { [$0] } ?? [], until: supervisor.deadline)
     }
@@ -242,7 +242,7 @@ struct GuardDriver: ~Copyable {
     mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {
         var inputs = handle(.shutDown(leaseUntil: leaseEnd), sparing: nil)
         while !supervisor.hasShutDown {
-            wait()
+            waitForReportOrDeadline()
             inputs += advance(sparing: nil)
         }
         return inputs.filter { if case .guardReport(.cannotEnd) = $0 { true } else { false } }

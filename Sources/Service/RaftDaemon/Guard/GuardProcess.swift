@@ -24,7 +24,7 @@ internal import RaftResources
 package final class GuardProcess {
     private var logic: Guard
     private var tasks: GuardTasks
-    private let resources: HeldResources
+    private let resources: LeaderResources
     private let channel: FileDescriptor
     private var socket: UDPSocket?
     private let localAddress: SocketAddress
@@ -61,7 +61,7 @@ package final class GuardProcess {
             else { return .usage }
             ThisProcess.setName(Self.name)
             let environment = Environment.inherited
-            let resources = try HeldResources(
+            let resources = try LeaderResources(
                 options, cluster: environment["RAFT_CLUSTER"] ?? "",
                 id: environment["RAFT_ID"] ?? "", isGuard: true)
             let process = try GuardProcess(
@@ -79,7 +79,7 @@ package final class GuardProcess {
     }
 
     init(
-        _ options: GuardOptions, _ resources: HeldResources = HeldResources(),
+        _ options: GuardOptions, _ resources: LeaderResources = LeaderResources(),
         channel: consuming FileDescriptor,
         socket: consuming FileDescriptor, lock: consuming FileDescriptor? = nil,
         daemon: ProcessExitMonitor? = nil
@@ -109,8 +109,8 @@ package final class GuardProcess {
     /// that term.
     func runLoop(cleaningUpAfter term: Term?) throws(SystemError) {
         do throws(SystemError) {
-            var isDone = perform(.guardStarted(cleaningUpAfter: term))
-            while !isDone { isDone = try waitAndStep() }
+            var isDone = handleInput(.guardStarted(cleaningUpAfter: term))
+            while !isDone { isDone = try waitAndHandleEvents() }
         } catch {
             killServiceAfterError()
             throw error
@@ -130,11 +130,11 @@ package final class GuardProcess {
         }
     }
 
-    private func waitAndStep() throws(SystemError) -> Bool {
+    private func waitAndHandleEvents() throws(SystemError) -> Bool {
         timer.set(to: logic.deadline)
         _ = try Poll.wait(for: descriptors, until: nil)
         while signals.next() != nil {}
-        return try step()
+        return try handlePendingEvents()
     }
 
     /// The descriptors that the guard waits on.
@@ -152,7 +152,7 @@ package final class GuardProcess {
     }
 
     /// Handles all pending events, and returns whether the guard should exit.
-    private func step() throws(SystemError) -> Bool {
+    private func handlePendingEvents() throws(SystemError) -> Bool {
         // Check this before reading the channel. If `raftd` is dead by now, all of its orders are
         // already in the channel, so they are handled before its death.
         let isDaemonDead = daemon?.hasEnded()
@@ -161,22 +161,24 @@ package final class GuardProcess {
             hasDaemonDied = true
             inputs.append(.daemonDied)
         }
-        for input in inputs where perform(input) { return true }
-        for event in resources.units?.receive() ?? [] where perform(.unit(event)) { return true }
+        for input in inputs where handleInput(input) { return true }
+        for event in resources.units?.receive() ?? [] where handleInput(.unit(event)) {
+            return true
+        }
         tasks.checkOutput?.read()
-        if try reap() || perform(.clockAdvanced) { return true }
-        if resources.addresses?.needsRenewal() == true, perform(.addressNeedsRenewal) {
+        if try handleExitedChildren() || handleInput(.clockAdvanced) { return true }
+        if resources.addresses?.needsRenewal() == true, handleInput(.addressNeedsRenewal) {
             return true
         }
         // If there was no child to kill, no SIGCHLD will arrive to show that all children are gone.
-        return needsReapAfterKill ? try reap() : false
+        return needsReapAfterKill ? try handleExitedChildren() : false
     }
 
     /// Handles the child processes that have exited, and returns whether the guard should exit.
-    private func reap() throws(SystemError) -> Bool {
+    private func handleExitedChildren() throws(SystemError) -> Bool {
         needsReapAfterKill = false
         while let input = try tasks.nextEvent() {
-            if perform(input) { return true }
+            if handleInput(input) { return true }
             if input == .descendantsGone { break }
         }
         return false
@@ -198,7 +200,7 @@ package final class GuardProcess {
     /// guard should exit.
     ///
     /// The results of the actions go back to the decision logic before any other input does.
-    private func perform(_ input: GuardInput) -> Bool {
+    private func handleInput(_ input: GuardInput) -> Bool {
         var unhandled = [input]
         while !unhandled.isEmpty {
             for action in logic.handle(unhandled.removeFirst(), at: .now) {
@@ -213,7 +215,7 @@ package final class GuardProcess {
         switch action {
         case .spawn(let task, let term): return [tasks.spawn(task, in: term)]
         case .spawnStandby(let run): return [tasks.spawnStandby(run: run)]
-        case .terminateMain: tasks.terminateMain()
+        case .terminateMain: tasks.terminateMainProcess()
         case .terminateAll: tasks.terminateAll()
         case .killAll:
             needsReapAfterKill = true
@@ -227,7 +229,7 @@ package final class GuardProcess {
         case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []
         case .report(let report):
             sendReport(tasks.addingDetails(to: report, units: resources.units))
-        case .send(let bytes, let address): send(bytes, to: address)
+        case .send(let bytes, let address): sendDatagram(bytes, to: address)
         case .closeSocket: socket = nil
         case .exit: break
         }
@@ -240,7 +242,7 @@ package final class GuardProcess {
     /// passes.
     private func sendReport(_ report: GuardReport) { _ = try? channel.write(report.bytes[...]) }
 
-    private func send(_ bytes: [UInt8], to address: [UInt8]) {
+    private func sendDatagram(_ bytes: [UInt8], to address: [UInt8]) {
         guard let address = SocketAddress(text: String(decoding: address, as: UTF8.self)) else {
             return
         }

@@ -53,14 +53,17 @@ struct GuardTasks {
 
     /// Starts the process for a task, and returns an input that reports success or failure.
     mutating func spawn(_ task: GuardTask, in term: Term) -> GuardInput {
-        guard var launch = makeLaunch(for: task).map(options.droppingNetworkRights) else {
+        guard var launch = makeLaunchConfiguration(for: task).map(options.droppingNetworkRights)
+        else {
             return .spawnFailed(task, errno: 0)
         }
         launch.environment["RAFT_TERM"] = term == .zero ? nil : "\(term)"
         // In the guard's own environment, `RAFT_SOCKET` is the directory of the store's sockets. A
         // cleanup gets no socket, because the cleanup may outlast the socket.
         let directory = task == .cleanup ? nil : launch.environment["RAFT_SOCKET"]
-        let owner = standbyRun.map { StoreSocketDriver.Scope.standby(run: $0) } ?? .leadership(term)
+        let owner =
+            standbyRun.map { StoreSocketDriver.SocketLifetime.standby(run: $0) }
+            ?? .leadership(term)
         launch.environment["RAFT_SOCKET"] = directory.map { "\($0)/\(owner.name)" }
         if task == .command, standbyRun != nil { launch.environment["RAFT_STANDBY"] = "1" }
         do throws(SystemError) {
@@ -89,7 +92,7 @@ struct GuardTasks {
         return try launch.start()
     }
 
-    private func makeLaunch(for task: GuardTask) -> LaunchConfiguration? {
+    private func makeLaunchConfiguration(for task: GuardTask) -> LaunchConfiguration? {
         switch task {
         case .command:
             options.command.first.map {
@@ -106,7 +109,7 @@ struct GuardTasks {
     ///   Once no children are left, every call returns `descendantsGone`.
     mutating func nextEvent() throws(SystemError) -> GuardInput? {
         while true {
-            reap()
+            reapLastExitedChild()
             switch try ChildReaper.findEndedChild() {
             case .running: return nil
             case .none: return .descendantsGone
@@ -126,7 +129,7 @@ struct GuardTasks {
         }
     }
 
-    private mutating func reap() {
+    private mutating func reapLastExitedChild() {
         guard let process = unreaped.take() else { return }
         ChildReaper.reap(process)
         running.removeAll { $0.process == process }
@@ -143,7 +146,7 @@ struct GuardTasks {
 // Stopping and killing the service's command.
 extension GuardTasks {
     /// Sends the stop signal only to the main process of the service's command.
-    func terminateMain() { for process in mainProcesses { sendStopSignal(to: process) } }
+    func terminateMainProcess() { for process in mainProcesses { sendStopSignal(to: process) } }
 
     /// Sends the stop signal to every process of the service's command.
     ///
@@ -194,7 +197,8 @@ extension GuardTasks {
     }
 
     private mutating func kill(_ process: ProcessID) -> GuardInput? {
-        guard let errno = process.kill(), unkillableProcesses.insert(process).inserted else {
+        guard let errno = process.killReturningErrno(), unkillableProcesses.insert(process).inserted
+        else {
             return nil
         }
         return .killRefused(process: UInt32(process.rawValue), errno: errno)
@@ -227,7 +231,8 @@ extension GuardTasks {
                     ofProgram: $0, after: ErrorNumber(rawValue: CInt(errno)))
             }
             return .cannotStart(term, errno: errno, because: problem ?? "")
-        case .lingers(let term, _): return .lingers(term, because: describeSurvivor(units: units))
+        case .lingers(let term, _):
+            return .lingers(term, because: describeSurvivingProcess(units: units))
         case .checked(.failing(let count, let failure, _)):
             checkOutput?.read()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
@@ -239,7 +244,7 @@ extension GuardTasks {
 
     /// Returns a log message that names a process that has survived the kill, and says why it
     /// survived.
-    private func describeSurvivor(units: UnitDriver?) -> String {
+    private func describeSurvivingProcess(units: UnitDriver?) -> String {
         let survivors = (ProcessID.current.descendants() + (units?.processes ?? [])).filter {
             $0.state != .ended
         }

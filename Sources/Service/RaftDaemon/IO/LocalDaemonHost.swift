@@ -70,8 +70,8 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     var storeDriver: StoreSocketDriver
     var listingJobs = BackgroundJobs<ListingJob, ServiceInput> { $0.run() }
     var settingsReader = SettingsReader()
-    var networkWatch = NetworkWatch()
-    var serviceWatch = ServiceWatch()
+    var networkWatch = NetworkInterfaceWatch()
+    var serviceWatch = ServiceStartabilityWatch()
     var systemState = SystemStateWatch()
     var watchdog = SystemdWatchdog()
 
@@ -201,7 +201,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     }
 
     mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {
-        defer { storeDriver.close() }
+        defer { storeDriver.closeSocketAndRemoveDirectory() }
         return guardDriver.stopGuard(leaseEnd: leaseEnd)
     }
 }

@@ -7,7 +7,7 @@ internal import RaftService
 ///
 /// The watch reports whether the machine could serve on those addresses, and whether it currently
 /// has any of them.
-struct NetworkWatch {
+struct NetworkInterfaceWatch {
     private let addresses: [FloatingAddress]
     private let changes: InterfaceMonitor?
     private var problem: String?

@@ -55,7 +55,7 @@ final class StoreSocket {
     /// Recreates the socket's file after it was deleted.
     ///
     /// Existing clients stay connected.
-    func listenAgain() throws(SystemError) {
+    func recreateSocketFile() throws(SystemError) {
         try listener.listenAgain()
         try sockets.replaceListener(with: listener.descriptor)
     }
@@ -95,7 +95,7 @@ final class StoreSocket {
         let inputs = service.takeRequests(at: now) {
             sockets.client(of: $0).map(isCommand) ?? false
         }
-        try send(to: connectionNumbers + service.takeAnsweredConnections(), at: now)
+        try flushConnections(connectionNumbers + service.takeAnsweredConnections(), at: now)
         return inputs
     }
 
@@ -131,7 +131,7 @@ final class StoreSocket {
         let inputs = service.handleResults(answers, from: store, at: now)
         // If sending fails with a system error, a client that waits too long gets an error
         // response.
-        try? send(to: service.takeAnsweredConnections(), at: now)
+        try? flushConnections(service.takeAnsweredConnections(), at: now)
         return inputs
     }
 
@@ -140,10 +140,10 @@ final class StoreSocket {
     /// The responses are sent as far as that is possible without blocking.
     func endAllRequests(at now: Instant) {
         service.failAllRequests(at: now)
-        for number in service.server.connectionNumbers { try? send(to: [number], at: now) }
+        for number in service.server.connectionNumbers { try? flushConnections([number], at: now) }
     }
 
-    private func send(to numbers: [Int], at now: Instant) throws(SystemError) {
+    private func flushConnections(_ numbers: [Int], at now: Instant) throws(SystemError) {
         for number in numbers {
             try sockets.send(to: number, from: &service.server, at: now)
             if service.server.isClosed(number) { service.removeConnection(number) }

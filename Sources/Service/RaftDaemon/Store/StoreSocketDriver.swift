@@ -21,7 +21,7 @@ internal import RaftStoreHTTP
 struct StoreSocketDriver {
     /// The period for which a store socket exists: one term as leader, or one run of a standby
     /// command.
-    enum Scope: Hashable {
+    enum SocketLifetime: Hashable {
         case leadership(Term)
         case standby(run: UInt64)
 
@@ -56,7 +56,7 @@ struct StoreSocketDriver {
     /// The socket that should exist now, and when to check next that its file is still there.
     ///
     /// The value is `nil` if no socket is needed.
-    private var requiredSocket: (scope: Scope, nextCheck: Instant)?
+    private var neededSocket: (scope: SocketLifetime, nextCheck: Instant)?
 
     /// Whether the most recent attempt to create the socket failed.
     private var hasFailed = false
@@ -130,21 +130,21 @@ struct StoreSocketDriver {
     /// - Returns: An input for the server if the socket was restored, or if creating it has begun
     ///   to fail.
     mutating func openIfNeeded(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
-        for scope in orders.compactMap(\.socketScope) {
-            if requiredSocket?.scope != scope { closeSocket() }
-            requiredSocket = (scope, now)
+        for scope in orders.compactMap(\.neededSocketLifetime) {
+            if neededSocket?.scope != scope { closeSocket() }
+            neededSocket = (scope, now)
         }
-        guard let directory, let (scope, nextCheck) = requiredSocket, now >= nextCheck else {
+        guard let directory, let (scope, nextCheck) = neededSocket, now >= nextCheck else {
             return []
         }
-        requiredSocket = (scope, now + Self.checkInterval)
+        neededSocket = (scope, now + Self.checkInterval)
         let path = "\(directory.path)/\(scope.name)"
         var isSocketFileMissing: Bool { socket != nil && !FileUtilities.exists(path) }
         let needsRestoring = hasFailed || !directory.isIntact || isSocketFileMissing
         guard socket == nil || needsRestoring else { return [] }
         do throws(SystemError) {
             try directory.restore()
-            try socket?.listenAgain()
+            try socket?.recreateSocketFile()
             if socket == nil { socket = try StoreSocket(at: path, scope.service) }
             hasFailed = false
             return needsRestoring ? [.socketRestored] : []
@@ -172,7 +172,7 @@ struct StoreSocketDriver {
     mutating func respondToClients(_ actions: ServiceActions, of server: ServiceServer<Store>)
         -> [ServiceInput]
     {
-        guard let scope = requiredSocket?.scope else { return [] }
+        guard let scope = neededSocket?.scope else { return [] }
         var term = socket?.term
         var isRunOver = false
         switch scope {
@@ -192,11 +192,11 @@ struct StoreSocketDriver {
 
     private mutating func closeSocket() {
         socket.take()?.endAllRequests(at: .now)
-        requiredSocket = nil
+        neededSocket = nil
     }
 
     /// Closes the current socket, and removes the directory of the sockets.
-    mutating func close() {
+    mutating func closeSocketAndRemoveDirectory() {
         closeSocket()
         directory?.remove()
     }
@@ -206,7 +206,7 @@ extension GuardOrder {
     /// Identifies the store socket that must be opened before the guard carries out this order.
     ///
     /// The value is `nil` if the order needs no new socket.
-    fileprivate var socketScope: StoreSocketDriver.Scope? {
+    fileprivate var neededSocketLifetime: StoreSocketDriver.SocketLifetime? {
         switch self {
         case .start(let term, _): .leadership(term)
         case .standBy(let run): .standby(run: run)

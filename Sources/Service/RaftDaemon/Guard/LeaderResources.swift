@@ -8,7 +8,7 @@ package import RaftResources
 ///
 /// `raftd` and its guard process each open their own handles, so that `raftd` can release the
 /// resources if the guard fails.
-package struct HeldResources {
+package struct LeaderResources {
     let addresses: FloatingAddressDriver?
     let units: UnitDriver?
 

@@ -12,7 +12,7 @@ internal import RaftService
 /// A follower never starts the service, so without this watch, a removed package or a masked unit
 /// would be noticed only at the next failover. The checks run on a separate thread, because systemd
 /// may take seconds to answer and a network disk may hang.
-struct ServiceWatch {
+struct ServiceStartabilityWatch {
     private var inspector: ServiceInspector?
     private var isInspecting = false
     private var nextInspection = Instant.zero
@@ -100,13 +100,13 @@ private struct ServiceInspector: Sendable {
             next.result = ServiceInspection(
                 startBlocker: LaunchConfiguration.problem(ofProgram: program))
         } else {
-            next.readChangedUnits()
+            next.rereadUnitsIfChanged()
             next.result = next.inspectionOfUnits
         }
         return next
     }
 
-    private mutating func readChangedUnits() {
+    private mutating func rereadUnitsIfChanged() {
         let times = (Self.unitDirectories + dropIns).map(FileUtilities.modificationTime)
         guard times != modificationTimes else { return }
         // If systemd does not reply, the next inspection tries again.
