@@ -78,7 +78,7 @@ enum ExploreCommand {
             time         \((line.elapsedSeconds * 10).rounded() / 10) s
             memory       \(Int(max(peak, residentGibibytes) * 1_024)) MiB resident
             """)
-        return printOutcome(report.conclusion, stoppedBecause: stopReason)
+        return printOutcome(report.endReason, stoppedBecause: stopReason)
     }
 
     private static func bounds(_ arguments: ParsedArguments) throws(UsageError) -> Explorer.Bounds {
@@ -108,7 +108,7 @@ enum ExploreCommand {
     }
 
     /// Prints how the exploration ended, and returns the corresponding exit status.
-    private static func printOutcome(_ end: Explorer.Conclusion, stoppedBecause reason: String?)
+    private static func printOutcome(_ end: Explorer.EndReason, stoppedBecause reason: String?)
         -> CInt
     {
         switch end {

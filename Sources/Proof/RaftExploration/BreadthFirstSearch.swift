@@ -30,7 +30,7 @@ struct BreadthFirstSearch {
 
     /// Expands one state after another until none is left, a step breaks a safety rule, or
     /// `shouldContinue` returns `false`.
-    mutating func run(while shouldContinue: (Explorer.Progress) -> Bool) -> Explorer.Conclusion {
+    mutating func run(while shouldContinue: (Explorer.Progress) -> Bool) -> Explorer.EndReason {
         var levelEnd = table.count
         while nextToExpand < table.count {
             if nextToExpand == levelEnd {
@@ -38,7 +38,7 @@ struct BreadthFirstSearch {
                 levelEnd = table.count
             }
             if nextToExpand & 0xFFF == 0, !shouldContinue(progress) { return .stopped }
-            if !expand(nextToExpand) {
+            if !addSuccessors(ofState: nextToExpand) {
                 return .violation(Explorer.Counterexample(to: nextToExpand, in: self))
             }
             nextToExpand += 1
@@ -48,7 +48,7 @@ struct BreadthFirstSearch {
 
     /// Adds all successors of a state to the table, and returns `false` as soon as a transition
     /// breaks a safety rule.
-    private mutating func expand(_ number: Int) -> Bool {
+    private mutating func addSuccessors(ofState number: Int) -> Bool {
         let cluster = table[number]
         for (peer, move) in relation.enabledMoves(in: cluster) {
             transitions += 1

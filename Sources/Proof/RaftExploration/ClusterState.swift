@@ -77,7 +77,7 @@ struct ClusterState: Equatable {
     /// committed it.
     ///
     /// The result is `nil` if no entry is committed at that index.
-    func committed(at index: Int) -> (term: Int, leader: Int)? {
+    func committedEntryTerms(at index: Int) -> (term: Int, leader: Int)? {
         let entry = Int(committed >> UInt64(8 * (index - 1)) & 255)
         return entry == 0 ? nil : (entry >> 4, entry & 15)
     }
@@ -85,7 +85,7 @@ struct ClusterState: Equatable {
     /// Records that the entry at a log index is committed, unless a commit is already recorded for
     /// that index.
     mutating func recordCommit(at index: Int, entryTerm: Int, leaderTerm leader: Int) {
-        guard committed(at: index) == nil else { return }
+        guard committedEntryTerms(at: index) == nil else { return }
         committed |= UInt64(entryTerm << 4 | leader) << UInt64(8 * (index - 1))
     }
 

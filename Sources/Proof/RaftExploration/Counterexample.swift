@@ -41,8 +41,8 @@ private struct PathReplayer {
     mutating func perform(_ step: CounterexamplePath.Step) -> String {
         let state = peers[step.peer]
         let generator = minimization.graph.generator
-        let variants = generator.timeAbstraction.timedVariants(of: state.node)
-        for action in actions(for: step.move, in: state) {
+        let variants = generator.timeAbstraction.copiesWithConcreteTimes(of: state.node)
+        for action in candidateActions(for: step.move, in: state) {
             for outcome in generator.outcomes(of: action, to: state, timedAs: variants)
             where edge(to: outcome) == step.move.edge {
                 peers[step.peer] = outcome.state
@@ -54,7 +54,8 @@ private struct PathReplayer {
     }
 
     /// Returns the concrete peer actions that an abstract move may stand for in the given state.
-    private func actions(for move: PeerAutomaton.Move, in state: PeerState) -> [PeerAction] {
+    private func candidateActions(for move: PeerAutomaton.Move, in state: PeerState) -> [PeerAction]
+    {
         guard let trigger = move.trigger else {
             return minimization.graph.generator.spontaneousActions(of: state.node.id).filter {
                 ($0 == .crash) == move.isCrash && ($0 == .wipe) == move.isWipe

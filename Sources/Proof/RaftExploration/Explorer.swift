@@ -67,7 +67,7 @@ package enum Explorer {
         ///
         /// The `.disk` replacement requires `wipes` to be 1, and the `.peer` replacement requires
         /// it to be 0.
-        package var replacement: Replacement?
+        package var replacement: MembershipScenario?
 
         /// Whether to let similar timers expire independently, instead of all at the same time.
         ///
@@ -98,7 +98,7 @@ package enum Explorer {
     }
 
     /// The reason why an exploration ended.
-    package enum Conclusion: Hashable, Sendable {
+    package enum EndReason: Hashable, Sendable {
         /// Every state within the bounds was visited, and no step broke a safety rule.
         case exhausted
         /// The caller stopped the exploration before it had visited every state.
@@ -109,7 +109,7 @@ package enum Explorer {
 
     /// The result of an exploration, with statistics about the size of the state space.
     package struct Report: Hashable, Sendable {
-        package var conclusion = Conclusion.stopped
+        package var endReason = EndReason.stopped
         package var progress = Progress()
 
         /// The number of distinct states of individual peers, before equivalent states are merged.
@@ -135,7 +135,7 @@ package enum Explorer {
     /// The explorer calls `shouldContinue` periodically with its progress, and stops early if the
     /// closure returns `false`.
     package static func explore(
-        _ bounds: Bounds, of transition: Transition = .shipped,
+        _ bounds: Bounds, of transition: NodeImplementation = .shipped,
         while shouldContinue: (Progress) -> Bool = { _ in true }
     ) -> Report {
         precondition(1...7 ~= bounds.peers, "1 to 7 peers, 1 to 12 terms")
@@ -153,7 +153,7 @@ package enum Explorer {
         guard graph.isComplete else { return report }
         let minimization = StateMinimization(graph)
         var search = BreadthFirstSearch(TransitionRelation(PeerAutomaton(minimization), bounds))
-        report.conclusion = search.run(while: shouldContinue)
+        report.endReason = search.run(while: shouldContinue)
         report.progress = search.progress
         report.stateClasses = minimization.stateClassCount
         report.messageClasses = minimization.messageClassCount

@@ -28,7 +28,7 @@ struct PeerAutomaton {
     /// The data that the cluster-wide safety checks need, for each class of equivalent peer states.
     ///
     /// Examples are the term and whether the peer leads.
-    private(set) var views: [PeerState.View] = []
+    private(set) var safetySummaries: [PeerState.SafetySummary] = []
 
     /// For each class of equivalent messages, the index of the peer that receives them.
     private(set) var receivers: [Int]
@@ -55,13 +55,13 @@ struct PeerAutomaton {
         // Classes are numbered in the order in which their first states appear, and the first state
         // of each class represents the class.
         for (state, stateClass) in minimization.classOfState.enumerated()
-        where stateClass == views.count {
+        where stateClass == safetySummaries.count {
             let all = allMoves(from: state)
             let isReply = { (move: Move) in
                 move.edge.target == stateClass && move.edge.violations.isEmpty && !move.isCrash
                     && !move.isWipe
             }
-            views.append(minimization.graph.states[state].view)
+            safetySummaries.append(minimization.graph.states[state].safetySummary)
             moves.append(all.filter { !isReply($0) })
             replies.append(all.filter(isReply))
         }

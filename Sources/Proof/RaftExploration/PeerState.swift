@@ -22,7 +22,7 @@ struct PeerState: Hashable {
     /// The parts of a peer's state that the cluster-wide safety checks need.
     ///
     /// Two states with different summaries are never merged.
-    struct View: Hashable {
+    struct SafetySummary: Hashable {
         let peerIndex, term, commitIndex: Int
         let isLeader: Bool
 
@@ -39,8 +39,8 @@ struct PeerState: Hashable {
         let entryTerms: [Int]
     }
 
-    var view: View {
-        View(
+    var safetySummary: SafetySummary {
+        SafetySummary(
             peerIndex: node.id.index, term: Int(node.durable.term.number),
             commitIndex: Int(node.commitIndex.number), isLeader: node.isLeader,
             voterIndex: node.id.index + (node.hasRecord ? incarnation : 0),

@@ -82,7 +82,7 @@ struct PeerStateGraph {
         let inbox = inboxes[state.node.id.index]
         let triedCount = rows[number].count
         guard triedCount < actions.count + inbox.count else { return false }
-        let variants = generator.timeAbstraction.timedVariants(of: state.node)
+        let variants = generator.timeAbstraction.copiesWithConcreteTimes(of: state.node)
         for column in triedCount..<(actions.count + inbox.count) {
             let action =
                 column < actions.count

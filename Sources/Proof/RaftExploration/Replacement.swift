@@ -4,7 +4,7 @@ extension Explorer {
     /// A kind of membership change that the explorer can check.
     ///
     /// Any leader may try to take the next step of the change at any time.
-    package enum Replacement: String, Hashable, Sendable, CaseIterable {
+    package enum MembershipScenario: String, Hashable, Sendable, CaseIterable {
         /// The peer with the highest id joins the cluster, and peer 1 leaves it.
         case peer
         /// The peer with the highest id loses its disk, and its new disk replaces the old one as a
@@ -13,14 +13,14 @@ extension Explorer {
     }
 }
 
-extension Explorer.Replacement {
+extension Explorer.MembershipScenario {
     /// Returns the id of the disk that a peer has after it has lost `incarnation` disks.
     static func diskID(of id: NodeID, incarnation: Int) -> UInt64 {
         id.number + 100 * UInt64(incarnation)
     }
 
     /// Returns the membership record that all peers start with.
-    func firstRecord(among ids: [NodeID]) -> MembershipRecord {
+    func initialMembershipRecord(among ids: [NodeID]) -> MembershipRecord {
         let members = ids.dropLast(self == .peer ? 1 : 0).map(Self.member)
         return MembershipRecord(clusterID: 1, version: .init(.zero, 1), members: members)
     }
@@ -30,7 +30,9 @@ extension Explorer.Replacement {
     ///
     /// The explorer makes these requests at every moment, so only the node's own rules prevent a
     /// record from being written too early.
-    func recordsToWrite(after record: MembershipRecord, lastPeer: NodeID) -> [MembershipRecord] {
+    func nextMembershipRecords(after record: MembershipRecord, lastPeer: NodeID)
+        -> [MembershipRecord]
+    {
         guard record.phase == .settled else {
             return [
                 record, record.recordAfterChange(keepingNew: true),

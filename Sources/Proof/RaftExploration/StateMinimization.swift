@@ -29,10 +29,10 @@ struct StateMinimization {
 
     init(_ graph: PeerStateGraph) {
         self.graph = graph
-        var views = InternTable<PeerState.View>()
-        classOfState = graph.states.map { views.number(of: $0.view) }
+        var views = InternTable<PeerState.SafetySummary>()
+        classOfState = graph.states.map { views.number(of: $0.safetySummary) }
         classOfMessage = graph.messages.map(\.to.index)
-        while refine() {}
+        while refinePartition() {}
     }
 
     func `class`(of state: PeerState) -> Int? {
@@ -64,7 +64,7 @@ struct StateMinimization {
     /// Performs one round of partition refinement, and returns whether any class was split.
     ///
     /// A class is split if its members lead to different classes.
-    private mutating func refine() -> Bool {
+    private mutating func refinePartition() -> Bool {
         var rows = InternTable<[PeerStateGraph.Edge]>()
         let columns = graph.rows.indices.map { state in
             graph.rows[state].indices.map { rows.number(of: edges(state, $0)) }

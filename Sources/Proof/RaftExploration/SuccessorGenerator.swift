@@ -10,9 +10,9 @@ struct SuccessorGenerator {
     let timing: Timing
     let timeAbstraction: TimeAbstraction
     private let bounds: Explorer.Bounds
-    private let transition: Explorer.Transition
+    private let transition: Explorer.NodeImplementation
 
-    init(_ bounds: Explorer.Bounds, _ transition: Explorer.Transition) {
+    init(_ bounds: Explorer.Bounds, _ transition: Explorer.NodeImplementation) {
         membership = Membership((1...bounds.peers).map { NodeID(UInt64($0)) })
         timing = Timing(isProbing: bounds.isProbing)
         timeAbstraction = TimeAbstraction(timing, isThorough: bounds.isThorough)
@@ -69,7 +69,7 @@ struct SuccessorGenerator {
             guard let record = state.node.record, let replacement = bounds.replacement else {
                 return []
             }
-            return replacement.recordsToWrite(after: record, lastPeer: lastPeer).flatMap {
+            return replacement.nextMembershipRecords(after: record, lastPeer: lastPeer).flatMap {
                 steps(.reconfiguration(.write($0)))
             }
         case .receive(let message):
@@ -176,7 +176,7 @@ struct SuccessorGenerator {
             disk.record == nil
             ? transition.start(id, membership, timing, disk.state, disk.log, disk.snapshot, now)
             : RaftNode(
-                id, disk: Explorer.Replacement.diskID(of: id, incarnation: incarnation),
+                id, disk: Explorer.MembershipScenario.diskID(of: id, incarnation: incarnation),
                 file: membership, record: disk.record, timing: timing, limits: Limits.replication,
                 restoring: disk.state, log: disk.log, snapshot: disk.snapshot, at: now,
                 using: &generator)
@@ -190,12 +190,13 @@ struct SuccessorGenerator {
     /// record, and knows the ids of the other peers' original disks.
     private func startOnNewDisk(_ id: NodeID, isEmpty: Bool, incarnation: Int) -> PeerState {
         let voter = DurableState(term: .zero, vote: nil, votingRights: .unlimited)
-        guard let record = bounds.replacement?.firstRecord(among: membership.members) else {
+        guard let record = bounds.replacement?.initialMembershipRecord(among: membership.members)
+        else {
             return start(id, PeerDisk(state: isEmpty ? .empty : voter), incarnation: incarnation)
         }
         var state = start(id, PeerDisk(state: voter, record: record), incarnation: incarnation)
         for peer in membership.members where peer != id {
-            let diskID = Explorer.Replacement.diskID(of: peer, incarnation: 0)
+            let diskID = Explorer.MembershipScenario.diskID(of: peer, incarnation: 0)
             _ = deliver(.reconfiguration(.diskObserved(peer, disk: diskID)), to: &state.node)
         }
         return state
@@ -207,7 +208,8 @@ struct SuccessorGenerator {
     private func restart(_ state: PeerState) -> StepOutcome {
         var outcome = StepOutcome(
             state: start(state.node.id, state.disk, incarnation: state.incarnation),
-            messages: lastWill(of: state) + unsavedVoteRequests(of: state))
+            messages: takeoverRequests(afterCrashOf: state)
+                + voteRequestsSentBeforeSaving(by: state))
         checkTermAndVote(since: state, &outcome)
         return outcome
     }
@@ -221,7 +223,8 @@ struct SuccessorGenerator {
         let incarnation = min(state.incarnation + 1, bounds.wipes)
         var outcome = StepOutcome(
             state: startOnNewDisk(state.node.id, isEmpty: true, incarnation: incarnation),
-            messages: lastWill(of: state) + unsavedVoteRequests(of: state))
+            messages: takeoverRequests(afterCrashOf: state)
+                + voteRequestsSentBeforeSaving(by: state))
         // With a membership record, a vote belongs to a disk, so the new disk is not bound by the
         // old disk's vote.
         guard bounds.replacement == nil else { return outcome }
@@ -239,7 +242,7 @@ struct SuccessorGenerator {
     /// The leader's guard process outlives it, and sends them as its last will to ask another peer
     /// to take over. Like any other message, each of them can arrive at any time, several times, or
     /// never.
-    private func lastWill(of state: PeerState) -> [InFlightMessage] {
+    private func takeoverRequests(afterCrashOf state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard node.isLeader else { return [] }
         let order = TimeoutNow(term: node.durable.term, leader: node.id, lease: nil)
@@ -259,7 +262,7 @@ struct SuccessorGenerator {
     ///
     /// This can happen to a follower at any time, whether or not a leader has asked it to take
     /// over, so both kinds of request are included.
-    private func unsavedVoteRequests(of state: PeerState) -> [InFlightMessage] {
+    private func voteRequestsSentBeforeSaving(by state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard !node.isLeader, node.mayStartElection,
             node.durable.term.number < UInt64(bounds.terms)

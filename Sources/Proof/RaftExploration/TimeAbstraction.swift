@@ -56,7 +56,7 @@ struct TimeAbstraction {
     /// Returns copies of the node with its erased timestamps filled in.
     ///
     /// There is one copy for each combination of times that the node can distinguish.
-    func timedVariants(of node: RaftNode) -> [RaftNode] {
+    func copiesWithConcreteTimes(of node: RaftNode) -> [RaftNode] {
         var uses: [InstantPurpose] = []
         _ = node.mappingInstants { use, instant in
             uses.append(use)
@@ -64,7 +64,8 @@ struct TimeAbstraction {
         }
         // For each instant, find the instant whose time it shares, which is usually itself.
         let sourceIndices = uses.indices.map { index in
-            sharesOneTime(uses[index]) ? uses.firstIndex(of: uses[index]) ?? index : index
+            timersExpireTogether(for: uses[index])
+                ? uses.firstIndex(of: uses[index]) ?? index : index
         }
         let choices = uses.indices.map {
             sourceIndices[$0] == $0 ? timesToTry(for: uses[$0]) : [.zero]
@@ -83,7 +84,7 @@ struct TimeAbstraction {
     /// Two kinds of instant can share a time without hiding any behaviour. The instants that decide
     /// when a follower starts an election matter only as one combined deadline. Retransmissions can
     /// all be sent whenever one of them is due, because none of them has to arrive.
-    private func sharesOneTime(_ use: InstantPurpose) -> Bool {
+    private func timersExpireTogether(for use: InstantPurpose) -> Bool {
         switch use {
         case .electionStart, .resend: !isThorough
         case .deadline, .lastContact, .contact, .request: false

@@ -6,7 +6,7 @@ extension Explorer {
     /// inputs.
     ///
     /// The functions must be pure, so that the same arguments always give the same results.
-    package struct Transition: Sendable {
+    package struct NodeImplementation: Sendable {
         /// Creates the node of a peer from the data on its disk, in a cluster whose membership is
         /// fixed.
         var start:
@@ -48,7 +48,7 @@ extension Explorer {
         ///
         /// Tests replace one of its functions with a faulty version to check that the explorer
         /// finds the bug.
-        package static let shipped = Transition()
+        package static let shipped = NodeImplementation()
     }
 
     /// A random number generator that always returns the same number.

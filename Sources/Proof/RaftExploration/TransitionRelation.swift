@@ -2,13 +2,13 @@
 /// involve more than one peer.
 struct TransitionRelation {
     let automaton: PeerAutomaton
-    private let subsumption: MessageSubsumption
+    private let redundancy: MessageRedundancyAnalysis
     private let bounds: Explorer.Bounds
 
     init(_ automaton: PeerAutomaton, _ bounds: Explorer.Bounds) {
         self.automaton = automaton
         self.bounds = bounds
-        subsumption = MessageSubsumption(automaton)
+        redundancy = MessageRedundancyAnalysis(automaton)
     }
 
     /// The state of the cluster just after all peers have started for the first time.
@@ -65,7 +65,7 @@ struct TransitionRelation {
     /// `ClusterState.committed`.
     func violations(of move: PeerAutomaton.Move, of peer: Int, in cluster: ClusterState) -> [String]
     {
-        let view = automaton.views[move.edge.target]
+        let view = automaton.safetySummaries[move.edge.target]
         let broken = move.edge.violations + committedEntryViolations(of: view, in: cluster)
         guard view.isLeader, let other = cluster.leader(of: view.term), other != view.voterIndex
         else {
@@ -82,12 +82,14 @@ struct TransitionRelation {
     ///
     /// The peer must not commit an entry that conflicts with a committed entry. If it leads a later
     /// term than the one in which an entry was committed, it must have that entry.
-    private func committedEntryViolations(of view: PeerState.View, in cluster: ClusterState)
+    private func committedEntryViolations(
+        of view: PeerState.SafetySummary, in cluster: ClusterState
+    )
         -> [String]
     {
         guard cluster.committed != 0 else { return [] }
         return (1...ClusterState.maxEntries).compactMap { index in
-            guard let entry = cluster.committed(at: index),
+            guard let entry = cluster.committedEntryTerms(at: index),
                 view.entryTerms.dropFirst(index - 1).first != entry.term
             else { return nil }
             let lost = "entry \(index) of term \(entry.term), which is committed"
@@ -105,7 +107,7 @@ struct TransitionRelation {
     /// The leader of a term is forgotten once every peer has moved past that term, because no other
     /// peer can win the term any more.
     func recordLeadersAndCommits(in cluster: inout ClusterState) {
-        let views = cluster.peerStates.map { automaton.views[$0] }
+        let views = cluster.peerStates.map { automaton.safetySummaries[$0] }
         for view in views {
             for index in 0..<view.commitIndex {
                 cluster.recordCommit(
@@ -121,8 +123,8 @@ struct TransitionRelation {
     ///
     /// The result is `nil` if the message can never have an effect again.
     func representative(of message: Int, receiverState state: Int) -> Int? {
-        let replacement = subsumption.representatives[state][message]
-        return replacement == MessageSubsumption.dropped ? nil : replacement
+        let replacement = redundancy.representatives[state][message]
+        return replacement == MessageRedundancyAnalysis.dropped ? nil : replacement
     }
 
     /// Returns the canonical equivalent of a message in the given cluster state.
@@ -143,14 +145,14 @@ struct TransitionRelation {
     /// Messages that can no longer have an effect are removed, and those that have become
     /// equivalent are merged.
     private func removeRedundantMessages(to peer: Int, in cluster: inout ClusterState) {
-        let replacements = subsumption.representatives[cluster.peerStates[peer]]
+        let replacements = redundancy.representatives[cluster.peerStates[peer]]
         var changes: [(Int, Int)] = []
         cluster.forEachMessage { message in
             if replacements[message] != message { changes.append((message, replacements[message])) }
         }
         for (message, other) in changes {
             cluster.removeMessage(message)
-            if other != MessageSubsumption.dropped { _ = cluster.insertMessage(other) }
+            if other != MessageRedundancyAnalysis.dropped { _ = cluster.insertMessage(other) }
         }
     }
 

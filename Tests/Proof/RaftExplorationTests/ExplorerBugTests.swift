@@ -7,9 +7,10 @@ struct ExplorerBugTests {
     /// Returns the steps that lead to a violation, followed by the violation, or nothing if the
     /// explorer finds none.
     private func story(
-        of bug: Explorer.Transition, _ bounds: Explorer.Bounds = Explorer.Bounds(peers: 2, terms: 1)
+        of bug: Explorer.NodeImplementation,
+        _ bounds: Explorer.Bounds = Explorer.Bounds(peers: 2, terms: 1)
     ) -> [String] {
-        guard case .violation(let story) = Explorer.explore(bounds, of: bug).conclusion else {
+        guard case .violation(let story) = Explorer.explore(bounds, of: bug).endReason else {
             return []
         }
         return story.lines + story.violations
@@ -17,9 +18,10 @@ struct ExplorerBugTests {
 
     @Test("the explorer catches a peer that forgets its vote in a crash")
     func forgottenVote() {
-        let bug = Explorer.Transition(start: { id, membership, timing, saved, log, snapshot, now in
+        let bug = Explorer.NodeImplementation(start: {
+            id, membership, timing, saved, log, snapshot, now in
             let forgotten = saved.withoutVote
-            return Explorer.Transition.shipped.start(
+            return Explorer.NodeImplementation.shipped.start(
                 id, membership, timing, forgotten, log, snapshot, now)
         })
         let story = story(of: bug, Explorer.Bounds(peers: 2, terms: 1, crashes: 1))
@@ -33,7 +35,7 @@ struct ExplorerBugTests {
 
     @Test("the explorer catches a peer that takes over from a dead leader in the same term")
     func takeoverInSameTerm() {
-        let bug = Explorer.Transition(handle: { node, event, now in
+        let bug = Explorer.NodeImplementation(handle: { node, event, now in
             if case .received(.timeoutNow(let order), _, _) = event, order.term == node.durable.term
             {
                 node.durable = node.durable.withoutVote
@@ -43,7 +45,7 @@ struct ExplorerBugTests {
                         electionTime: now, cause: .leadershipTransfer, leaseFreeFrom: now,
                         followers: node.others.map { Progress(of: $0, oneOf: 2, after: .zero) }))
             }
-            return Explorer.Transition.shipped.handle(&node, event, now)
+            return Explorer.NodeImplementation.shipped.handle(&node, event, now)
         })
         let story = story(of: bug, Explorer.Bounds(peers: 2, terms: 1, crashes: 1))
         #expect(story.count == 11)
@@ -56,8 +58,8 @@ struct ExplorerBugTests {
 
     @Test("the explorer catches a peer that saves nothing to disk")
     func unsaved() {
-        let bug = Explorer.Transition(handle: { node, event, now in
-            let output = Explorer.Transition.shipped.handle(&node, event, now)
+        let bug = Explorer.NodeImplementation(handle: { node, event, now in
+            let output = Explorer.NodeImplementation.shipped.handle(&node, event, now)
             return Output(
                 durableChange: nil, promises: output.promises, requests: output.requests,
                 observations: output.observations, proposal: output.proposal)
@@ -73,8 +75,9 @@ struct ExplorerBugTests {
 
     @Test("the explorer catches a peer that forgets its log entries in a crash")
     func forgottenEntries() {
-        let bug = Explorer.Transition(start: { id, membership, timing, saved, _, _, now in
-            Explorer.Transition.shipped.start(id, membership, timing, saved, Log(), nil, now)
+        let bug = Explorer.NodeImplementation(start: { id, membership, timing, saved, _, _, now in
+            Explorer.NodeImplementation.shipped.start(
+                id, membership, timing, saved, Log(), nil, now)
         })
         let story = story(of: bug, Explorer.Bounds(peers: 1, terms: 2, crashes: 1, entries: 1))
         #expect(story.count == 5)
@@ -89,13 +92,13 @@ struct ExplorerBugTests {
 
     @Test("the explorer catches a peer that votes for every candidate")
     func secondVote() {
-        let bug = Explorer.Transition(handle: { node, event, now in
+        let bug = Explorer.NodeImplementation(handle: { node, event, now in
             if case .received(.requestVote(let request), _, _) = event, !request.isPreVote,
                 case .follower = node.role, request.term == node.durable.term
             {
                 node.durable = node.durable.withoutVote
             }
-            return Explorer.Transition.shipped.handle(&node, event, now)
+            return Explorer.NodeImplementation.shipped.handle(&node, event, now)
         })
         let story = story(of: bug, Explorer.Bounds(peers: 3, terms: 1))
         #expect(story.count == 9)
@@ -109,7 +112,7 @@ struct ExplorerBugTests {
 
     @Test("the explorer catches a candidate that counts a refusal as a vote")
     func refusalTakenForVote() {
-        let bug = Explorer.Transition(handle: { node, event, now in
+        let bug = Explorer.NodeImplementation(handle: { node, event, now in
             var event = event
             if case .received(.requestVoteReply(let reply), let peer, let sequence) = event,
                 !reply.isPreVote
@@ -117,7 +120,7 @@ struct ExplorerBugTests {
                 let vote = RequestVote.Reply(term: reply.term, isGranted: true)
                 event = .received(.requestVoteReply(vote), from: peer, sequence: sequence)
             }
-            return Explorer.Transition.shipped.handle(&node, event, now)
+            return Explorer.NodeImplementation.shipped.handle(&node, event, now)
         })
         #expect(
             story(of: bug).joined(separator: "\n")
@@ -146,14 +149,14 @@ struct ExplorerBugTests {
 
     @Test("the explorer catches a follower that withdraws its vote after the leader falls silent")
     func voteTakenBackAfterSilence() {
-        let bug = Explorer.Transition(handle: { node, event, now in
+        let bug = Explorer.NodeImplementation(handle: { node, event, now in
             if case .received(.requestVote(let request), _, _) = event, !request.isPreVote,
                 case .follower = node.role, request.term == node.durable.term,
                 node.leader != nil, !node.isLeaderAlive(at: now)
             {
                 node.durable = node.durable.withoutVote
             }
-            return Explorer.Transition.shipped.handle(&node, event, now)
+            return Explorer.NodeImplementation.shipped.handle(&node, event, now)
         })
         let story = story(of: bug, Explorer.Bounds(peers: 3, terms: 1))
         #expect(story.count == 13)
@@ -168,9 +171,9 @@ struct ExplorerBugTests {
         "the explorer catches a candidate that withdraws its own vote when its election timer expires"
     )
     func voteGivenBackByTimer() {
-        let bug = Explorer.Transition(handle: { node, event, now in
+        let bug = Explorer.NodeImplementation(handle: { node, event, now in
             let before = node.role
-            let output = Explorer.Transition.shipped.handle(&node, event, now)
+            let output = Explorer.NodeImplementation.shipped.handle(&node, event, now)
             if case .candidate = before, case .follower = node.role, event == .clockAdvanced {
                 node.durable = node.durable.withoutVote
             }

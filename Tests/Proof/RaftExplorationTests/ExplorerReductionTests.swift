@@ -34,7 +34,7 @@ struct ExplorerReductionTests {
         let automaton = relation.automaton
         func state(of peer: Int, _ term: Int, leads isLeader: Bool) throws -> Int {
             try #require(
-                automaton.views.firstIndex {
+                automaton.safetySummaries.firstIndex {
                     $0.peerIndex == peer && $0.term == term && $0.isLeader == isLeader
                 })
         }

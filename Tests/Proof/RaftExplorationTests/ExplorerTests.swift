@@ -7,7 +7,7 @@ struct ExplorerTests {
     @Test("an exhaustive search of three peers and one term finds no violation", .long)
     func smallBounds() {
         let report = Explorer.explore(Explorer.Bounds(peers: 3, terms: 1))
-        #expect(report.conclusion == .exhausted)
+        #expect(report.endReason == .exhausted)
         #expect(report.progress.unexpandedStates == 0)
     }
 
@@ -34,7 +34,7 @@ struct ExplorerTests {
     func freshPeers() {
         let report = Explorer.explore(
             Explorer.Bounds(peers: 2, terms: 1, crashes: 1, startsWithEmptyDisks: true))
-        #expect(report.conclusion == .exhausted)
+        #expect(report.endReason == .exhausted)
     }
 
     @Test(
@@ -42,13 +42,13 @@ struct ExplorerTests {
         .long)
     func lastWill() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 2, crashes: 1))
-        #expect(report.conclusion == .exhausted)
+        #expect(report.endReason == .exhausted)
     }
 
     @Test("a peer never votes twice in a term, no matter when it loses its disk", .long)
     func lostDisk() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1, wipes: 1))
-        #expect(report.conclusion == .exhausted)
+        #expect(report.endReason == .exhausted)
     }
 
     @Test(
@@ -78,14 +78,14 @@ struct ExplorerTests {
     @Test("the explorer finds exactly two states for a cluster with a single peer")
     func single() {
         let report = Explorer.explore(Explorer.Bounds(peers: 1, terms: 2))
-        #expect(report.conclusion == .exhausted)
+        #expect(report.endReason == .exhausted)
         #expect(report.progress.states == 2)
     }
 
     @Test("the explorer stops when its progress callback returns false")
     func stopped() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1)) { $0.states == 0 }
-        #expect(report.conclusion == .stopped)
+        #expect(report.endReason == .stopped)
     }
 
     @Test("exploring the same bounds twice gives the same report")
@@ -96,7 +96,7 @@ struct ExplorerTests {
 
     @Test("the explorer's report does not depend on the random numbers that the peers draw")
     func independentOfRandomNumbers() {
-        let transition = Explorer.Transition(handle: { node, event, now in
+        let transition = Explorer.NodeImplementation(handle: { node, event, now in
             var generator = OtherConstantGenerator()
             return node.handle(event, at: now, using: &generator)
         })

@@ -5,9 +5,9 @@ import Testing
 
 @Suite("Exploring a joint consensus", .long)
 struct ReplacementTests {
-    private func violations(of transition: Explorer.Transition) -> [String]? {
+    private func violations(of transition: Explorer.NodeImplementation) -> [String]? {
         let bounds = Explorer.Bounds(peers: 2, terms: 2, replacement: .peer)
-        let conclusion = Explorer.explore(bounds, of: transition).conclusion
+        let conclusion = Explorer.explore(bounds, of: transition).endReason
         if case .violation(let story) = conclusion { return story.violations }
         return conclusion == .exhausted ? [] : nil
     }
@@ -17,12 +17,12 @@ struct ReplacementTests {
 
     @Test("the explorer catches a peer that leaves a joint consensus too early")
     func earlyEnd() {
-        let bug = Explorer.Transition(reconfigure: { node, order, now in
+        let bug = Explorer.NodeImplementation(reconfigure: { node, order, now in
             var order = order
             if case .adopt(let record) = order {
                 order = .adopt(record.recordAfterChange(keepingNew: true))
             }
-            return Explorer.Transition.shipped.reconfigure(&node, order, now)
+            return Explorer.NodeImplementation.shipped.reconfigure(&node, order, now)
         })
         #expect(violations(of: bug) == ["a vote is cast for a member (§5.2)"])
     }

@@ -77,7 +77,7 @@ private let pinnedStrings: [Strings] = [
     Strings(LeaderTimeline.DurationBound.self, ["atMost", "atLeast"]),
     Strings(StatusTone.self, ["good", "warning", "bad", "unknown"]),
     Strings(LogFormat.self, ["text", "json"]),
-    Strings(Explorer.Replacement.self, ["peer", "disk"]),
+    Strings(Explorer.MembershipScenario.self, ["peer", "disk"]),
     Strings(HealthCheckScope.self, ["leader", "all"]),
     Strings(
         CommandEnd.Reason.self, ["itself", "lease", "ordered", "check", "address", "shutdown"]),

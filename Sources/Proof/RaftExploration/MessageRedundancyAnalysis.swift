@@ -10,7 +10,7 @@
 /// for term 2, and that peer 1 has since heard from the leader of term 1 again. Peer 1 ignores the
 /// grant now, but it may ask for pre-votes for term 2 again later, when the grant could count.
 /// Dropping the grant would hide those executions from the search.
-struct MessageSubsumption {
+struct MessageRedundancyAnalysis {
     /// The marker in `representatives` for a message that can never have an effect, and can
     /// therefore be dropped.
     static let dropped = -1
@@ -55,7 +55,7 @@ struct MessageSubsumption {
     ) -> [Int] {
         var firstWithEffect = [noEffect: dropped]
         return automaton.receivers.enumerated().map { message, receivers in
-            guard receivers == automaton.views[state].peerIndex else { return message }
+            guard receivers == automaton.safetySummaries[state].peerIndex else { return message }
             let effect = effect(message)
             if let known = firstWithEffect[effect] { return known }
             firstWithEffect[effect] = message
