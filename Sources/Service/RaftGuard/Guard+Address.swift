@@ -9,7 +9,7 @@ extension Guard {
     /// When to renew and announce the floating IP addresses.
     ///
     /// The schedule exists while this machine holds the addresses or is adding them.
-    struct HeldAddress: Hashable {
+    struct HeldAddressSchedule: Hashable {
         var lastRenewal: Instant
         var nextRenewal: Instant
         /// When to send the remaining announcements (ARP or neighbour advertisement), in ascending
@@ -27,7 +27,7 @@ extension Guard {
     ///
     /// The value is `nil` if the machine does not hold them.
     var addressDeadline: Instant? {
-        heldAddress.map {
+        heldAddressSchedule.map {
             addressRemovalTime.orEarlier($0.nextRenewal).orEarlier($0.announcements.first)
         }
     }
@@ -40,25 +40,28 @@ extension Guard {
 
     /// Adds the floating addresses to this machine, and schedules their first renewal.
     mutating func acquireAddress(at now: Instant, _ actions: inout [GuardAction]) {
-        heldAddress = HeldAddress(lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
+        heldAddressSchedule = HeldAddressSchedule(
+            lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
         actions.append(.holdAddress)
     }
 
     mutating func releaseAddress(_ actions: inout [GuardAction]) {
-        guard heldAddress.take() != nil else { return }
+        guard heldAddressSchedule.take() != nil else { return }
         actions += [.releaseAddress, .report(.address(isHeld: false))]
     }
 
     /// Handles the kernel's confirmation that the floating addresses were added or renewed.
     ///
     /// Newly added addresses are announced, and a service that was waiting for them is started.
-    mutating func handleAddressHeld(isNew: Bool, at now: Instant, _ actions: inout [GuardAction]) {
-        guard let held = heldAddress, let run else { return }
+    mutating func handleAddressConfirmation(
+        isNew: Bool, at now: Instant, _ actions: inout [GuardAction]
+    ) {
+        guard let held = heldAddressSchedule, let run else { return }
         if isNew || !held.isConfirmed || held.refusedSince != nil { restartAnnouncements(at: now) }
-        heldAddress?.isConfirmed = true
-        heldAddress?.refusedSince = nil
+        heldAddressSchedule?.isConfirmed = true
+        heldAddressSchedule?.refusedSince = nil
         maintainAddress(at: now, &actions)
-        if heldAddress != nil { actions.append(.report(.address(isHeld: true))) }
+        if heldAddressSchedule != nil { actions.append(.report(.address(isHeld: true))) }
         guard !held.isConfirmed else { return }
         // Adding the addresses may have taken so long that the lease is now about to expire.
         switch (phase, now < stopSignalTime(of: run)) {
@@ -70,7 +73,7 @@ extension Guard {
     }
 
     mutating func restartAnnouncements(at now: Instant) {
-        heldAddress?.announcements = GuardPlan.initialAnnouncementDelays.map {
+        heldAddressSchedule?.announcements = GuardPlan.initialAnnouncementDelays.map {
             now + .milliseconds($0)
         }
     }
@@ -78,8 +81,8 @@ extension Guard {
     /// Renews the floating addresses sooner than planned, because one of them was removed or its
     /// network has changed.
     mutating func scheduleEarlyRenewal() {
-        if let held = heldAddress {
-            heldAddress?.nextRenewal = held.lastRenewal + GuardPlan.renewalRetryInterval
+        if let held = heldAddressSchedule {
+            heldAddressSchedule?.nextRenewal = held.lastRenewal + GuardPlan.renewalRetryInterval
         }
     }
 
@@ -90,10 +93,10 @@ extension Guard {
     mutating func handleAddressRefusal(
         because reason: String, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        let since = heldAddress?.refusedSince ?? now
-        if heldAddress?.isConfirmed == true, now < since + plan.networkLossTimeout {
-            heldAddress?.refusedSince = since
-            heldAddress?.nextRenewal = now + GuardPlan.renewalRetryInterval
+        let since = heldAddressSchedule?.refusedSince ?? now
+        if heldAddressSchedule?.isConfirmed == true, now < since + plan.networkLossTimeout {
+            heldAddressSchedule?.refusedSince = since
+            heldAddressSchedule?.nextRenewal = now + GuardPlan.renewalRetryInterval
             return
         }
         switch phase {
@@ -118,7 +121,7 @@ extension Guard {
 
     /// Renews, announces or removes the floating addresses if it is time to do so.
     mutating func maintainAddress(at now: Instant, _ actions: inout [GuardAction]) {
-        guard var held = heldAddress else { return }
+        guard var held = heldAddressSchedule else { return }
         guard now < addressRemovalTime else { return releaseAddress(&actions) }
         if held.announcements.contains(where: { $0 <= now }) {
             held.announcements.removeAll { $0 <= now }
@@ -132,6 +135,6 @@ extension Guard {
             held.nextRenewal = now + GuardPlan.renewalInterval
             actions.append(.holdAddress)
         }
-        heldAddress = held
+        heldAddressSchedule = held
     }
 }

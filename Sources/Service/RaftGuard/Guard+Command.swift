@@ -195,10 +195,10 @@ extension Guard {
 
     /// Enforces the deadlines of the current phase, by stopping or killing the service or its
     /// cleanup.
-    mutating func advancePhase(at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func enforcePhaseDeadlines(at now: Instant, _ actions: inout [GuardAction]) {
         switch phase {
         case .idle, .starting: break
-        case .running(let run, let checks): advanceRunningService(run, checks, at: now, &actions)
+        case .running(let run, let checks): superviseRunningService(run, checks, at: now, &actions)
         case .terminating(let run, let reason, let killAt):
             if now >= min(killAt, latestKillTime(of: run)) {
                 beginKilling(run, because: reason, at: now, &actions)
@@ -227,7 +227,7 @@ extension Guard {
 
     /// Stops the running service if its lease is about to expire, and otherwise starts or times out
     /// its health check.
-    private mutating func advanceRunningService(
+    private mutating func superviseRunningService(
         _ run: Run, _ checks: HealthCheckSchedule?, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard now < stopSignalTime(of: run) else {

@@ -17,11 +17,13 @@ extension Guard {
     var machineCheckDeadline: Instant? { mayCheckMachine ? machineChecks?.deadline : nil }
 
     /// Turns the health checks of the machine on or off, and kills a check that is still running.
-    mutating func setMachineChecks(_ isOn: Bool, at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func setMachineChecksEnabled(
+        _ isOn: Bool, at now: Instant, _ actions: inout [GuardAction]
+    ) {
         if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
         machineChecks =
             isOn ? plan.check.map { HealthCheckSchedule(ofMachine: $0, from: now) } : nil
-        if units.isPaused { restartChecks(at: now) }
+        if units.isPaused { restartHealthChecks(at: now) }
     }
 
     mutating func handleMachineCheckEnd(

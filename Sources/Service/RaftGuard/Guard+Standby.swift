@@ -53,7 +53,7 @@ extension Guard {
         run.isStandby = false
         run.skipsCleanup = false
         phase = .running(run, plan.check.map { HealthCheckSchedule($0, from: now) })
-        restartChecks(at: now)
+        restartHealthChecks(at: now)
         guard now < leaseUntil - plan.noticeBeforeEnd else { return }
         guard !plan.holdsAddress else { return acquireAddress(at: now, &actions) }
         actions.append(.report(.started(term, process: run.process)))

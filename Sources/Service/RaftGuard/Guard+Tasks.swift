@@ -17,7 +17,7 @@ extension Guard {
         let needsOwnChecks = !run.isStandby && machineChecks == nil
         let check = needsOwnChecks ? plan.check : nil
         phase = .running(run, check.map { HealthCheckSchedule($0, from: now) })
-        if check != nil { restartChecks(at: now) }
+        if check != nil { restartHealthChecks(at: now) }
         updateRun { run in
             run.nextSuspensionCheck = now + GuardPlan.suspensionCheckInterval
             run.process = process
@@ -85,20 +85,20 @@ extension Guard {
     ///
     /// The checks stay disabled while the peer is paused, or while any unit of the service is not
     /// active.
-    mutating func restartChecks(at now: Instant) {
+    mutating func restartHealthChecks(at now: Instant) {
         let isPaused = units.isPaused
         machineChecks?.restart(isDisabled: isPaused, at: now)
         guard case .running(let run, var checks?) = phase else { return }
         let isWaitingForUnits = plan.service == .units && !units.areActive
         checks.restart(isDisabled: isPaused || isWaitingForUnits, at: now)
-        if keepsGrace { checks.keepGrace() }
+        if keepsFullGracePeriod { checks.keepFullGracePeriod() }
         phase = .running(run, checks)
     }
 
-    mutating func setKeepsGrace(_ isOn: Bool) {
-        keepsGrace = isOn
+    mutating func setKeepsFullGracePeriod(_ isOn: Bool) {
+        keepsFullGracePeriod = isOn
         guard isOn, case .running(let run, var checks?) = phase else { return }
-        checks.keepGrace()
+        checks.keepFullGracePeriod()
         phase = .running(run, checks)
     }
 
@@ -129,7 +129,7 @@ extension Guard {
     /// service have exited.
     ///
     /// If no cleanup has to run, the run is finished immediately.
-    mutating func handleDescendantsGone(at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func handleAllDescendantsExited(at now: Instant, _ actions: inout [GuardAction]) {
         guard units.isIdle else { return }
         let run: Run
         let reason: CommandEnd.Reason

@@ -38,10 +38,10 @@ extension Guard {
         switch (stateChange, phase) {
         case (.active(let process)?, .running(let run, _)):
             actions.append(.report(.started(run.term, process: process)))
-            restartChecks(at: now)
+            restartHealthChecks(at: now)
         case (.activating?, .running(let run, _)):
             actions.append(.report(.activating(run.term)))
-            restartChecks(at: now)
+            restartHealthChecks(at: now)
         case (.ended(let end)?, .running(var run, let checks)):
             // The other units get their full time to stop, because each one is a service in its own
             // right.

@@ -40,7 +40,7 @@ package struct Guard: Hashable, Sendable {
     /// When to renew and announce the floating addresses.
     ///
     /// The value is `nil` unless this machine holds them or is adding them.
-    var heldAddress: HeldAddress?
+    var heldAddressSchedule: HeldAddressSchedule?
     /// The schedule of the health checks that run whether or not this peer leads (`--check-on
     /// all`).
     ///
@@ -50,7 +50,7 @@ package struct Guard: Hashable, Sendable {
     /// passed.
     ///
     /// `raftd` sets this with ``GuardOrder/keepFullGracePeriod(_:)``.
-    var keepsGrace = false
+    var keepsFullGracePeriod = false
     var units = UnitController()
     /// The deadline for sending the last will a second time.
     ///
@@ -198,16 +198,16 @@ package struct Guard: Hashable, Sendable {
         case .taskEnded(let task, let end, let leavingOthers):
             if leavingOthers { updateRun { $0.hasLeftProcessesRunning = true } }
             handleTaskEnd(task, endedWith: end, at: now, &actions)
-        case .descendantsGone: handleDescendantsGone(at: now, &actions)
+        case .descendantsGone: handleAllDescendantsExited(at: now, &actions)
         case .killRefused(let process, let errno):
             actions.append(.report(.cannotEnd(process: process, errno: errno)))
         case .suspensionChecked(let stopped): reportSuspension(of: stopped, &actions)
-        case .addressHeld(let isNew): handleAddressHeld(isNew: isNew, at: now, &actions)
+        case .addressHeld(let isNew): handleAddressConfirmation(isNew: isNew, at: now, &actions)
         case .addressRefused(let reason): handleAddressRefusal(because: reason, at: now, &actions)
         case .addressNeedsRenewal: scheduleEarlyRenewal()
         case .unit(let event): handleUnitEvent(event, at: now, &actions)
         }
-        advancePhase(at: now, &actions)
+        enforcePhaseDeadlines(at: now, &actions)
         advanceUnits(at: now, &actions)
         maintainAddress(at: now, &actions)
         advanceMachineChecks(at: now, &actions)
@@ -255,11 +255,11 @@ package struct Guard: Hashable, Sendable {
             retryCleanupDuringStandby(after: term, at: now, &actions)
         case .cleanUp(let term):
             startCleanupWithoutLease(after: term, isRetry: true, at: now, &actions)
-        case .checkMachine(let isOn): setMachineChecks(isOn, at: now, &actions)
-        case .keepGrace(let isOn): setKeepsGrace(isOn)
+        case .checkMachine(let isOn): setMachineChecksEnabled(isOn, at: now, &actions)
+        case .keepFullGracePeriod(let isOn): setKeepsFullGracePeriod(isOn)
         case .pause(let isPaused):
             units.setPaused(isPaused, at: now)
-            restartChecks(at: now)
+            restartHealthChecks(at: now)
         case .lastWill(let lastWill): self.lastWill = lastWill
         case .quit:
             daemonState = .gone(since: now)
@@ -296,7 +296,7 @@ package struct Guard: Hashable, Sendable {
         case .gone(let since): sparedUnitDeadline ?? since + plan.longestWillDelay
         case .sendingLastWill(_, _, _, isDone: true): exitDeadline
         case .sendingLastWill(_, let startedAt, let sentUpTo, isDone: false):
-            lastWill.nextDelay(after: sentUpTo).map { startedAt + $0 } ?? resendWillUntil
+            lastWill.nextSendDelay(after: sentUpTo).map { startedAt + $0 } ?? resendWillUntil
         }
     }
 
@@ -343,12 +343,12 @@ package struct Guard: Hashable, Sendable {
         if !wasDone {
             let due = lastWill.dueMessages(after: sentUpTo, upTo: elapsed)
             for message in due {
-                guard let bytes = message.datagram(at: now, hasEnded: hasCommandEnded) else {
+                guard let bytes = message.datagram(at: now, hasServiceEnded: hasCommandEnded) else {
                     continue
                 }
                 actions.append(.send(bytes, to: message.address))
             }
-            let isDone = lastWill.nextDelay(after: elapsed) == nil && resendWillUntil == nil
+            let isDone = lastWill.nextSendDelay(after: elapsed) == nil && resendWillUntil == nil
             daemonState = .sendingLastWill(
                 goneSince: since, startedAt: startedAt, sentUpTo: elapsed, isDone: isDone)
             if isDone { actions.append(.closeSocket) }
@@ -370,7 +370,7 @@ extension LastWill {
 
     /// Returns the delay at which the next message is due after `elapsed`, or `nil` if no message
     /// is left to send.
-    fileprivate func nextDelay(after elapsed: Duration) -> Duration? {
+    fileprivate func nextSendDelay(after elapsed: Duration) -> Duration? {
         messages.flatMap(\.delays).filter { $0 > elapsed }.min()
     }
 }

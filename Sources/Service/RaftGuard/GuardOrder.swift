@@ -64,7 +64,7 @@ package enum GuardOrder: Hashable, Sendable {
     ///
     /// `true` also applies to a grace period that has already begun, whereas `false` applies only
     /// to later ones.
-    case keepGrace(Bool)
+    case keepFullGracePeriod(Bool)
 
     /// Begin or end a pause (`raftctl pause`).
     ///
@@ -97,7 +97,7 @@ extension GuardOrder: GuardMessage {
         case .cleanUp(let term): "clean-up \(term)"
         case .lastWill(let will): (["will"] + will.words).joined(separator: " ")
         case .checkMachine(let isOn): isOn ? "check-on" : "check-off"
-        case .keepGrace(let isOn): isOn ? "keep-grace-on" : "keep-grace-off"
+        case .keepFullGracePeriod(let isOn): isOn ? "keep-grace-on" : "keep-grace-off"
         case .pause(let isPaused): isPaused ? "pause" : "resume"
         case .quit: "quit"
         }
@@ -107,11 +107,11 @@ extension GuardOrder: GuardMessage {
     /// order.
     package init?(line: Substring) {
         var words = WordScanner(line)
-        guard let order = Self.read(&words), words.isAtEnd else { return nil }
+        guard let order = Self.parse(from: &words), words.isAtEnd else { return nil }
         self = order
     }
 
-    private static func read(_ words: inout WordScanner) -> GuardOrder? {
+    private static func parse(from words: inout WordScanner) -> GuardOrder? {
         switch words.next() {
         case "start":
             guard let term = words.readUInt64(), let until = words.readInstant() else { return nil }
@@ -128,8 +128,8 @@ extension GuardOrder: GuardMessage {
         case "will": return LastWill(&words).map { .lastWill($0) }
         case "check-on": return .checkMachine(true)
         case "check-off": return .checkMachine(false)
-        case "keep-grace-on": return .keepGrace(true)
-        case "keep-grace-off": return .keepGrace(false)
+        case "keep-grace-on": return .keepFullGracePeriod(true)
+        case "keep-grace-off": return .keepFullGracePeriod(false)
         case "pause": return .pause(true)
         case "resume": return .pause(false)
         case "quit": return .quit

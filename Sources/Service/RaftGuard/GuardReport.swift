@@ -97,11 +97,11 @@ extension GuardReport: GuardMessage {
     /// report.
     package init?(line: Substring) {
         var words = WordScanner(line)
-        guard let report = Self.read(&words), words.isAtEnd else { return nil }
+        guard let report = Self.parse(from: &words), words.isAtEnd else { return nil }
         self = report
     }
 
-    private static func read(_ words: inout WordScanner) -> GuardReport? {
+    private static func parse(from words: inout WordScanner) -> GuardReport? {
         switch words.next() {
         case "ready": return .ready
         case "deactivating": return .deactivating

@@ -156,14 +156,14 @@ package struct GuardSupervisor: Hashable, Sendable {
 
     /// Handles one input, and returns the actions to perform, in order.
     package mutating func handle(_ input: Input, at now: Instant) -> [Action] {
-        let actions = respond(to: input, at: now)
+        let actions = actions(for: input, at: now)
         return actions + units.advance(at: now).map(Action.unit)
     }
 
     /// The action that removes the floating addresses, or an empty list if the service has none.
     private var addressReleaseActions: [Action] { plan.holdsAddress ? [.releaseAddress] : [] }
 
-    private mutating func respond(to input: Input, at now: Instant) -> [Action] {
+    private mutating func actions(for input: Input, at now: Instant) -> [Action] {
         switch input {
         case .unit(let event):
             let wasSparing = units.areOnlySparedUnitsLeft

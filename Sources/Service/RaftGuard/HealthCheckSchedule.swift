@@ -52,7 +52,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private var hasPassed = false
 
     /// Whether the grace period lasts its full length, even if a check passes.
-    private var keepsGrace = false
+    private var keepsFullGracePeriod = false
 
     /// Whether the running check was started before the current grace period began.
     ///
@@ -122,13 +122,13 @@ struct HealthCheckSchedule: Hashable, Sendable {
         consecutiveFailures = 0
         hasPassed = false
         isOutdated = isRunning
-        keepsGrace = false
+        keepsFullGracePeriod = false
         graceEndTime = now + plan.grace
         if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
     }
 
     /// Makes the current grace period last its full length, even if a check passes.
-    mutating func keepGrace() { keepsGrace = true }
+    mutating func keepFullGracePeriod() { keepsFullGracePeriod = true }
 
     /// Ignores the result of the running check, which the guard is killing for a reason other than
     /// a timeout.
@@ -203,7 +203,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         -> HealthCheckResult?
     {
         guard !isDisabled else { return nil }
-        let hasPassEndedGrace = hasPassed && !keepsGrace
+        let hasPassEndedGrace = hasPassed && !keepsFullGracePeriod
         let isInGrace = now < graceEndTime && !hasPassEndedGrace
         // During the grace period, a failure is reported only to withdraw an earlier pass.
         if isInGrace, !isPassing { return nil }

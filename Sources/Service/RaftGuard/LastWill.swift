@@ -33,18 +33,20 @@ package struct LastWill: Hashable, Sendable {
         package let delays: [Duration]
 
         /// The alternative datagrams for this message, in order of preference.
-        package let versions: [Version]
+        package let alternatives: [ConditionalDatagram]
 
-        package init(to address: [UInt8], after delays: [Duration], versions: [Version]) {
+        package init(
+            to address: [UInt8], after delays: [Duration], alternatives: [ConditionalDatagram]
+        ) {
             self.address = address
             self.delays = delays
-            self.versions = versions
+            self.alternatives = alternatives
         }
     }
 
     /// One alternative datagram for a message of the last will, with the conditions under which it
     /// may be sent.
-    package struct Version: Hashable, Sendable {
+    package struct ConditionalDatagram: Hashable, Sendable {
         /// The earliest time at which the datagram may be sent.
         ///
         /// Until then, a client may still rely on the dead peer's lease.
@@ -67,9 +69,9 @@ package struct LastWill: Hashable, Sendable {
 extension LastWill.Message {
     /// Returns the first of the message's alternative datagrams that may be sent now, or `nil` if
     /// there is none.
-    func datagram(at now: Instant, hasEnded: Bool) -> [UInt8]? {
-        let version = versions.first { version in
-            let isEndConditionMet = hasEnded || !version.requiresServiceEnd
+    func datagram(at now: Instant, hasServiceEnded: Bool) -> [UInt8]? {
+        let version = alternatives.first { version in
+            let isEndConditionMet = hasServiceEnded || !version.requiresServiceEnd
             return now >= version.validFrom && isEndConditionMet
         }
         return version?.bytes
@@ -95,19 +97,19 @@ extension LastWill.Message {
     fileprivate var words: [String] {
         let times = delays.map { "\($0.microseconds)" }.joined(separator: ",")
         return ["message", address.hexadecimal, times.isEmpty ? "never" : times]
-            + versions.flatMap(\.words)
+            + alternatives.flatMap(\.words)
     }
 
     fileprivate init?(_ words: inout WordScanner) {
         guard words.next() == "message", let address = words.readBytes(),
             let delays = words.next().flatMap(Self.parseDelays)
         else { return nil }
-        var versions: [LastWill.Version] = []
+        var versions: [LastWill.ConditionalDatagram] = []
         while words.peek == "version" {
-            guard let version = LastWill.Version(&words) else { return nil }
+            guard let version = LastWill.ConditionalDatagram(&words) else { return nil }
             versions.append(version)
         }
-        self.init(to: address, after: delays, versions: versions)
+        self.init(to: address, after: delays, alternatives: versions)
     }
 
     private static func parseDelays(_ word: Substring) -> [Duration]? {
@@ -118,7 +120,7 @@ extension LastWill.Message {
     }
 }
 
-extension LastWill.Version {
+extension LastWill.ConditionalDatagram {
     fileprivate var words: [String] {
         [
             "version", "\(validFrom.microseconds)", requiresServiceEnd ? "ended" : "always",

@@ -119,7 +119,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.lastWill, _), (.quit, _),
             (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _), (.releaseAddress, _),
-            (.announceAddress, _), (.keepGrace, _):
+            (.announceAddress, _), (.keepFullGracePeriod, _):
             break
         }
     }

@@ -31,13 +31,15 @@ package struct StopSignal: Hashable, Sendable {
         let upper = text.uppercased()
         let name = upper.hasPrefix("SIG") ? String(upper.dropFirst(3)) : upper
         let number = UInt32(text) ?? Self.names.firstIndex(of: name).map { UInt32($0) + 1 }
-        guard let number = number ?? Self.realTimeNumber(name), number > 0 else { return nil }
+        guard let number = number ?? Self.realTimeSignalNumber(named: name), number > 0 else {
+            return nil
+        }
         guard number <= Self.names.count || Self.realTime.contains(number) else { return nil }
         self.number = number
         guard !Self.jobControlSignals.contains(self.name) else { return nil }
     }
 
-    private static func realTimeNumber(_ name: String) -> UInt32? {
+    private static func realTimeSignalNumber(named name: String) -> UInt32? {
         if name == "RTMIN" { return realTime.lowerBound }
         if name == "RTMAX" { return realTime.upperBound }
         guard let distance = UInt32(name.dropFirst(6)), distance < realTime.count else {

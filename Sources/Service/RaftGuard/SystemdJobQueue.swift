@@ -38,7 +38,7 @@ package struct SystemdJobQueue: Hashable, Sendable {
     /// A stop job waits only for other stop jobs. If any other unit is stopping, it may depend on
     /// this unit and have to end first, so there is no deadlock yet. The `raftd` units of other
     /// clusters do not count as such units, because they may be in the same deadlock.
-    package func isStopDeadlocked(of unit: String) -> Bool {
+    package func isStopJobDeadlocked(for unit: String) -> Bool {
         let stops = jobs.filter(\.isStop)
         let running = stops.filter(\.isRunning).map(\.unit)
         let isWaiting = stops.contains { $0.unit == unit && !$0.isRunning }

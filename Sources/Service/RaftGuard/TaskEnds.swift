@@ -116,7 +116,7 @@ extension CommandEnd {
     package func description(under plan: GuardPlan) -> String {
         guard cause.isEmpty else { return cause }
         guard plan.service != .command, exit != nil else {
-            return description(askedBy: plan.stopSignal)
+            return description(stopSignal: plan.stopSignal)
         }
         let end =
             if plan.service == .nothing {
@@ -133,7 +133,7 @@ extension CommandEnd {
         }
     }
 
-    func description(askedBy signal: StopSignal) -> String {
+    func description(stopSignal signal: StopSignal) -> String {
         guard let text = exit?.description else {
             return "was not started: its lease was about to end"
         }

@@ -63,7 +63,7 @@ package struct UnitController: Hashable, Sendable {
     /// The value is `nil` if no reconnection is being delayed.
     private var reconnectTime: Instant?
     private var restartTrackers: [UnitRestartTracker] = []
-    private var daemonMonitors: [UnitDaemonMonitor] = []
+    private var deadDaemonDetectors: [DeadDaemonDetector] = []
     /// Whether the service has a health check.
     ///
     /// If it has, `DeadDaemonDetector` is more reluctant to declare a unit's daemon dead.
@@ -200,8 +200,8 @@ package struct UnitController: Hashable, Sendable {
             let previous = self
             self = UnitController()
             isPaused = previous.isPaused
-            daemonMonitors = previous.daemonMonitors
-            for index in daemonMonitors.indices { daemonMonitors[index].reset() }
+            deadDaemonDetectors = previous.deadDaemonDetectors
+            for index in deadDaemonDetectors.indices { deadDaemonDetectors[index].reset() }
             return [.finish]
         }
         var actions: [UnitAction] = []
@@ -274,9 +274,9 @@ extension UnitController {
             // out of date.
             case .start?, .queryStatus?:
                 return nextRequest == .start
-                    ? nil : updateRunningUnits(units, isShuttingDown, at: now)
+                    ? nil : handleRunningStatus(units, isShuttingDown, at: now)
             case .stop?, .stopIgnoringOrder?, .queryStopProgress?:
-                updateStoppingUnits(of: units, at: now)
+                handleStoppingStatus(of: units, at: now)
             case nil: break
             }
         }
@@ -285,7 +285,7 @@ extension UnitController {
 
     /// Handles the status of units that are being stopped, and moves on to the final kill once all
     /// of them are inactive.
-    private mutating func updateStoppingUnits(of units: [UnitStatus], at now: Instant) {
+    private mutating func handleStoppingStatus(of units: [UnitStatus], at now: Instant) {
         let remaining = units.filter { $0.state != .inactive }
         areOnlySparedUnitsLeft = !remaining.isEmpty && remaining.allSatisfy(\.isSpared)
         let deadlocked = stalledStopDetector.update(with: remaining, at: now)
@@ -303,7 +303,7 @@ extension UnitController {
 
     /// Handles the status of units that should be running, and returns the change in their state,
     /// if any.
-    private mutating func updateRunningUnits(
+    private mutating func handleRunningStatus(
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
     ) -> StateChange? {
         if case .starting = phase {
@@ -311,11 +311,11 @@ extension UnitController {
             restartTrackers = units.map { _ in UnitRestartTracker() }
         }
         guard phase == .running else { return nil }
-        if daemonMonitors.count != units.count {
-            daemonMonitors = units.map { _ in UnitDaemonMonitor() }
+        if deadDaemonDetectors.count != units.count {
+            deadDaemonDetectors = units.map { _ in DeadDaemonDetector() }
         }
         for (index, unit) in zip(restartTrackers.indices, units) {
-            daemonMonitors[index].update(with: unit, hasHealthCheck: hasHealthCheck, at: now)
+            deadDaemonDetectors[index].update(with: unit, hasHealthCheck: hasHealthCheck, at: now)
             // `raftd` may get its own stop signal much later, and the followers must learn of the
             // shutdown now.
             if isShuttingDown, unit.hasStopJob, !isPaused { return markFailed(.atShutdown) }
@@ -326,7 +326,8 @@ extension UnitController {
         }
         let previousProcess = mainProcess
         let areWorking =
-            units.allSatisfy { $0.state == .active } && !daemonMonitors.contains(where: \.isDead)
+            units.allSatisfy { $0.state == .active }
+            && !deadDaemonDetectors.contains(where: \.isDaemonDead)
         mainProcess = areWorking ? units.first?.process : nil
         // Polling stops for an inactive unit, because systemd rereads its files for every query,
         // and a pause may last a long time.
@@ -334,7 +335,7 @@ extension UnitController {
             let isStopped = unit.state == .inactive && !unit.hasJob
             return unit.state == .active || isStopped
         }
-        let isSettled = areAtRest && !daemonMonitors.contains(where: \.needsConfirmation)
+        let isSettled = areAtRest && !deadDaemonDetectors.contains(where: \.needsConfirmation)
         nextPollTime = isSettled ? nil : now + Self.pollInterval
         inspectionInterval = Self.inspectionIntervals.lowerBound
         nextInspection = units.contains(where: \.needsInspection) ? now + inspectionInterval : nil
@@ -357,7 +358,7 @@ extension UnitController {
         } else if unit.state == .inactive && !unit.hasJob {
             let event = unit.failure.map { "failed (\($0))" } ?? "has stopped"
             end = unit.makeCommandEnd(event, hasFailed: unit.failure != nil, isAlone: isAlone)
-        } else if daemonMonitors[index].isDead {
+        } else if deadDaemonDetectors[index].isDaemonDead {
             let event = "has no process left, although systemd calls it active"
             end = unit.makeCommandEnd(event, hasFailed: true, isAlone: isAlone)
         }

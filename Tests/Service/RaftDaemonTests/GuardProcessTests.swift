@@ -197,7 +197,7 @@ struct GuardProcessTests {
             let peer = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             let message = LastWill.Message(
                 to: Array("\(peer.localAddress)".utf8), after: [.zero],
-                versions: [.init([7], requiresServiceEnd: false)])
+                alternatives: [.init([7], requiresServiceEnd: false)])
             var pair = try SocketPair()
             let ours = pair.takeFirst()
             for order in [

@@ -21,7 +21,7 @@ import Testing
         case .address:
             rig = GuardRig(GuardPlan(check: check, service: .nothing, holdsAddress: true))
         }
-        rig.order(.keepGrace(keepingGrace))
+        rig.order(.keepFullGracePeriod(keepingGrace))
         rig.order(kind == .standby ? .standBy(run: 1) : .start(Term(7), leaseUntil: leaseEnd))
         switch kind {
         case .command, .standby: rig.handle(.spawned(.command, process: 812))
@@ -81,7 +81,7 @@ import Testing
         start(kind, keepingGrace: true)
         runChecks(1, status: 0)
         // `raftd` sends this order because the pass has cleared the peer's own failure.
-        rig.order(.keepGrace(false))
+        rig.order(.keepFullGracePeriod(false))
         runChecks(20, status: 1)
         #expect(reports == ["1: pass", "2: fail 0", "20: fail 1", "21: fail 2"])
         #expect(isRunning)

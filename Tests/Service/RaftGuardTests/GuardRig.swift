@@ -99,13 +99,14 @@ extension LastWill {
     /// otherwise.
     static func example(freeFrom: UInt64 = 0) -> LastWill {
         let versions = [
-            Version(Array("free".utf8), validFrom: instant(freeFrom), requiresServiceEnd: true),
-            Version(Array("wait".utf8), requiresServiceEnd: false),
+            ConditionalDatagram(
+                Array("free".utf8), validFrom: instant(freeFrom), requiresServiceEnd: true),
+            ConditionalDatagram(Array("wait".utf8), requiresServiceEnd: false),
         ]
         return LastWill([
             Message(
-                to: Array("2".utf8), after: [.zero, .milliseconds(5)], versions: versions),
-            Message(to: Array("3".utf8), after: [.milliseconds(40)], versions: versions),
+                to: Array("2".utf8), after: [.zero, .milliseconds(5)], alternatives: versions),
+            Message(to: Array("3".utf8), after: [.milliseconds(40)], alternatives: versions),
         ])
     }
 }

@@ -81,7 +81,10 @@ struct LastWillTests {
                 LastWill([
                     LastWill.Message(
                         to: Array("9".utf8), after: [.zero],
-                        versions: [LastWill.Version(Array("new".utf8), requiresServiceEnd: false)])
+                        alternatives: [
+                            LastWill.ConditionalDatagram(
+                                Array("new".utf8), requiresServiceEnd: false)
+                        ])
                 ])))
         rig.handle(.daemonDied)
         rig.advance(to: 2_000)

@@ -8,19 +8,19 @@ struct LineTests {
     static let will = LastWill([
         LastWill.Message(
             to: Array("127.0.0.1:7001".utf8), after: [.zero, .milliseconds(5)],
-            versions: [
-                LastWill.Version(
+            alternatives: [
+                LastWill.ConditionalDatagram(
                     [0, 255, 16], validFrom: Instant(microseconds: 9), requiresServiceEnd: true),
-                LastWill.Version([], requiresServiceEnd: false),
+                LastWill.ConditionalDatagram([], requiresServiceEnd: false),
             ]),
-        LastWill.Message(to: [], after: [], versions: []),
+        LastWill.Message(to: [], after: [], alternatives: []),
     ])
 
     static let orders: [GuardOrder] = [
         .start(Term(7), leaseUntil: Instant(microseconds: 12)),
         .extend(until: Instant(microseconds: 1 << 53)), .stop(by: .zero), .lastWill(will),
         .lastWill(LastWill()), .quit, .cleanUp(after: Term(7)), .releaseAddress, .announceAddress,
-        .keepGrace(true), .keepGrace(false),
+        .keepFullGracePeriod(true), .keepFullGracePeriod(false),
     ]
 
     static let reports: [GuardReport] =

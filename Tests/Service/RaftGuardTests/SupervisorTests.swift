@@ -8,7 +8,7 @@ struct SupervisorTests {
     private let start = GuardOrder.start(Term(7), leaseUntil: instant(300))
     private let will = GuardOrder.lastWill(
         LastWill([
-            .init(to: [49], after: [.zero], versions: [.init([7], requiresServiceEnd: false)])
+            .init(to: [49], after: [.zero], alternatives: [.init([7], requiresServiceEnd: false)])
         ]))
 
     private typealias Input = GuardSupervisor.Input

@@ -97,8 +97,8 @@ import Testing
             jobs.append(SystemdJobQueue.Job(unit: "app.service", type: "stop", isRunning: false))
             jobs.append(SystemdJobQueue.Job(unit: "splash.service", type: "start", isRunning: true))
             let queue = SystemdJobQueue(jobs, ownUnit: "own.service")
-            #expect(queue.isStopDeadlocked(of: "app.service") == isDeadlocked, "\(running)")
-            #expect(!queue.isStopDeadlocked(of: "other.service"))
+            #expect(queue.isStopJobDeadlocked(for: "app.service") == isDeadlocked, "\(running)")
+            #expect(!queue.isStopJobDeadlocked(for: "other.service"))
         }
     }
 

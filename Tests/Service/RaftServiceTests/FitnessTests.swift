@@ -172,7 +172,7 @@ struct FitnessTests {
     ) {
         let rig = checkedLeader(
             priorityOfPeer3: priority, fitnessOfPeer3: Fitness(failure: failure))
-        #expect(rig.orders.contains(.keepGrace(true)) == isKept)
+        #expect(rig.orders.contains(.keepFullGracePeriod(true)) == isKept)
     }
 
     @Test(
@@ -180,15 +180,16 @@ struct FitnessTests {
     )
     func gracePeriodAfterOwnFailure() {
         var rig = checkedLeader()
-        #expect(!rig.orders.contains(.keepGrace(true)))
+        #expect(!rig.orders.contains(.keepFullGracePeriod(true)))
         rig.take(.commandEnded(143, .check))
         rig.take([.guardGone, .guardReport(.ready)])
-        #expect(rig.orders.count { $0 == .keepGrace(true) } == 2, "each guard gets the order")
+        #expect(
+            rig.orders.count { $0 == .keepFullGracePeriod(true) } == 2, "each guard gets the order")
         rig.leadOn(for: .milliseconds(300))
         rig.take(.guardReport(.started(Term(5), process: 813)))
         rig.take(.guardReport(.checked(.passing)))
         rig.take(failure(0))
-        #expect(rig.orders.contains(.keepGrace(false)))
+        #expect(rig.orders.contains(.keepFullGracePeriod(false)))
         #expect(rig.state()?.command?.state == .failingCheck)
         #expect(rig.server.leadResponse(at: rig.now) == .granted(Term(5)))
     }
@@ -204,7 +205,7 @@ struct FitnessTests {
         rig.hear(.timeoutNow(TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)), from: 2)
         rig.replyAsPeers([3])
         #expect(rig.server.node.isLeader)
-        #expect(rig.orders.contains(.keepGrace(true)) == (policy == .exit))
+        #expect(rig.orders.contains(.keepFullGracePeriod(true)) == (policy == .exit))
     }
 
     /// Returns a peer that was drained as the leader, found no successor, and then lost its

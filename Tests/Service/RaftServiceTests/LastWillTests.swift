@@ -46,8 +46,8 @@ struct LastWillTests {
         var rig = Rig()
         rig.lead()
         let message = try #require(rig.wills.last?.messages.first)
-        #expect(!message.versions.isEmpty)
-        for version in message.versions {
+        #expect(!message.alternatives.isEmpty)
+        for version in message.alternatives {
             guard
                 case .peer(NodeID(1), NodeID(2), _, .timeoutNow(let order), let digest) =
                     try Rig.codec.decode(version.bytes)
@@ -80,7 +80,7 @@ struct LastWillTests {
         let report = rig.lease()
         let lease = try #require(report?.lease)
         #expect(rig.wills.count == before + 1)
-        let free = rig.wills.last?.messages.first?.versions.first
+        let free = rig.wills.last?.messages.first?.alternatives.first
         #expect(try #require(free).validFrom >= rig.now + lease)
         _ = rig.lease()
         #expect(rig.wills.count == before + 1, "many queries do not mean many wills")
@@ -94,7 +94,7 @@ struct LastWillTests {
         for _ in 1...30 {
             rig.leadOn(for: .milliseconds(30))
             let lease = try #require(rig.lease()?.lease)
-            let free = rig.wills.last?.messages.first?.versions.first
+            let free = rig.wills.last?.messages.first?.alternatives.first
             #expect(try #require(free).validFrom >= rig.now + lease)
         }
     }
@@ -104,7 +104,7 @@ struct LastWillTests {
         var rig = Rig()
         rig.lead()
         let first = try #require(rig.wills.first { !$0.messages.isEmpty })
-        let free = try #require(first.messages.first?.versions.first)
+        let free = try #require(first.messages.first?.alternatives.first)
         #expect(free.validFrom == rig.server.node.leaseFreeFrom)
     }
 

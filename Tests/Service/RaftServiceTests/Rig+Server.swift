@@ -63,6 +63,6 @@ extension KeyedRig {
     func lastWillVersions(to id: UInt64) -> [[UInt8]] {
         let address = Array("\(Rig.endpoint(id))".utf8)
         let message = rig.wills.last?.messages.first { $0.address == address }
-        return message?.versions.map(\.bytes) ?? []
+        return message?.alternatives.map(\.bytes) ?? []
     }
 }

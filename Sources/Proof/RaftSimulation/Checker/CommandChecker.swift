@@ -90,7 +90,7 @@ struct CommandChecker: Sendable {
             stopRequested.insert(index)
             return []
         case .cleanUp, .lastWill, .quit, .checkMachine, .pause, .releaseAddress, .announceAddress,
-            .keepGrace:
+            .keepFullGracePeriod:
             return []
         }
         // If a slow disk has delayed the order until after its lease ended, the order promises

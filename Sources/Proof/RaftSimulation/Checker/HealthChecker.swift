@@ -95,7 +95,7 @@ struct HealthChecker: Sendable {
             isPaused = isOn
             run = run.map { _ in (now, 0) }
             grace = GracePeriod(lastsFullLength: isOrderedToKeepGrace)
-        case .order(.keepGrace(let isOn)):
+        case .order(.keepFullGracePeriod(let isOn)):
             isOrderedToKeepGrace = isOn
             if isOn { grace.lastsFullLength = true }
         case .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,

@@ -212,7 +212,7 @@ extension GuardOrder {
         case .standBy(let run): .standby(run: run)
         case .lead, .extend, .stop, .cleanUp, .lastWill, .quit, .checkMachine, .pause,
             .releaseAddress,
-            .announceAddress, .keepGrace:
+            .announceAddress, .keepFullGracePeriod:
             nil
         }
     }

@@ -273,7 +273,7 @@ extension UnitDriver {
                 value(.property($0, of: gate.unit))
             }
             status.isSpared = FileUtilities.exists(gate.sparedMarkerPath)
-            status.isStopDeadlocked = queue.isStopDeadlocked(of: status.name)
+            status.isStopDeadlocked = queue.isStopJobDeadlocked(for: status.name)
             status.stopsAfter = value(.laterUnits(than: gate.unit)).texts
             if isWatching {
                 status.processes = observations[index].contents.processes

@@ -82,7 +82,7 @@ struct LastWillWriter: Hashable, Sendable {
             messages.append(
                 LastWill.Message(
                     to: Array("\(address)".utf8), after: delays(of: successor, inputs),
-                    versions: signVersions(for: successor, inputs, by: &peer, at: step.now)))
+                    alternatives: signVersions(for: successor, inputs, by: &peer, at: step.now)))
         }
         step.actions.guardOrders.append(.lastWill(LastWill(messages)))
     }
@@ -135,18 +135,21 @@ struct LastWillWriter: Hashable, Sendable {
     private func signVersions<Machine>(
         for successor: NodeID, _ inputs: Inputs, by peer: inout RaftServer<Machine>,
         at now: Instant
-    ) -> [LastWill.Version] {
+    ) -> [LastWill.ConditionalDatagram] {
         let leaseLeft = inputs.leaseFreeFrom - now
         // The best version is signed last. A successor that has accepted one version rejects all
         // that were signed before it, so this order lets a better version follow a worse one.
         let unknown = peer.makeTakeoverOrder(to: successor, lease: nil, at: now)
-            .map { LastWill.Version($0, requiresServiceEnd: false) }
+            .map { LastWill.ConditionalDatagram($0, requiresServiceEnd: false) }
         let running =
             (leaseLeft > .zero
             ? peer.makeTakeoverOrder(to: successor, lease: leaseLeft, at: now) : nil)
-            .map { LastWill.Version($0, requiresServiceEnd: true) }
+            .map { LastWill.ConditionalDatagram($0, requiresServiceEnd: true) }
         let free = peer.makeTakeoverOrder(to: successor, lease: .zero, at: now)
-            .map { LastWill.Version($0, validFrom: inputs.leaseFreeFrom, requiresServiceEnd: true) }
+            .map {
+                LastWill.ConditionalDatagram(
+                    $0, validFrom: inputs.leaseFreeFrom, requiresServiceEnd: true)
+            }
         return [free, running, unknown].compactMap(\.self)
     }
 }

@@ -24,7 +24,7 @@ extension LeaderCommand {
             exitTracker.failures.last != nil || node.hasFailingFollower || mayHaveMissedFailure
         guard keepsGrace != doesGuardKeepGrace else { return }
         doesGuardKeepGrace = keepsGrace
-        step.actions.guardOrders.append(.keepGrace(keepsGrace))
+        step.actions.guardOrders.append(.keepFullGracePeriod(keepsGrace))
     }
 }
 

@@ -166,14 +166,14 @@ final class GuardStage {
     /// otherwise.
     var lastWillOrder: GuardOrder {
         let versions = [
-            LastWill.Version(Array("free".utf8), requiresServiceEnd: true),
-            LastWill.Version(Array("wait".utf8), requiresServiceEnd: false),
+            LastWill.ConditionalDatagram(Array("free".utf8), requiresServiceEnd: true),
+            LastWill.ConditionalDatagram(Array("wait".utf8), requiresServiceEnd: false),
         ]
         return .lastWill(
             LastWill([
                 LastWill.Message(
                     to: Array("\(inbox.localAddress)".utf8), after: [.zero, .milliseconds(5)],
-                    versions: versions)
+                    alternatives: versions)
             ]))
     }
 

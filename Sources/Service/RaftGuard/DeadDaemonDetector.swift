@@ -5,7 +5,7 @@ internal import Raft
 /// This happens with `RemainAfterExit=yes`, which systemd sets for every init script. However, such
 /// a unit might only load firewall rules and need no process at all. So an empty control group
 /// counts as a dead daemon only if the unit has started a daemon or has had a long-running process.
-struct UnitDaemonMonitor: Hashable, Sendable {
+struct DeadDaemonDetector: Hashable, Sendable {
     /// Whether the unit has ever started a process that detached itself as a daemon.
     ///
     /// The value survives a restart of the unit, because a daemon with a broken configuration may
@@ -16,7 +16,7 @@ struct UnitDaemonMonitor: Hashable, Sendable {
     private var populatedSince: Instant?
     private var emptySince: Instant?
 
-    private(set) var isDead = false
+    private(set) var isDaemonDead = false
 
     /// How long the control group must stay empty before the daemon counts as dead.
     ///
@@ -33,13 +33,13 @@ struct UnitDaemonMonitor: Hashable, Sendable {
 
     /// Whether the daemon appears to be dead, but another status from systemd has yet to confirm
     /// it.
-    var needsConfirmation: Bool { emptySince != nil && !isDead }
+    var needsConfirmation: Bool { emptySince != nil && !isDaemonDead }
 
     /// Forgets the current run of the unit, but remembers whether the unit has ever started a
     /// daemon.
     mutating func reset() {
         let startedDaemon = hasEverStartedDaemon
-        self = UnitDaemonMonitor()
+        self = DeadDaemonDetector()
         hasEverStartedDaemon = startedDaemon
     }
 
@@ -54,7 +54,7 @@ struct UnitDaemonMonitor: Hashable, Sendable {
         let expectsDaemon = status.isForking && !hasHealthCheck
         let hasSeenDaemon = hasEverStartedDaemon || processes == .daemon
         hasEverStartedDaemon = expectsDaemon && hasSeenDaemon
-        isDead = false
+        isDaemonDead = false
         // A reload may replace the daemon, and the reload command must not count as a long-running
         // process.
         guard !status.hasJob else {
@@ -68,21 +68,22 @@ struct UnitDaemonMonitor: Hashable, Sendable {
             return
         }
         let requiredLifetime =
-            expectsDaemon ? Self.minimumLifetimeAfterFork : minimumLifetime(for: status)
+            expectsDaemon
+            ? Self.minimumLifetimeAfterFork : minimumRuntimeToCountAsService(for: status)
         if let since = populatedSince.take(), now - since >= requiredLifetime {
             hadLongRunningProcess = true
         }
         guard hasEverStartedDaemon || hadLongRunningProcess else { return }
         let since = emptySince ?? now
         emptySince = since
-        isDead = now >= since + Self.confirmationTime
+        isDaemonDead = now >= since + Self.confirmationTime
     }
 
     /// Returns how long a process must run before it counts as the service rather than a
     /// short-lived helper.
     ///
     /// This applies only to a process that has not detached itself as a daemon.
-    private func minimumLifetime(for status: UnitStatus) -> Duration {
+    private func minimumRuntimeToCountAsService(for status: UnitStatus) -> Duration {
         // A main process that succeeds is probably a setup script under `Type=simple`.
         if hadMainProcess, !status.isForking, status.exit == .status(0) { return .seconds(60) }
         // A oneshot may leave a helper behind, as in `arping -c 5 ... &`.
