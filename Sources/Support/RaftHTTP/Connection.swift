@@ -89,14 +89,14 @@ struct Connection: Sendable {
     ///
     /// `HTTPServer` keeps an index of these values, so that it does not have to scan every
     /// connection.
-    struct IndexedState {
+    struct SchedulingStatus {
         var deadline: Instant?
         var isWaiting = false
         var isStreaming = false
     }
 
-    var indexedState: IndexedState {
-        var traits = IndexedState()
+    var schedulingStatus: SchedulingStatus {
+        var traits = SchedulingStatus()
         traits.deadline = deadline
         traits.isStreaming = streamingSince != nil
         if case .waiting = phase { traits.isWaiting = true }
@@ -177,7 +177,7 @@ struct Connection: Sendable {
         }
         switch parser.next() {
         case .incomplete:
-            if parser.consumeContinueExpectation() {
+            if parser.takePending100Continue() {
                 output += "HTTP/1.1 100 Continue\r\n\r\n".utf8
             }
             if hasInputEnded { phase = .closed }

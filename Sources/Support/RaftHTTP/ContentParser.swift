@@ -11,7 +11,7 @@ struct ContentParser: Sendable {
     }
 
     /// The part of the body that the parser expects next.
-    private enum State {
+    private enum ExpectedInput {
         case sizeOfChunk
         /// The given number of data bytes.
         ///
@@ -32,7 +32,7 @@ struct ContentParser: Sendable {
     private(set) var content: [UInt8] = []
 
     private let limit: Int
-    private var state: State
+    private var state: ExpectedInput
     private var line: [UInt8] = []
     private var trailerBytes = 0
 

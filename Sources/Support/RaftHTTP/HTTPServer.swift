@@ -63,18 +63,21 @@ package struct HTTPServer: Sendable {
         guard let index = connections.index(forKey: number) else { return }
         connections.values[index].date = date
         body(&connections.values[index])
-        updateIndexes(connections.values[index].indexedState, of: number)
+        updateSchedulingIndexes(connections.values[index].schedulingStatus, of: number)
     }
 
     private mutating func setConnection(_ connection: Connection?, as number: Int) {
         connections[number] = connection
-        updateIndexes(connection?.indexedState ?? Connection.IndexedState(), of: number)
+        updateSchedulingIndexes(
+            connection?.schedulingStatus ?? Connection.SchedulingStatus(), of: number)
     }
 
-    private mutating func updateIndexes(_ traits: Connection.IndexedState, of number: Int) {
+    private mutating func updateSchedulingIndexes(
+        _ traits: Connection.SchedulingStatus, of number: Int
+    ) {
         deadlines[number] = traits.deadline
-        waitingConnections.setMembership(of: number, to: traits.isWaiting)
-        streamingConnections.setMembership(of: number, to: traits.isStreaming)
+        waitingConnections.insertOrRemove(number, isMember: traits.isWaiting)
+        streamingConnections.insertOrRemove(number, isMember: traits.isStreaming)
     }
 
     // MARK: Receiving
@@ -120,9 +123,11 @@ package struct HTTPServer: Sendable {
     /// later clients.
     private mutating func evictConnection(among isCandidate: (Connection) -> Bool) -> Bool {
         let all = connections.filter { $0.key != protectedConnection && isCandidate($0.value) }
-        var candidates = all.inLargestGroups(by: \.client.network)
+        var candidates = all.connectionsInLargestGroups(by: \.client.network)
         let kept = candidates.count == all.count ? olderStreams : []
-        candidates = candidates.inLargestGroups(by: \.client).filter { !kept.contains($0.key) }
+        candidates = candidates.connectionsInLargestGroups(by: \.client).filter {
+            !kept.contains($0.key)
+        }
         let first = candidates.min {
             ($0.value.retentionPriority, $0.value.lastActivityTime, $0.key) < (
                 $1.value.retentionPriority, $1.value.lastActivityTime, $1.key
@@ -250,7 +255,7 @@ package struct HTTPServer: Sendable {
 extension [Int] {
     /// Inserts a number into this sorted list if `isMember` is true, and otherwise removes the
     /// number.
-    fileprivate mutating func setMembership(of number: Int, to isMember: Bool) {
+    fileprivate mutating func insertOrRemove(_ number: Int, isMember: Bool) {
         let index = firstIndex { $0 >= number } ?? endIndex
         let isPresent = index < endIndex && self[index] == number
         guard isMember != isPresent else { return }
@@ -261,7 +266,7 @@ extension [Int] {
 extension [Int: Connection] {
     /// Groups the connections by client or network, and returns the connections in the largest
     /// groups.
-    fileprivate func inLargestGroups(by group: (Connection) -> ClientIdentity) -> Self {
+    fileprivate func connectionsInLargestGroups(by group: (Connection) -> ClientIdentity) -> Self {
         let shares = Dictionary<ClientIdentity, Int>(
             values.map { (group($0), 1) }, uniquingKeysWith: +)
         let most = shares.values.max()

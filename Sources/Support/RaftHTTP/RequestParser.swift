@@ -76,7 +76,7 @@ package struct RequestParser: Sendable {
     /// Returns whether the server should send `100 Continue` now.
     ///
     /// The result is true at most once for each request.
-    mutating func consumeContinueExpectation() -> Bool {
+    mutating func takePending100Continue() -> Bool {
         defer { expectsContinue = false }
         return expectsContinue && refusal == nil
     }

@@ -123,11 +123,11 @@ package enum ServerSentEvent: Hashable, Sendable {
         switch self {
         case .comment: Array(":\n\n".utf8)
         case .event(let name, let data):
-            Array(("event: \(name)\n" + Self.fields(of: data) + "\n").utf8)
+            Array(("event: \(name)\n" + Self.dataLines(for: data) + "\n").utf8)
         }
     }
 
-    private static func fields(of data: String) -> String {
+    private static func dataLines(for data: String) -> String {
         data.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r" || $0 == "\r\n" }
             .map { "data: \($0)\n" }.joined()
     }
