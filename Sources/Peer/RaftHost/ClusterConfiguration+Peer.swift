@@ -13,7 +13,9 @@ extension ClusterConfiguration {
     /// A peer that is being removed gets the new cluster file too, and must still be able to start.
     /// Its address then comes from the membership record in its data directory. The result is `nil`
     /// if the file lists the peer, or if the directory has no address for a peer of this cluster.
-    package func includingOwner(of directory: String) -> (id: NodeID, file: ClusterConfiguration)? {
+    package func addingUnlistedPeer(owning directory: String) -> (
+        id: NodeID, file: ClusterConfiguration
+    )? {
         guard let (owner, bytes) = Storage.readMembershipRecord(directory, in: LocalFileSystem()),
             owner.cluster == cluster, peer(owner.id) == nil,
             let member = MembershipRecord(bytes: bytes)?[owner.id],
@@ -24,7 +26,7 @@ extension ClusterConfiguration {
 
     /// Returns the id of the peer that owns a data directory, or `nil` if the directory does not
     /// belong to a peer of this cluster.
-    package func owner(of directory: String) -> NodeID? {
+    package func idOfPeer(owning directory: String) -> NodeID? {
         Storage.readOwner(directory, in: LocalFileSystem()).flatMap {
             $0.cluster == cluster ? $0.id : nil
         }
@@ -61,7 +63,9 @@ extension ClusterConfiguration {
     }
 
     /// Returns what has changed between the peer's startup configuration and a reloaded one.
-    package func change(to other: ClusterConfiguration, for id: NodeID) -> ConfigurationChange {
+    package func configurationChange(to other: ClusterConfiguration, for id: NodeID)
+        -> ConfigurationChange
+    {
         ConfigurationChange(
             restartKeys: keysRequiringRestart(of: id, for: other),
             file: other.cluster == cluster ? other.file : nil)

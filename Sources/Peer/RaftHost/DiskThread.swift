@@ -43,18 +43,20 @@ struct DiskThread {
         case inspect
     }
 
-    fileprivate struct Report: Sendable {
+    fileprivate struct JobReport: Sendable {
         let result: SaveResult?
         let events: [DiskEvent]
         let isInspection: Bool
     }
 
-    private let worker: WorkerThread<Job, Report>
+    private let worker: WorkerThread<Job, JobReport>
     private var pendingEvents: [DiskEvent] = []
 
-    private enum InspectionState: Equatable { case due(Instant), underWay(since: Instant), late }
+    private enum DirectoryInspectionState: Equatable {
+        case due(Instant), underWay(since: Instant), late
+    }
 
-    private var inspection = InspectionState.due(.now + Self.inspectionInterval)
+    private var inspection = DirectoryInspectionState.due(.now + Self.inspectionInterval)
 
     /// The interval between inspections of the data directory, which is also the interval between
     /// retries while the disk is unwritable.
@@ -151,7 +153,7 @@ private final class DiskJobRunner: @unchecked Sendable {
 
     init(_ storage: consuming Storage) { self.storage = storage }
 
-    func run(_ job: DiskThread.Job) -> DiskThread.Report {
+    func run(_ job: DiskThread.Job) -> DiskThread.JobReport {
         switch job {
         case .save(let change):
             let size = storage.logCapacity
@@ -160,12 +162,12 @@ private final class DiskJobRunner: @unchecked Sendable {
             // latter.
             let events = collectEvents(
                 measuringSpace: reportedSpace != nil || storage.logCapacity != size)
-            return DiskThread.Report(result: answer, events: events, isInspection: false)
+            return DiskThread.JobReport(result: answer, events: events, isInspection: false)
         case .saveMemory(let memory):
-            return DiskThread.Report(result: save(memory), events: [], isInspection: false)
+            return DiskThread.JobReport(result: save(memory), events: [], isInspection: false)
         case .saveRecord(let record, let setsLogAside):
             let answer = save(record: record, settingLogAside: setsLogAside)
-            return DiskThread.Report(result: answer, events: [], isInspection: false)
+            return DiskThread.JobReport(result: answer, events: [], isInspection: false)
         case .inspect:
             if blockedChange == nil { storage.checkAndRestoreFiles() }
             if .now >= lastWrite + Self.probeInterval {
@@ -173,7 +175,7 @@ private final class DiskJobRunner: @unchecked Sendable {
                 lastWrite = .now
             }
             let answer = blockedChange.take().flatMap { save($0) }
-            return DiskThread.Report(result: answer, events: collectEvents(), isInspection: true)
+            return DiskThread.JobReport(result: answer, events: collectEvents(), isInspection: true)
         }
     }
 

@@ -86,7 +86,7 @@ package struct PeerFiles: ~Copyable {
     package consuming func makeIO(with binding: consuming BoundSockets) throws(HostFailure)
         -> PeerIO
     {
-        let addresses = AddressWatch(
+        let addresses = ListenAddressWatch(
             id: id, configuration: configuration, listenAddress: binding.requestedAddress,
             currentAddresses: binding.listenAddresses,
             recordedPeers: recordedPeers, loggedProblems: configuration.warnings + binding.problems
@@ -151,7 +151,7 @@ package struct BoundSockets: ~Copyable {
         let configuration = files.configuration
         let recordedPeers = files.recordedPeers
         var search = try HostFailure.wrappingSystemError { () throws(SystemError) in
-            try AddressSearch(
+            try ListenAddressSearch(
                 id, of: configuration, and: recordedPeers, listenAddress: requestedAddress)
         }
         guard let found = try search.wait(unless: isStopped) else { return nil }

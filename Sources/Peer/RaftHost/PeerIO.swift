@@ -18,7 +18,7 @@ package struct PeerIO: ~Copyable {
     package var sockets: PeerSockets
     private var disk: DiskThread
     private var lookups = NameLookups()
-    private var addressWatch: AddressWatch?
+    private var addressWatch: ListenAddressWatch?
     /// The most recent cluster file, if it omits this peer or gives it a new address.
     ///
     /// Otherwise, the value is `nil`.
@@ -42,13 +42,15 @@ package struct PeerIO: ~Copyable {
 
     package init(
         _ sockets: consuming PeerSockets, _ storage: consuming Storage,
-        watching addressWatch: AddressWatch? = nil
+        watching addressWatch: ListenAddressWatch? = nil
     ) throws(HostFailure) {
         let disk = try DiskThread(storage)
         self.sockets = sockets
         self.disk = disk
         self.addressWatch = addressWatch
-        if let file = addressWatch?.configuration.withoutAddedPeers { updateRedirect(for: file) }
+        if let file = addressWatch?.configuration.withoutAddedPeers {
+            updateRedirectForLocalClients(for: file)
+        }
     }
 
     /// Clears the list of watched descriptors, in preparation for the next wait.
@@ -100,12 +102,12 @@ package struct PeerIO: ~Copyable {
     /// New peers may reach this machine at a different address.
     package mutating func updatePeers(from file: ClusterConfiguration) {
         addressWatch?.updatePeers(from: file)
-        updateRedirect(for: file)
+        updateRedirectForLocalClients(for: file)
     }
 
     /// Advertises the peer's actual address to clients on this machine, if the given cluster file
     /// omits the peer or lists a different address.
-    private mutating func updateRedirect(for file: ClusterConfiguration) {
+    private mutating func updateRedirectForLocalClients(for file: ClusterConfiguration) {
         fileWithoutCurrentAddress = nil
         redirect = nil
         guard let id = addressWatch?.id,
@@ -117,7 +119,7 @@ package struct PeerIO: ~Copyable {
         redirect = try? AbstractSocketName(LocalRedirect(id, at: address).socketName(for: file))
     }
 
-    private mutating func handle(_ finding: AddressWatch.Finding) -> ServerInput? {
+    private mutating func handle(_ finding: ListenAddressWatch.ListenAddressEvent) -> ServerInput? {
         switch finding {
         case .moved(let found):
             return moveSockets(
@@ -150,7 +152,7 @@ package struct PeerIO: ~Copyable {
             return nil
         }
         addressWatch?.currentAddresses = newAddresses
-        if let file = fileWithoutCurrentAddress { updateRedirect(for: file) }
+        if let file = fileWithoutCurrentAddress { updateRedirectForLocalClients(for: file) }
         didRebindFail = false
         pendingLogLines.append(successLine)
         return .socketFamilyChanged(newAddresses.family)

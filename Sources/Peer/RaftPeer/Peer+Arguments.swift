@@ -89,7 +89,7 @@ extension Peer {
         } catch let error as KeyFileError {
             throw invalidArgumentError("keys", expected: error.expected, found: error.found)
         }
-        file = file.includingOwner(of: dataDirectory)?.file ?? file
+        file = file.addingUnlistedPeer(owning: dataDirectory)?.file ?? file
         guard file.peer(id) != nil else {
             throw invalidArgumentError(
                 "id", expected: "one of the peers \(peers.keys.sorted())", found: "\(id)")

@@ -56,7 +56,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ) throws {
         let cluster = try PeerError.wrappingErrors {
             let file = try ClusterConfiguration.load(configuration)
-            return file.includingOwner(of: dataDirectory)?.file ?? file
+            return file.addingUnlistedPeer(owning: dataDirectory)?.file ?? file
         }
         guard cluster.peer(id) != nil else {
             throw PeerError.failed("\(configuration) has no peer with the id \(id)")
@@ -79,7 +79,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
             let file = try ClusterConfiguration.load(configuration)
             let keys = try PeerFiles.loadKeys(from: keyFile)
             return ReloadedFiles(
-                configuration: file, change: cluster.change(to: file, for: id), keys: keys)
+                configuration: file, change: cluster.configurationChange(to: file, for: id),
+                keys: keys)
         }
         (mailbox, self.stateMachineThread) = try PeerError.wrappingErrors {
             let files = try open()

@@ -72,7 +72,7 @@ struct RunOptions {
             ?? (arguments.has(.check)
                 ? Self.systemdDataDirectory(forConfiguration: configurationPath) : nil)
         let directory = chosenDirectory ?? Self.defaultDataDirectory(for: file, id: givenID)
-        if let leavingPeer = file.includingOwner(of: directory),
+        if let leavingPeer = file.addingUnlistedPeer(owning: directory),
             givenID == nil || givenID == leavingPeer.id
         {
             id = leavingPeer.id
@@ -81,7 +81,7 @@ struct RunOptions {
             id =
                 try givenID
                 ?? file.identifyLocalPeer(
-                    configurationPath: configurationPath, owner: file.owner(of: directory))
+                    configurationPath: configurationPath, owner: file.idOfPeer(owning: directory))
             configuration = file
         }
         options.guardOptions.electionTimeout = configuration.timing.electionTimeout.lowerBound

@@ -24,8 +24,8 @@ struct AddressWatchTests {
     /// The times are in milliseconds since the peer last heard from another peer.
     private static func findings(
         _ configuration: ClusterConfiguration, at addresses: ListenAddresses, _ times: Int64...
-    ) -> [AddressWatch.Finding?] {
-        var watch = AddressWatch(
+    ) -> [ListenAddressWatch.ListenAddressEvent?] {
+        var watch = ListenAddressWatch(
             id: NodeID(1), configuration: configuration, listenAddress: nil,
             currentAddresses: addresses
         )
@@ -53,7 +53,7 @@ struct AddressWatchTests {
         let findings = Self.findings(
             try Self.configuration(Self.here, Self.other), at: try Self.listenAddresses(Self.gone),
             3_000, 5_999, 6_000)
-        let moved = AddressWatch.Finding.moved(try Self.listenAddresses(Self.here))
+        let moved = ListenAddressWatch.ListenAddressEvent.moved(try Self.listenAddresses(Self.here))
         #expect(findings == [moved, nil, moved])
     }
 
@@ -88,15 +88,15 @@ struct AddressWatchTests {
             ])
     }
 
-    private static func watch(at address: String) throws -> AddressWatch {
-        AddressWatch(
+    private static func watch(at address: String) throws -> ListenAddressWatch {
+        ListenAddressWatch(
             id: NodeID(1), configuration: try configuration(here), listenAddress: nil,
             currentAddresses: try Self.listenAddresses(address))
     }
 
     @Test("a peer rechecks its listen addresses as soon as the cluster gains a member")
     func grown() throws {
-        let changes: [(inout AddressWatch) throws -> Void] = [
+        let changes: [(inout ListenAddressWatch) throws -> Void] = [
             { $0.updatePeers(from: try Self.configuration(Self.here, Self.other)) },
             { $0.updatePeers(recorded: [try PeerAddress(Self.other)]) },
             // The peer keeps its own address until a restart.
@@ -131,7 +131,7 @@ struct AddressWatchTests {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate])
             let configuration = try Self.configuration("localhost:7001", Self.other)
-            var search = try AddressSearch(NodeID(1), of: configuration, listenAddress: nil)
+            var search = try ListenAddressSearch(NodeID(1), of: configuration, listenAddress: nil)
             let outcome = try #require(try search.wait { signals.hasStopSignal() })
             let addresses = outcome.listenAddresses.addresses
             #expect(addresses.allSatisfy { $0.isLoopback && $0.port == 7_001 })
@@ -147,7 +147,7 @@ struct AddressWatchTests {
             for (own, listening) in [
                 (missing, nil), (Self.here, try PeerAddress(listeningOn: missing)),
             ] {
-                var search = try AddressSearch(
+                var search = try ListenAddressSearch(
                     NodeID(1), of: try Self.configuration(own, Self.other), listenAddress: listening
                 )
                 do throws(HostFailure) {

@@ -105,7 +105,8 @@ struct Connections {
                 guard isSilent else { return known }
                 // A silent socket probably has the wrong source address, so try the next one. If
                 // the kernel chose the address, let a listener send for a while instead.
-                guard known.sourceAddress == nil || sourceSelector.tryNext(for: known.address)
+                guard
+                    known.sourceAddress == nil || sourceSelector.tryNextAddress(for: known.address)
                 else {
                     return known
                 }

@@ -16,7 +16,7 @@ internal import RaftServer
 struct SegmentLossDetector {
     /// The point in the leader's log or snapshot at which the data of an AppendEntries request
     /// begins.
-    private struct Position: Comparable {
+    private struct ReplicationPosition: Comparable {
         let term: Term
         let index: LogIndex
         let offset: Int
@@ -47,11 +47,11 @@ struct SegmentLossDetector {
     /// A segmented packet up to this size gets through wherever a single datagram does.
     private static let ethernetMTU = 1_500
 
-    private var lastSentPosition: Position?
+    private var lastSentPosition: ReplicationPosition?
 
     /// The first large segmented packet since the leader last retransmitted, and when that packet
     /// was sent.
-    private var trackedPacket: (position: Position, at: Instant)?
+    private var trackedPacket: (position: ReplicationPosition, at: Instant)?
     private var consecutiveLosses = 0
 
     var areSegmentsLost: Bool { consecutiveLosses >= Self.lossThreshold }
@@ -65,7 +65,8 @@ struct SegmentLossDetector {
     ) {
         // Nearly all datagrams are sent singly, so keep that case cheap.
         guard batch.count > 1 || trackedPacket != nil else { return }
-        guard !areSegmentsLost, let first = batch.lazy.compactMap(Position.init).first else {
+        guard !areSegmentsLost, let first = batch.lazy.compactMap(ReplicationPosition.init).first
+        else {
             return
         }
         if let lastSentPosition, first <= lastSentPosition, let trackedPacket = trackedPacket.take()
@@ -78,12 +79,12 @@ struct SegmentLossDetector {
                 consecutiveLosses += 1
             }
         }
-        lastSentPosition = batch.reversed().lazy.compactMap(Position.init).first
+        lastSentPosition = batch.reversed().lazy.compactMap(ReplicationPosition.init).first
         guard trackedPacket == nil else { return }
         let pair = zip(batch, batch.dropFirst()).first { one, next in
             next.bytes.count <= one.bytes.count
                 && one.bytes.count + next.bytes.count > Self.ethernetMTU
         }
-        trackedPacket = pair.flatMap { Position($0.0) }.map { ($0, now) }
+        trackedPacket = pair.flatMap { ReplicationPosition($0.0) }.map { ($0, now) }
     }
 }

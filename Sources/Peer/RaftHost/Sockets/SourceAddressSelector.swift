@@ -42,7 +42,7 @@ struct SourceAddressSelector {
 
     /// Switches to the next candidate source address for a peer, and returns `false` if there is no
     /// other candidate to try.
-    mutating func tryNext(for peer: SocketAddress) -> Bool {
+    mutating func tryNextAddress(for peer: SocketAddress) -> Bool {
         guard !isConfirmed(for: peer), candidates(for: peer).count > 1 else { return false }
         attemptCounts[peer, default: 0] += 1
         return true

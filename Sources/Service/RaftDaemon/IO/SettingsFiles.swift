@@ -66,7 +66,7 @@ struct SettingsFiles: Sendable {
         case .invalid(let reason): return .configurationRefused(reason)
         case .usable(let other):
             let wanted = options.logLevel(under: other)
-            var change = configuration.change(to: other, for: id)
+            var change = configuration.configurationChange(to: other, for: id)
             change.logLevel = wanted == level ? nil : wanted
             // `raftctl` creates this file if it has changed the service since `raftd` started.
             let mark = Environment.inherited["INVOCATION_ID"].map(ServiceOptions.restartMarkerPath)

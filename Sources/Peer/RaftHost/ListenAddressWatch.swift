@@ -7,9 +7,9 @@ internal import RaftConfiguration
 /// That happens if the machine's own address changes, or if a new peer can be reached only through
 /// another interface. The watch starts a `ListenAddressSearch` as soon as the set of peers changes.
 /// Otherwise, it searches only while nothing is being received from any other peer.
-package struct AddressWatch {
+package struct ListenAddressWatch {
     /// A change or a problem that a search for listen addresses has found.
-    enum Finding: Equatable {
+    enum ListenAddressEvent: Equatable {
         /// No other peer is responding, and the peer has to move to these addresses.
         case moved(ListenAddresses)
         /// The set of peers has changed, and the peer has to listen on these addresses to reach
@@ -49,7 +49,7 @@ package struct AddressWatch {
     /// The configuration problems that have already been logged, which a reload does not log again.
     var loggedProblems: [String] = []
 
-    var search: AddressSearch?
+    var search: ListenAddressSearch?
     var havePeersChanged = false
     var lastSearchTime = Instant.zero
     var isAddressLost = false
@@ -85,14 +85,14 @@ package struct AddressWatch {
 
     /// Starts or continues an address search if one is due, and returns the resulting events once
     /// it has finished.
-    mutating func poll(lastHeard: Instant, at now: Instant) -> [Finding] {
+    mutating func poll(lastHeard: Instant, at now: Instant) -> [ListenAddressEvent] {
         var isIsolated: Bool {
             now >= max(lastHeard, lastSearchTime) + Self.searchInterval && !otherPeers.isEmpty
         }
         guard havePeersChanged || isIsolated else { return [] }
         do {
             if search == nil {
-                search = try AddressSearch(
+                search = try ListenAddressSearch(
                     id, of: configuration, and: recordedPeers + peersInNewerFile,
                     listenAddress: listenAddress,
                     isAlone: !havePeersChanged)
@@ -114,11 +114,11 @@ package struct AddressWatch {
         lastSearchTime = now
     }
 
-    private mutating func newProblems(among problems: [String]) -> [Finding] {
+    private mutating func newProblems(among problems: [String]) -> [ListenAddressEvent] {
         guard havePeersChanged else { return [] }
         let all = configuration.warnings + problems
         defer { loggedProblems = all }
-        return all.filter { !loggedProblems.contains($0) }.map(Finding.misconfigured)
+        return all.filter { !loggedProblems.contains($0) }.map(ListenAddressEvent.misconfigured)
     }
 
     /// Compares newly found listen addresses with the current ones, and returns an event if the
@@ -126,7 +126,9 @@ package struct AddressWatch {
     ///
     /// A result that merely lacks some of the current addresses does not cause a move, because a
     /// name server may be down.
-    private mutating func compareCurrentAddresses(with found: ListenAddresses) -> Finding? {
+    private mutating func compareCurrentAddresses(with found: ListenAddresses)
+        -> ListenAddressEvent?
+    {
         guard let machineAddresses = try? SocketAddress.ownAddresses() else { return nil }
         let isNew = found.addresses.contains { !currentAddresses.addresses.contains($0) }
         if isNew, found.isAvailable(among: machineAddresses) {

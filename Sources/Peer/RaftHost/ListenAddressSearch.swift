@@ -7,7 +7,7 @@ internal import RaftConfiguration
 /// The search resolves the peer's own host name. Other machines may resolve that name differently,
 /// so the search also resolves the names of the other peers. The routes to those peers show which
 /// of this machine's addresses they are likely to use.
-struct AddressSearch {
+struct ListenAddressSearch {
     struct Outcome {
         let listenAddresses: ListenAddresses
         /// Explanations of why some peers cannot reach each other, with one sentence per problem.
