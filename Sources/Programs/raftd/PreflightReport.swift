@@ -11,7 +11,7 @@ struct PreflightReport {
     var isGood: Bool { checklist.hasPassed }
 
     var json: String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             json.write(texts: problems, "problems")
             json.write(texts: warnings, "warnings")
         }

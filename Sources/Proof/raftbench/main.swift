@@ -35,5 +35,5 @@ private func measure(_ options: Options) throws -> String {
     let reports = try options.benchmark.measure(options, progress)
     progress.clear()
     guard options.isJSON else { return reports.flatMap(\.lines).map { $0 + "\n" }.joined() }
-    return JSONWriter.line { $0.writeList(of: reports, name) { $0.fields(&$1) } }
+    return JSONWriter.objectLine { $0.writeList(of: reports, name) { $0.fields(&$1) } }
 }

@@ -93,15 +93,15 @@ package struct JSONDocument: Sendable {
 
     @inline(never)
     private func decodedKeyEquals(_ name: String, _ token: Token) -> Bool {
-        string(token).utf8.elementsEqual(name.utf8)
+        decodedString(of: token).utf8.elementsEqual(name.utf8)
     }
 
     /// Returns the elements of an array, or `nil` if the value is not an array.
     package func elements(of list: ValueIndex) -> [ValueIndex]? {
-        tokens[list.index].kind == .list ? contents(of: list) : nil
+        tokens[list.index].kind == .list ? childValues(of: list) : nil
     }
 
-    private func contents(of container: ValueIndex) -> [ValueIndex] {
+    private func childValues(of container: ValueIndex) -> [ValueIndex] {
         var values: [ValueIndex] = []
         var index = container.index + 1
         while index < tokens[container.index].next {
@@ -117,14 +117,15 @@ package struct JSONDocument: Sendable {
         var path = ""
         var outer = ValueIndex.root
         while outer != target {
-            let contents = contents(of: outer)
+            let contents = childValues(of: outer)
             guard let number = contents.lastIndex(where: { $0.index <= target.index }) else {
                 break
             }
             let inner = contents[number]
             path +=
                 isObject(outer)
-                ? (path.isEmpty ? "" : ".") + string(tokens[inner.index - 1]) : "[\(number)]"
+                ? (path.isEmpty ? "" : ".") + decodedString(of: tokens[inner.index - 1])
+                : "[\(number)]"
             outer = inner
         }
         return path
@@ -162,7 +163,8 @@ extension JSONDocument {
     /// Returns a value as a string, or `nil` if the value is not a string.
     package func text(at position: ValueIndex) -> String? {
         let token = tokens[position.index]
-        return token.kind == .plainString || token.kind == .encodedString ? string(token) : nil
+        return token.kind == .plainString || token.kind == .encodedString
+            ? decodedString(of: token) : nil
     }
 
     /// Returns the bytes that a Base64 string encodes, or `nil` if the value is not such a string.
@@ -181,17 +183,18 @@ extension JSONDocument {
         case .null: .null
         case .trueLiteral, .falseLiteral: .bool(token.kind == .trueLiteral)
         case .number: .number(bytes.text(in: token.range))
-        case .plainString, .encodedString: .string(string(token))
-        case .list: .list(contents(of: position).map(value))
+        case .plainString, .encodedString: .string(decodedString(of: token))
+        case .list: .list(childValues(of: position).map(value))
         case .object:
             .object(
-                contents(of: position).map {
-                    JSONValue.Member(key: string(tokens[$0.index - 1]), value: value(at: $0))
+                childValues(of: position).map {
+                    JSONValue.Member(
+                        key: decodedString(of: tokens[$0.index - 1]), value: value(at: $0))
                 })
         }
     }
 
-    private func string(_ token: Token) -> String {
+    private func decodedString(of token: Token) -> String {
         token.kind == .plainString
             ? bytes.text(in: token.content)
             : JSONParser.decodeString(at: token.range.lowerBound, in: bytes)

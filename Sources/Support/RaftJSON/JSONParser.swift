@@ -96,7 +96,9 @@ extension JSONParser {
             }
             let start = parser.position
             parser.appendToken(try parser.skipString(), from: start)
-            guard parser.skip(":") else { throw parser.syntaxError(expected: "a colon") }
+            guard parser.advancePastSpace(andOver: ":") else {
+                throw parser.syntaxError(expected: "a colon")
+            }
             try parser.scanValue(depth: depth + 1)
         }
     }
@@ -118,12 +120,14 @@ extension JSONParser {
         appendToken(kind, from: start)
         defer { tokens[index] = .init(kind, from: start, to: position, next: tokens.count) }
         position += 1
-        if skip(bracket) { return }
+        if advancePastSpace(andOver: bracket) { return }
         repeat {
             skipSpace()
             try element(&self)
-        } while skip(",")
-        guard skip(bracket) else { throw syntaxError(expected: "a comma or \(bracket)") }
+        } while advancePastSpace(andOver: ",")
+        guard advancePastSpace(andOver: bracket) else {
+            throw syntaxError(expected: "a comma or \(bracket)")
+        }
     }
 
     private mutating func scanLiteral() throws(JSONSyntaxError) -> JSONDocument.Token.Kind {
@@ -169,7 +173,7 @@ extension JSONParser {
 
     /// Skips any whitespace, and then consumes the given character if it comes next.
     @inline(__always)
-    private mutating func skip(_ character: Unicode.Scalar) -> Bool {
+    private mutating func advancePastSpace(andOver character: Unicode.Scalar) -> Bool {
         skipSpace()
         return advance(over: character)
     }

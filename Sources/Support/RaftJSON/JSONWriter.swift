@@ -36,13 +36,13 @@ package struct JSONWriter: Sendable {
         guard let value else { return writeNull(key) }
         guard value.isPlainJSONText else { return write(json: value.quoted, key) }
         beginValue(key: key)
-        quote { $0.add(text: value) }
+        writeInQuotes { $0.add(text: value) }
     }
 
     /// Writes a field with a Base64 string that encodes the given bytes.
     package mutating func write(base64 bytes: [UInt8], _ key: String) {
         beginValue(key: key)
-        quote { $0.add(base64: bytes) }
+        writeInQuotes { $0.add(base64: bytes) }
     }
 
     /// Writes a field with an array of integers.
@@ -106,12 +106,12 @@ package struct JSONWriter: Sendable {
         if !isFirstItem { text.add(byte: UInt8(ascii: ",")) }
         isFirstItem = false
         guard let key else { return }
-        quote { $0.add(text: key) }
+        writeInQuotes { $0.add(text: key) }
         text.add(byte: UInt8(ascii: ":"))
     }
 
     @inline(__always)
-    private mutating func quote(_ body: (inout TextBuffer) -> Void) {
+    private mutating func writeInQuotes(_ body: (inout TextBuffer) -> Void) {
         text.add(byte: UInt8(ascii: "\""))
         body(&text)
         text.add(byte: UInt8(ascii: "\""))
@@ -120,20 +120,20 @@ package struct JSONWriter: Sendable {
 
 extension JSONWriter {
     /// Returns a JSON object as one line of text, with the fields that the closure writes.
-    package static func line(_ body: (inout JSONWriter) -> Void) -> String {
-        text(body) + "\n"
+    package static func objectLine(_ body: (inout JSONWriter) -> Void) -> String {
+        objectText(body) + "\n"
     }
 
     /// Returns a JSON array with one object on each line, so that people can read it too.
-    package static func lines<Element>(
+    package static func multilineArray<Element>(
         _ elements: [Element], _ body: (Element, inout JSONWriter) -> Void
     ) -> String {
         guard !elements.isEmpty else { return "[]\n" }
-        let objects = elements.map { element in "  " + text { body(element, &$0) } }
+        let objects = elements.map { element in "  " + objectText { body(element, &$0) } }
         return "[\n\(objects.joined(separator: ",\n"))\n]\n"
     }
 
-    private static func text(_ body: (inout JSONWriter) -> Void) -> String {
+    private static func objectText(_ body: (inout JSONWriter) -> Void) -> String {
         var writer = JSONWriter()
         body(&writer)
         return String(decoding: writer.finish(), as: UTF8.self)

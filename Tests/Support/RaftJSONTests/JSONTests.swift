@@ -26,7 +26,7 @@ struct JSONTests {
 
     @Test("the JSON writer puts commas only between fields and between list elements")
     func commas() {
-        let line = JSONWriter.line { json in
+        let line = JSONWriter.objectLine { json in
             json.writeList(of: [] as [Int], "a") { _, _ in }
             json.writeList(of: [1, 2], "b") { $1.write(UInt64($0), "n") }
             json.writeObject("c") { _ in }
@@ -38,14 +38,14 @@ struct JSONTests {
         #expect(
             line == #"{"a":[],"b":[{"n":1},{"n":2}],"c":{},"d":[],"e":[3,4],"f":null,"g":true}"#
                 + "\n")
-        #expect(JSONWriter.line { _ in } == "{}\n")
+        #expect(JSONWriter.objectLine { _ in } == "{}\n")
     }
 
     @Test("a multi-line list is written with one object per line")
     func lines() {
-        #expect(JSONWriter.lines([] as [Int]) { _, _ in } == "[]\n")
+        #expect(JSONWriter.multilineArray([] as [Int]) { _, _ in } == "[]\n")
         #expect(
-            JSONWriter.lines([1, 2]) { $1.write(UInt64($0), "n") }
+            JSONWriter.multilineArray([1, 2]) { $1.write(UInt64($0), "n") }
                 == "[\n  {\"n\":1},\n  {\"n\":2}\n]\n")
     }
 }

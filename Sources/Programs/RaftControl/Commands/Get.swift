@@ -121,7 +121,7 @@ extension StoreKey {
     func jsonLine(value: [UInt8]?, _ revision: LogIndex, exportedKeyCount count: Int? = nil)
         -> String
     {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             json.write("\(self)", "key")
             if let value { json.write(value: value) } else { json.writeNull("value") }
             json.write(revision.number, "revision")

@@ -38,7 +38,7 @@ extension Command {
                 : "wrote \(pluralized(written, "key"))" + suffix)
         guard context.isJSON else { return .done }
         try context.console.write(
-            JSONWriter.line { json in
+            JSONWriter.objectLine { json in
                 json.write(UInt64(lines.count), "keys")
                 json.write(UInt64(written), "written")
             })

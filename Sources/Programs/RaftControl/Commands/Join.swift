@@ -114,7 +114,7 @@ extension CommandContext {
 
     /// Prints the result of `join` or `update`, as text or as JSON.
     func printSetupResult(_ outcome: SetupOutcome, _ lines: [String]) throws -> ExitStatus {
-        let json = JSONWriter.line { json in
+        let json = JSONWriter.objectLine { json in
             json.write(outcome.isChanged, "changed")
             json.write(outcome.needsRestart, "needsRestart")
             json.write(texts: lines, "lines")

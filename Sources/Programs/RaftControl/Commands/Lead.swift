@@ -27,7 +27,7 @@ extension Command {
         }
         let term = try SocketStore(path: path, timeout: context.storeTimeout).waitForLease()
         try context.write(
-            json: JSONWriter.line { $0.write(term.number, "term") }, lines: ["\(term)"])
+            json: JSONWriter.objectLine { $0.write(term.number, "term") }, lines: ["\(term)"])
         return .done
     }
 }

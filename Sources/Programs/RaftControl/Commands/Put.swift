@@ -103,7 +103,9 @@ extension CommandContext {
         guard !prefix.isEmpty else { throw arguments.usageError("the prefix is empty") }
         let count = try openStore().delete(prefix: StoreKey.Prefix(prefix))
         console.printNotice("deleted \(pluralized(count, "key"))")
-        if isJSON { try console.write(JSONWriter.line { $0.write(UInt64(count), "deleted") }) }
+        if isJSON {
+            try console.write(JSONWriter.objectLine { $0.write(UInt64(count), "deleted") })
+        }
         return .done
     }
 
@@ -118,7 +120,7 @@ extension CommandContext {
         let newRevision = try openStore().change(if: conditions, [change])
         guard isJSON else { return }
         try console.write(
-            JSONWriter.line { json in
+            JSONWriter.objectLine { json in
                 json.write("\(key)", "key")
                 json.write(newRevision.number, "revision")
             })

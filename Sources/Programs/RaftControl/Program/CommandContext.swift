@@ -215,7 +215,7 @@ struct CommandContext {
         throws
     {
         let address = client.configuration.peer(leadership.leader).map { "\($0.address)" } ?? "-"
-        let json = JSONWriter.line { json in
+        let json = JSONWriter.objectLine { json in
             json.write(leadership.leader.number, "id")
             json.write(address, "address")
             json.write(leadership.term.number, "term")

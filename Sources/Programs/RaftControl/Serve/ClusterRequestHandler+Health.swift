@@ -46,7 +46,7 @@ extension ClusterRequestHandler {
     mutating func answerReadinessChecks(_ view: ClusterView, at now: Instant) {
         let blockers = localPeerIndices.map { view.notReadyMessage(for: view.peers[$0]) }
         let isReady = blockers.contains(nil)
-        let text = JSONWriter.line { json in
+        let text = JSONWriter.objectLine { json in
             json.write(isReady, "ready")
             if !isReady {
                 json.write(blockers.compactMap(\.self).first ?? Self.noLocalPeerReason, "reason")
@@ -87,7 +87,7 @@ extension ClusterRequestHandler {
     ///
     /// If `report` is `nil`, the body says why there is no report.
     private func healthCheckBody(for report: StateReport?, leadsHere: Bool) -> String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             json.write(report?.id.number, "id")
             json.write(report?.role.rawValue, "role")
             json.write(report?.term.number, "term")

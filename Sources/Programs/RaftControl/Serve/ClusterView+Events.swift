@@ -11,7 +11,7 @@ extension ClusterConfiguration {
     /// A JSON object with the settings that the live page needs, under the same keys as in
     /// `cluster.json`.
     var settingsEventJSON: String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             json.write(cluster, "cluster")
             json.write(milliseconds: timing.heartbeatInterval, "heartbeatMilliseconds")
             let timeout = timing.electionTimeout
@@ -29,7 +29,7 @@ extension ClusterView {
     /// It contains the summary line of `raftctl check` and its colour, the leader and its term, and
     /// whether the leader holds the lease.
     var verdictEventJSON: String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             let agreedLeader = agreement.agreedLeader
             let verdict = verdict
             json.write(verdict.summaryWithCause, "text")

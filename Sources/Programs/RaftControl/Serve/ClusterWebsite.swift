@@ -259,7 +259,7 @@ final class ClusterWebsite {
                 timeline?.serviceEnd ?? timeline?.leaderlessSince
             let clock = { WallClock.timestamp(of: $0, at: now) }
             if let changes = timeline?.json(of: client.configuration, at: now, clock: clock) {
-                let outages = JSONWriter.lines(timeline?.outages ?? []) { outage, json in
+                let outages = JSONWriter.multilineArray(timeline?.outages ?? []) { outage, json in
                     outage.write(to: &json, at: now, clock: clock)
                     json.write(StatusTone.bad.rawValue, "tone")
                 }

@@ -115,7 +115,8 @@ extension Command {
         _ server: inout WebServer, at address: SocketAddress, _ context: CommandContext
     ) throws -> ExitStatus {
         let url = "http://\(address)/"
-        try context.write(json: JSONWriter.line { $0.write(url, "url") }, lines: ["serving \(url)"])
+        try context.write(
+            json: JSONWriter.objectLine { $0.write(url, "url") }, lines: ["serving \(url)"])
         let signals = try SignalPipe([.terminate, .interrupt])
         ServiceManager.notify("READY=1")
         try server.run(wakingOn: signals.descriptor) { signals.next() != nil }

@@ -41,19 +41,19 @@ struct StatusHeadline: Equatable {
 
     /// Returns the JSON data of the `headline` event that the live page receives.
     func json(at now: Instant) -> String {
-        let head = JSONWriter.line { json in
+        let head = JSONWriter.objectLine { json in
             json.write(text, "text")
             json.write(tone.rawValue, "tone")
             json.write(milliseconds: since.map { now - $0 }, "sinceMilliseconds")
             json.write(advice.joined(separator: "; "), "advice")
             json.write(details.joined(separator: "; "), "facts")
         }
-        let findings = JSONWriter.lines(findings) { finding, json in
+        let findings = JSONWriter.multilineArray(findings) { finding, json in
             json.write(finding.cause, "cause")
             json.write(finding.remedy, "remedy")
             json.write(finding.tone.rawValue, "tone")
         }
-        let statuses = JSONWriter.lines(machineStatuses) { status, json in
+        let statuses = JSONWriter.multilineArray(machineStatuses) { status, json in
             json.write(status.machine, "machine")
             json.write(status.text, "text")
             json.write(status.tone.rawValue, "tone")

@@ -19,7 +19,7 @@ struct SharedClusterFiles: Equatable {
 
     /// A SHA-256 digest of the files and the service, by which `invite` notices that they have
     /// changed.
-    var digest: String { SHA256.digest(of: Array(JSONWriter.line(write).utf8)).description }
+    var digest: String { SHA256.digest(of: Array(JSONWriter.objectLine(write).utf8)).description }
 
     /// The arguments that would recreate this configuration when passed to `raftctl init NAME`,
     /// quoted for a shell.
@@ -92,14 +92,14 @@ struct Invitation: Equatable {
 
     /// The invitation as one line of JSON, including its checksum.
     var text: String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             write(to: &json)
             json.write(checksum, "sha256")
         }
     }
 
     private var checksum: String {
-        SHA256.digest(of: Array(JSONWriter.line(write).utf8)).description
+        SHA256.digest(of: Array(JSONWriter.objectLine(write).utf8)).description
     }
 
     private func write(to json: inout JSONWriter) {

@@ -44,7 +44,7 @@ struct SetupNote: Equatable {
     var undoCommands: [String]?
 
     var text: String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             json.write(unfinishedCommand?.rawValue, "unfinished")
             json.write(clusterIDs, "histories")
             json.write(version.changedAt, "changed")

@@ -17,7 +17,7 @@ extension ClusterView {
             safety: digests.map(\.safety).mostFrequent, layout: digests.map(\.layout).mostFrequent
         )
         let here = (safety: configuration?.safety, layout: configuration?.layout)
-        return JSONWriter.lines(peers) { peer, json in
+        return JSONWriter.multilineArray(peers) { peer, json in
             peer.write(to: &json)
             guard let file = peer.report?.configuration else { return }
             for (other, key) in [(common, "differsFromMost"), (here, "differsFromHere")] {

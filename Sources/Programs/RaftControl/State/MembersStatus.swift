@@ -294,7 +294,7 @@ struct MembersStatus {
 
     /// The output of `raftctl members --json`.
     var json: String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             json.write(members.map(\.number), "members")
             json.write(desiredMembers.map(\.number), "wanted")
             json.write(texts: waitingFor, "waitingFor")

@@ -57,7 +57,7 @@ extension Verdict {
 
     /// The output of `raftctl check --json`.
     var json: String {
-        let list = JSONWriter.lines(findings) { finding, json in
+        let list = JSONWriter.multilineArray(findings) { finding, json in
             json.write(finding.code.rawValue, "code")
             json.write("\(finding.severity)", "severity")
             json.write(finding.peers.map(\.number), "peers")

@@ -42,7 +42,7 @@ extension LeaderTimeline {
     func json(
         of configuration: ClusterConfiguration, at now: Instant, clock: (Instant) -> String
     ) -> String {
-        JSONWriter.lines(tenures) { tenure, json in
+        JSONWriter.multilineArray(tenures) { tenure, json in
             let leader = tenure.leadership.leader
             json.write(tenure.leadership.term.number, "term")
             json.write(leader.number, "leader")

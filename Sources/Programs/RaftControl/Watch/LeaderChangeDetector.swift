@@ -125,7 +125,7 @@ struct LeaderChangeNotice: Equatable {
 
     /// Returns the change as a JSON object on one line, including the trailing line feed.
     func json(at time: String) -> String {
-        JSONWriter.line { json in
+        JSONWriter.objectLine { json in
             json.write(time, "time")
             json.write(leader?.number, "leader")
             json.write(address?.description, "address")
