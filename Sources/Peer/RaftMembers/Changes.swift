@@ -175,7 +175,7 @@ extension MembershipPlanner {
     /// That is the case if the leader's cluster file lists the leader again, and a majority of the
     /// old members has the same ids in their files.
     private func isRemovalReverted(from record: MembershipRecord) -> Bool {
-        file.lists(node.id) && record.ids.count(where: agreesOnIDs) > record.ids.count / 2
+        file.lists(node.id) && record.ids.count(where: listsSamePeerIDs) > record.ids.count / 2
     }
 
     /// Updates the members' disks, addresses and priorities in `record`.
@@ -189,10 +189,10 @@ extension MembershipPlanner {
         let vacancies = node.membership.vacancies
         let layouts = file.ids.filter { isResponsive($0) && !vacancies.contains($0) }
             .map { digest(of: $0)?.layout }
-        func isMajority(_ layout: String?) -> Bool {
+        func isSharedByMajority(_ layout: String?) -> Bool {
             layouts.count { $0 == layout } > file.peers.count / 2
         }
-        let isAgreed = isMajority(context.digest.layout)
+        let isAgreed = isSharedByMajority(context.digest.layout)
         var reason: String?
         for (index, old) in record.members.enumerated() where old.isVoting {
             guard let listed = file[old.id] else { continue }
@@ -206,7 +206,7 @@ extension MembershipPlanner {
             // Behind NAT routers, each file has different addresses. Then no majority contradicts
             // this file, and the address is not disputed.
             let isDisputed =
-                layouts.contains(where: isMajority) || old.formerAddress == listed.address
+                layouts.contains(where: isSharedByMajority) || old.formerAddress == listed.address
             let diskBlocker = diskReplacementBlocker(
                 for: old.id, isDisputed: hasMoved && !isAgreed && isDisputed)
             if diskBlocker == nil { record.replaceDisk(of: old.id, by: new.disk) }
@@ -237,9 +237,13 @@ extension MembershipPlanner {
         let old = record.ids
         let new = wanted.filter { !old.contains($0) }
         if let reason = new.lazy.compactMap(catchUpBlocker).first { return reason }
-        let staying = wanted.count { agreesOnIDs($0) && !node.membership.vacancies.contains($0) }
-        guard node.membership.isQuorum(where: agreesOnIDs), staying > wanted.count / 2 else {
-            guard let peer = (old + wanted).filter({ isResponsive($0) && !agreesOnIDs($0) }).min()
+        let staying = wanted.count {
+            listsSamePeerIDs($0) && !node.membership.vacancies.contains($0)
+        }
+        guard node.membership.isQuorum(where: listsSamePeerIDs), staying > wanted.count / 2 else {
+            guard
+                let peer = (old + wanted).filter({ isResponsive($0) && !listsSamePeerIDs($0) })
+                    .min()
             else {
                 return "too few peers answer to decide on the file of peer \(node.id)"
             }
@@ -252,10 +256,10 @@ extension MembershipPlanner {
             return $0.priority > 0 && successors.contains($0.id)
         }
         guard hasLeader else { return noSuccessorReason }
-        return new.first(where: isOnProbation).map { "peer \($0) has not answered for 2 s yet" }
+        return new.first(where: isTooNewToVote).map { "peer \($0) has not answered for 2 s yet" }
     }
 
-    private func isOnProbation(_ peer: NodeID) -> Bool {
+    private func isTooNewToVote(_ peer: NodeID) -> Bool {
         guard let contact = policy.contacts[peer] else { return true }
         return now < contact.heardSince + Self.probation
             || now >= contact.lastHeardTime + node.probationSilenceLimit
@@ -278,7 +282,7 @@ extension MembershipPlanner {
 
     /// Returns whether a peer is responsive and its cluster file lists the same ids as this peer's
     /// file.
-    private func agreesOnIDs(_ peer: NodeID) -> Bool {
+    private func listsSamePeerIDs(_ peer: NodeID) -> Bool {
         isResponsive(peer) && digest(of: peer)?.hasSameIDs(as: context.digest) == true
     }
 

@@ -98,7 +98,7 @@ extension ConfigurationDigest {
     ///
     /// The result is `nil` if the ids and the timing are the same, so that the two peers can safely
     /// work together.
-    package func difference(of other: ConfigurationDigest) -> String? {
+    package func describeDifference(from other: ConfigurationDigest) -> String? {
         guard other.safety != safety else { return nil }
         if other.peerCount != peerCount { return "\(other.peerCount) peers, this one \(peerCount)" }
         let differences = [

@@ -23,7 +23,8 @@ extension MembersPolicy {
         using generator: inout some RandomNumberGenerator
     ) -> [PolicyDecision] {
         let file = context.file
-        guard hasListenedLongEnough(node, at: context.now), node.mayVote, file.ids.min() == node.id,
+        guard hasListenedLongEnoughForMembers(node, at: context.now), node.mayVote,
+            file.ids.min() == node.id,
             let old = node.record, case let planner = MembershipPlanner(self, node, context),
             let (isLossless, isNoneSilent) = planner.assessLostMajority(of: old),
             isLossless || isNoneSilent
@@ -62,9 +63,11 @@ extension MembersPolicy {
                     : "its cluster is fixed; see raftctl members")
         }
         guard request != recoveryRequest else { return .alreadyStarted }
-        updateSearchIdleState(of: node, context.file, at: context.now)
+        markLeaderSearchIdleOrActive(of: node, context.file, at: context.now)
         let planner = MembershipPlanner(self, node, context)
-        if let reason = planner.removalBlocker(gone: gone, of: old) { return .refused(reason) }
+        if let reason = planner.manualRecoveryBlocker(gone: gone, of: old) {
+            return .refused(reason)
+        }
         guard !canElectLeader(node, at: context.now) else {
             return old.requiresUnanimity ? .alreadyStarted : .refused("a majority is left")
         }
@@ -80,7 +83,7 @@ extension MembersPolicy {
     /// log, and all such logs may have been lost with the majority.
     func canElectLeader(_ node: RaftNode, at now: Instant) -> Bool {
         node.record?.membership().isQuorum { peer in
-            isPresent(peer, to: node, at: now) && hasWholeLog(peer, node)
+            isResponsiveVoter(peer, to: node, at: now) && hasWholeLog(peer, node)
         } ?? true
     }
 
@@ -104,7 +107,7 @@ extension MembersPolicy {
         guard reply.isLeaderless else { return }
         if !node.hasWholeLog { reply.hasWholeLog = false }
         let hearsMissingMember = memberAtUnknownAddress(node, at: now) != nil
-        let isStillListening = node.isMember && !hasListenedLongEnough(node, at: now)
+        let isStillListening = node.isMember && !hasListenedLongEnoughForMembers(node, at: now)
         reply.opposesRecovery = hearsMissingMember || isStillListening
     }
 }
@@ -128,33 +131,35 @@ extension MembershipPlanner {
     fileprivate func assessLostMajority(of record: MembershipRecord)
         -> (isLossless: Bool, isNoneSilent: Bool)?
     {
-        func isPresent(_ peer: NodeID) -> Bool { policy.isPresent(peer, to: node, at: now) }
-        func isKept(_ peer: NodeID) -> Bool { file.lists(peer) && isPresent(peer) }
+        func isPresent(_ peer: NodeID) -> Bool { policy.isResponsiveVoter(peer, to: node, at: now) }
+        func isListedAndPresent(_ peer: NodeID) -> Bool { file.lists(peer) && isPresent(peer) }
         guard recoveryBlocker == nil, file.validationError(against: record) == nil,
             !record.membership().isQuorum(where: isPresent)
         else { return nil }
         let isLossless =
             !record.requiresUnanimity && file.ids.allSatisfy { policy.hasWholeLog($0, node) }
             && [record.ids, record.nextIDs].allSatisfy { half in
-                half.count { !isKept($0) || record[$0]?.status == .replacing } <= half.count / 2
+                half.count { !isListedAndPresent($0) || record[$0]?.status == .replacing } <= half
+                    .count / 2
             }
         // Behind NAT routers, each file has different addresses, so a move cannot be detected.
         let isBehindRouters = Set(file.ids.map { digest(of: $0)?.layout }).count == file.peers.count
         // If the cluster files give a member a new address, its old disk may still be running at
         // the old address.
-        func isAccountedFor(_ peer: NodeID) -> Bool {
+        func isDiskAccountedFor(_ peer: NodeID) -> Bool {
             guard file.lists(peer) else { return false }
             let isInPlace =
                 file[peer]?.address == record[peer]?.address
                 && !context.peersAtOldAddress.contains(peer)
-            return isKept(peer) || isBehindRouters || isInPlace
+            return isListedAndPresent(peer) || isBehindRouters || isInPlace
         }
-        return (isLossless, (record.ids + record.nextIDs).allSatisfy(isAccountedFor))
+        return (isLossless, (record.ids + record.nextIDs).allSatisfy(isDiskAccountedFor))
     }
 
     /// Returns the reason why the cluster cannot be recovered without the members in `gone`, or
     /// `nil` if it can.
-    fileprivate func removalBlocker(gone: [NodeID]?, of record: MembershipRecord) -> String? {
+    fileprivate func manualRecoveryBlocker(gone: [NodeID]?, of record: MembershipRecord) -> String?
+    {
         let missing = record.members.filter { $0.isVoting && !file.lists($0.id) }.map(\.id)
         if let peer = gone?.first(where: file.lists) {
             return context.reloadRefusal.map { "it has refused its new file: \($0)" }
@@ -185,14 +190,14 @@ extension MembershipPlanner {
         if let member = policy.memberAtUnknownAddress(node, at: now) {
             return "peer \(member.id) runs at \(member.address)"
         }
-        if let reason = file.ids.lazy.compactMap(readinessBlocker).first { return reason }
-        return policy.hasListenedLongEnough(node, at: now)
+        if let reason = file.ids.lazy.compactMap(recoveryReadinessBlocker).first { return reason }
+        return policy.hasListenedLongEnoughForMembers(node, at: now)
             ? nil : "it has only just lost its leader, or started"
     }
 
     /// Returns the reason why another peer in the cluster file is not ready for a recovery, or
     /// `nil` if it is ready.
-    private func readinessBlocker(for peer: NodeID) -> String? {
+    private func recoveryReadinessBlocker(for peer: NodeID) -> String? {
         guard peer != node.id else { return nil }
         guard let contact = policy.contacts[peer], let lastProbeResult = contact.lastProbeResult,
             now < lastProbeResult.arrivalTime + node.contactTimeout

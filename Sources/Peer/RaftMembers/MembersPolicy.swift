@@ -108,7 +108,7 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// Returns whether a change of the members is in progress, or whether this peer is the leader
     /// and is waiting to start one.
-    package func isChanging(_ node: RaftNode) -> Bool {
+    package func hasUnfinishedMembershipChange(_ node: RaftNode) -> Bool {
         blockedChange != nil || node.record?.isChanging == true
     }
 
@@ -139,7 +139,7 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Call this before handling the iteration's inputs. A long gap since the previous iteration
     /// means that the process was suspended. It has heard nothing in the meantime and its queued
     /// datagrams are stale, so the time for which it has listened for other members starts again.
-    package mutating func beginIteration(at now: Instant) {
+    package mutating func beginEventLoopIteration(at now: Instant) {
         guard let last = search?.lastIterationTime else { return }
         if now > last + LeaderSearch.maximumIterationInterval * 2 { search?.listeningSince = now }
         search?.lastIterationTime = now
@@ -224,10 +224,11 @@ package struct MembersPolicy: Hashable, Sendable {
         defer { deadline = nextDeadline(of: node, context.file, at: context.now) }
         let leads = node.isLeader && node.storage == .writable
         if !leads { blockedChange = nil }
-        updateSearchIdleState(of: node, context.file, at: context.now)
+        markLeaderSearchIdleOrActive(of: node, context.file, at: context.now)
         switch PeerPhase(of: node) {
         case .empty:
-            let waits = !context.file.mayBootstrap && hasListenedLongEnough(node, at: context.now)
+            let waits =
+                !context.file.mayBootstrap && hasListenedLongEnoughForMembers(node, at: context.now)
             return waits ? reportBootstrapWaitOnce(.awaitsCluster) : []
         case .fixed:
             guard leads, knowsDiskOfEveryPeer(node, at: context.now) else { return [] }
@@ -250,9 +251,11 @@ package struct MembersPolicy: Hashable, Sendable {
     /// When it starts to probe, it also restarts the time for which it has listened for other
     /// members. The other peers send nothing to a removed peer unless it asks, so their earlier
     /// silence proves nothing.
-    mutating func updateSearchIdleState(of node: RaftNode, _ file: ClusterFile, at now: Instant) {
+    mutating func markLeaderSearchIdleOrActive(
+        of node: RaftNode, _ file: ClusterFile, at now: Instant
+    ) {
         guard let wasIdle = search?.isIdle else { return }
-        let isIdle = node.hasRecord && !isSearching(node, file)
+        let isIdle = node.hasRecord && !isSearchingForLeader(node, file)
         if wasIdle, !isIdle { search?.listeningSince = now }
         search?.isIdle = isIdle
     }
@@ -266,7 +269,7 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// Returns whether this peer has been listening without a leader for so long that it would have
     /// heard from any live member.
-    package func hasListenedLongEnough(_ node: RaftNode, at now: Instant) -> Bool {
+    package func hasListenedLongEnoughForMembers(_ node: RaftNode, at now: Instant) -> Bool {
         search.map { now >= $0.listeningSince + node.contactTimeout } ?? false
     }
 
@@ -274,7 +277,7 @@ package struct MembersPolicy: Hashable, Sendable {
     ///
     /// It does so if it has a membership record but no leader, and is either a member or listed in
     /// its cluster file.
-    func isSearching(_ node: RaftNode, _ file: ClusterFile) -> Bool {
+    func isSearchingForLeader(_ node: RaftNode, _ file: ClusterFile) -> Bool {
         guard search != nil, node.hasRecord else { return false }
         return node.isMember || file.lists(node.id)
     }
@@ -286,17 +289,18 @@ package struct MembersPolicy: Hashable, Sendable {
     /// regularly.
     private func nextDeadline(of node: RaftNode, _ file: ClusterFile, at now: Instant) -> Instant? {
         var deadline = blockedChange?.reportAt
-        func consider(_ instant: Instant?) {
+        func keepDeadlineIfEarlier(_ instant: Instant?) {
             if let instant, instant > now { deadline = instant.orEarlier(deadline) }
         }
-        if node.isQuarantined { consider(nextQuarantineExpiry(at: now)) }
+        if node.isQuarantined { keepDeadlineIfEarlier(nextQuarantineExpiry(at: now)) }
         guard let search else { return deadline }
-        consider(search.since + node.contactTimeout * 3)
-        let isListening = isSearching(node, file) || !hasListenedLongEnough(node, at: now)
+        keepDeadlineIfEarlier(search.since + node.contactTimeout * 3)
+        let isListening =
+            isSearchingForLeader(node, file) || !hasListenedLongEnoughForMembers(node, at: now)
         if isListening {
-            consider(search.lastIterationTime + LeaderSearch.maximumIterationInterval)
+            keepDeadlineIfEarlier(search.lastIterationTime + LeaderSearch.maximumIterationInterval)
         }
-        consider(search.listeningSince + node.contactTimeout)
+        keepDeadlineIfEarlier(search.listeningSince + node.contactTimeout)
         return deadline
     }
 }

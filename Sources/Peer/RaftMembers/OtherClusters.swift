@@ -71,7 +71,7 @@ extension MembersPolicy {
             return node.durable.isEmpty || now < state.confirmedUntil ? .elder : nil
         }
         if node.isLeaderless(at: now), record.hasVoter(id, disk: state.membershipHeader?.disk),
-            !isPresent(id, to: node, at: now)
+            !isResponsiveVoter(id, to: node, at: now)
         {
             return .member
         }
@@ -110,7 +110,9 @@ extension MembersPolicy {
 
     /// Returns whether a foreign peer has missed a recovery of this cluster, or has missed the
     /// change that removed it.
-    package static func isLeftBehind(_ id: NodeID, _ header: MembershipHeader, by node: RaftNode)
+    package static func hasMissedRecoveryOrRemoval(
+        _ id: NodeID, _ header: MembershipHeader, by node: RaftNode
+    )
         -> Bool
     {
         guard let record = node.record, let clusterID = header.clusterID else { return false }
@@ -187,7 +189,8 @@ extension MembersPolicy {
     /// Returns whether the node must neither vote nor lead, because its cluster may not be the only
     /// one.
     func needsQuarantine(_ node: RaftNode, at now: Instant) -> Bool {
-        !peersOfExistingCluster(node, at: now).isEmpty || soleMembershipMayBeOutdated(node, at: now)
+        !peersOfExistingCluster(node, at: now).isEmpty
+            || singleMemberRecordMayBeOutdated(node, at: now)
             || conflicts.values.contains { $0.mustYield && now < $0.until }
     }
 
@@ -206,7 +209,7 @@ extension MembersPolicy {
     /// This applies only just after startup. Suppose that a data directory is restored from the
     /// time when the cluster had one member. Without this check, the peer would become the leader
     /// immediately, and undo the other peers' changes.
-    package func soleMembershipMayBeOutdated(_ node: RaftNode, at now: Instant) -> Bool {
+    package func singleMemberRecordMayBeOutdated(_ node: RaftNode, at now: Instant) -> Bool {
         guard now < startupWaitEnd, let record = node.record, record.ids == [node.id],
             record.phase == .settled
         else { return false }

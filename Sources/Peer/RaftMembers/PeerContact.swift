@@ -57,7 +57,7 @@ package struct PeerContact: Hashable, Sendable {
 
 /// The result of comparing the disk id in a datagram with the disk id that was last seen for its
 /// sender.
-package enum SenderCheckResult: Hashable, Sendable {
+package enum SenderDiskComparison: Hashable, Sendable {
     /// The datagram comes from the same disk as the sender's previous datagram.
     case sameDisk
     /// This is the first datagram from the peer, or the peer now has a different disk.
@@ -75,7 +75,7 @@ extension MembersPolicy {
         _ peer: NodeID, with digest: ConfigurationDigest?, at source: SocketAddress,
         _ node: RaftNode,
         _ now: Instant
-    ) -> SenderCheckResult {
+    ) -> SenderDiskComparison {
         if let index = contacts.index(forKey: peer),
             contacts.values[index].membershipHeader?.disk == digest?.membershipHeader?.disk
         {
@@ -129,7 +129,7 @@ extension MembersPolicy {
     /// it.
     ///
     /// This peer itself counts only if it has the right to vote.
-    func isPresent(_ peer: NodeID, to node: RaftNode, at now: Instant) -> Bool {
+    func isResponsiveVoter(_ peer: NodeID, to node: RaftNode, at now: Instant) -> Bool {
         let isOwn = peer == node.id
         let disk = isOwn ? node.disk : contacts[peer]?.membershipHeader?.disk
         guard node.record?.hasVoter(peer, disk: disk) == true else { return false }

@@ -64,7 +64,7 @@ extension MembersPolicy {
     /// Returns the peers to probe in order to find a leader, or to learn whether a conflict with
     /// another cluster has ended.
     package func peersToProbe(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID] {
-        isSearching(node, file) ? node.others + node.learners : conflictingPeers(at: now)
+        isSearchingForLeader(node, file) ? node.others + node.learners : conflictingPeers(at: now)
     }
 
     /// Returns the silent members that the cluster file no longer lists, so that they can be
@@ -74,10 +74,10 @@ extension MembersPolicy {
     /// they do not know, so this peer has to query them as a client. A removed peer that now runs
     /// at a different address is assumed to be a rescued copy. It queries no members, because they
     /// would not adopt its record anyway.
-    package func omittedMembersToQuery(_ node: RaftNode, _ file: ClusterFile, at now: Instant)
+    package func unlistedMembersToQuery(_ node: RaftNode, _ file: ClusterFile, at now: Instant)
         -> [NodeID]
     {
-        guard !node.isMember, isSearching(node, file), let record = node.record,
+        guard !node.isMember, isSearchingForLeader(node, file), let record = node.record,
             !record.membership().isQuorum(where: file.lists),
             !node.isRemoved || record[node.id]?.address == file[node.id]?.address
         else { return [] }

@@ -58,7 +58,7 @@ struct Bench {
 
     mutating func advanceClock(by duration: Duration) {
         now = now + duration
-        policy.beginIteration(at: now)
+        policy.beginEventLoopIteration(at: now)
     }
 
     mutating func decide() -> [PolicyDecision] {

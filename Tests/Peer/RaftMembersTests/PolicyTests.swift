@@ -168,12 +168,13 @@ struct PolicyTests {
     @Test(
         "the operator's confirmation of the cluster file starts a recovery only if the majority is lost",
         arguments: [([:], .startsRecovery), ([2: 2], .changesNothing)]
-            as [([UInt64: UInt64], VouchOutcome)])
-    func vouchForFile(_ disks: [UInt64: UInt64], _ expected: VouchOutcome) {
+            as [([UInt64: UInt64], OperatorVouchOutcome)])
+    func vouchForFile(_ disks: [UInt64: UInt64], _ expected: OperatorVouchOutcome) {
         var bench = Bench()
         #expect(bench.runWithoutLeader(replyingDisks: disks) == [])
         #expect(
-            bench.policy.vouchOutcome(isForFile: true, bench.node, bench.file, at: bench.now)
+            bench.policy.outcomeOfOperatorVouch(
+                isForFile: true, bench.node, bench.file, at: bench.now)
                 == expected)
     }
 
@@ -185,7 +186,8 @@ struct PolicyTests {
         #expect(bench.runWithoutLeader(replyingDisks: [:]) == [])
         bench.file.mayBootstrap = false
         #expect(
-            bench.policy.vouchOutcome(isForFile: true, bench.node, bench.file, at: bench.now)
+            bench.policy.outcomeOfOperatorVouch(
+                isForFile: true, bench.node, bench.file, at: bench.now)
                 == .refused("bootstrap is false; see raftctl recover"))
     }
 
@@ -195,11 +197,11 @@ struct PolicyTests {
             (false, true, .allowsVoting),
             (true, true, .refused("its disk was empty or rolled back")),
             (false, false, .refused("it has heard no cluster, and may found none")),
-        ] as [(Bool, Bool, VouchOutcome)])
-    func vouchForEmpty(isForFile: Bool, mayBootstrap: Bool, _ expected: VouchOutcome) {
+        ] as [(Bool, Bool, OperatorVouchOutcome)])
+    func vouchForEmpty(isForFile: Bool, mayBootstrap: Bool, _ expected: OperatorVouchOutcome) {
         var bench = Bench(isEmpty: true)
         bench.file.mayBootstrap = mayBootstrap
-        let outcome = bench.policy.vouchOutcome(
+        let outcome = bench.policy.outcomeOfOperatorVouch(
             isForFile: isForFile, bench.node, bench.file, at: bench.now)
         #expect(outcome == expected)
     }

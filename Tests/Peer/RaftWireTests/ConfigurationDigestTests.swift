@@ -20,7 +20,7 @@ struct ConfigurationDigestTests {
     func same() {
         #expect(digest([1, 2, 3]).safety == "03a8815774c6d5c3")
         #expect(digest([1, 2, 3]).layout == "0415e670")
-        #expect(digest([1, 2, 3]).difference(of: digest([3, 2, 1])) == nil)
+        #expect(digest([1, 2, 3]).describeDifference(from: digest([3, 2, 1])) == nil)
     }
 
     @Test("comparing two digests reveals whether the peer ids or the timing differ")
@@ -38,7 +38,9 @@ struct ConfigurationDigestTests {
                 "other ids and another heartbeat or election timeout"
             ),
         ]
-        for (other, difference) in all { #expect(own.difference(of: other) == difference) }
+        for (other, difference) in all {
+            #expect(own.describeDifference(from: other) == difference)
+        }
     }
 
     @Test(
@@ -46,7 +48,7 @@ struct ConfigurationDigestTests {
     func layout() {
         let own = digest([1, 2, 3])
         let other = digest([1, 2, 3], layout: ["a", "c"])
-        #expect(own.difference(of: other) == nil)
+        #expect(own.describeDifference(from: other) == nil)
         #expect(own.layout != other.layout)
     }
 

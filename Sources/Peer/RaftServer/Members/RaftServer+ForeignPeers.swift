@@ -45,7 +45,7 @@ extension RaftServer {
             link.session = session
             isFresh = false
         }
-        if MembersPolicy.isLeftBehind(from, header, by: node) {
+        if MembersPolicy.hasMissedRecoveryOrRemoval(from, header, by: node) {
             link.credit = min(link.credit + datagram.bytes.count, 1 << 20)
             if isFresh || verifyFreshness(datagram, over: &link, &step) {
                 offerRecord(to: from, at: datagram.source, over: &link, &step)

@@ -55,7 +55,7 @@ extension RaftServer {
             membersPolicy.hasNothingToDecide(node, settings.file, digest)
             ? [] : membersPolicy.decide(node, policyContext(at: step.now), using: &step.generator)
         for decision in decisions { applyPolicyDecision(decision, &step) }
-        if membersPolicy.isChanging(node) { syncNodeWithPolicy(&step) }
+        if membersPolicy.hasUnfinishedMembershipChange(node) { syncNodeWithPolicy(&step) }
         saveRecordIfNeeded(&step)
     }
 

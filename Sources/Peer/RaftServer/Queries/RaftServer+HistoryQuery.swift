@@ -35,7 +35,8 @@ extension RaftServer {
             let (peer, report) = query.decodeReply(in: datagram, codec)
         else { return false }
         let header = report.configuration?.membershipHeader
-        let hasOtherFile = report.configuration.map { digest.difference(of: $0) != nil } ?? false
+        let hasOtherFile =
+            report.configuration.map { digest.describeDifference(from: $0) != nil } ?? false
         // A cluster without a membership record has no cluster id, but a term above zero shows that
         // it exists.
         let isClusterWithoutID = node.isEmpty && hasOtherFile && report.term > .zero

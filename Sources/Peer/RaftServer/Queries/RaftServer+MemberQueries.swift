@@ -77,7 +77,7 @@ extension RaftServer {
     private func endpointsToQuery(at now: Instant) -> [PeerEndpoint] {
         guard node.hasRecord else { return peers.peerEndpoints(of: unheardPeers) }
         guard node.isLeader else {
-            let omitted = membersPolicy.omittedMembersToQuery(node, settings.file, at: now)
+            let omitted = membersPolicy.unlistedMembersToQuery(node, settings.file, at: now)
             return peers.peerEndpoints(of: membersWithUnconfirmedAddress + omitted)
         }
         let silent = node.learners.filter { !membersPolicy.wasHeardRecently($0, by: node, at: now) }

@@ -95,7 +95,7 @@ extension RaftServer {
         }
         if node.hasRecord { updateStorageState(&step) }
         probeForRememberedTerms(&step)
-        if membersPolicy.soleMembershipMayBeOutdated(node, at: step.now) {
+        if membersPolicy.singleMemberRecordMayBeOutdated(node, at: step.now) {
             for peer in node.learners { sendProbe(to: peer, &step) }
         }
         if isPaused { step.log(.paused) }

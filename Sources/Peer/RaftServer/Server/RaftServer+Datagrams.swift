@@ -185,7 +185,7 @@ extension RaftServer {
         _ other: ConfigurationDigest?, of peer: NodeID, _ step: inout ServerStep
     ) throws(DropReason) {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
-        if let difference = digest.difference(of: other) {
+        if let difference = digest.describeDifference(from: other) {
             let hasSameTiming = digest.hasSameTiming(as: other)
             if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&step) }
             guard hasSameTiming, node.admitsDifferentPeerList(from: other.membershipHeader) else {

@@ -241,7 +241,9 @@ extension RaftServer {
     private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ step: inout ServerStep)
         -> String?
     {
-        switch membersPolicy.vouchOutcome(isForFile: isForFile, node, settings.file, at: step.now) {
+        switch membersPolicy.outcomeOfOperatorVouch(
+            isForFile: isForFile, node, settings.file, at: step.now)
+        {
         case .refused(let reason): return reason
         case .startsRecovery: return recover(gone: nil, request: request, &step)
         case .allowsVoting: stepNode(.firstRunVouched, &step)
@@ -267,7 +269,7 @@ extension RaftServer {
         report.membersBeingProbed = connectivity.untried
         report.replayingPeers = authentication.reusedCounters.suspects(node.timing, at: now)
         distantFollowers.add(to: &report, node, at: now)
-        report.isChangingMembers = membersPolicy.isChanging(node)
+        report.isChangingMembers = membersPolicy.hasUnfinishedMembershipChange(node)
         report.reloadError = reloadState.refusal
         report.restartKeys =
             reloadState.restartKeys.isEmpty ? nil : reloadState.restartKeys.joined(separator: ", ")

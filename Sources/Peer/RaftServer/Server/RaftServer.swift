@@ -177,7 +177,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         var step = ServerStep(at: now, seed: generator.next())
         if authentication.hasKeys { step.secrets.source = generator }
         step.log(diskHealth.advance(to: now))
-        membersPolicy.beginIteration(at: now)
+        membersPolicy.beginEventLoopIteration(at: now)
         return step
     }
 

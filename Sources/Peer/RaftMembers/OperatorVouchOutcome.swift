@@ -1,7 +1,7 @@
 package import Raft
 
 /// The effect of `raftctl vouch`, with which an operator assures a peer that it is safe to vote.
-package enum VouchOutcome: Hashable, Sendable {
+package enum OperatorVouchOutcome: Hashable, Sendable {
     /// The peer may vote, because the operator has ruled out the risk that kept it from voting.
     case allowsVoting
     /// The peer is able to vote and its cluster can elect a leader, so there is nothing to do.
@@ -18,10 +18,10 @@ extension MembersPolicy {
     /// The operator vouches either that the cluster file is current (`isForFile`), or that no
     /// process has ever run under this peer's id. Each statement removes only its own reason for
     /// not voting.
-    package func vouchOutcome(
+    package func outcomeOfOperatorVouch(
         isForFile: Bool, _ node: RaftNode, _ file: ClusterFile, at now: Instant
     )
-        -> VouchOutcome
+        -> OperatorVouchOutcome
     {
         guard node.storage == .writable else { return .refused("it cannot write its files") }
         if node.hasRecord, isForFile, node.mayVote {
