@@ -34,14 +34,14 @@ package struct LocalRedirect: Hashable, Sendable {
     /// cluster file.
     package static func all(for file: ClusterConfiguration) -> [LocalRedirect] {
         let own = (try? SocketAddress.ownAddresses()) ?? []
-        return AbstractSocketName.suffixes(after: socketNamePrefix(for: file)).sorted().compactMap {
-            ending in
-            let words = ending.split(separator: "/")
-            guard words.count == 2, let number = UInt64(words[0]), number <= Term.last.number,
-                let address = SocketAddress(text: String(words[1])), address.isLocal(among: own)
-            else { return nil }
-            return LocalRedirect(NodeID(number), at: address)
-        }
+        return AbstractSocketName.publishedSuffixes(after: socketNamePrefix(for: file)).sorted()
+            .compactMap { ending in
+                let words = ending.split(separator: "/")
+                guard words.count == 2, let number = UInt64(words[0]), number <= Term.last.number,
+                    let address = SocketAddress(text: String(words[1])), address.isLocal(among: own)
+                else { return nil }
+                return LocalRedirect(NodeID(number), at: address)
+            }
     }
 
     private static func socketNamePrefix(for file: ClusterConfiguration) -> String {

@@ -21,7 +21,7 @@ struct TextFile {
         _ path: String, atMost maximumBytes: Int, ifMissing advice: String,
         ifDenied remedy: String? = nil
     ) throws(ConfigurationError) {
-        let content: FileUtilities.Content
+        let content: FileUtilities.BytesAndPermissions
         do {
             content = try FileUtilities.content(of: path, atMost: maximumBytes + 1)
         } catch {

@@ -93,7 +93,7 @@ struct DiskThread {
     }
 
     /// Waits for all queued writes to finish, and closes the storage.
-    func close() { worker.finish() }
+    func close() { worker.finishJobsAndJoin() }
 
     /// Returns the result of the next finished write, or `nil` if no write has finished.
     mutating func nextResult() throws(HostFailure) -> SaveResult? {

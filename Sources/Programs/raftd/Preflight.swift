@@ -195,7 +195,7 @@ struct Preflight {
     }
 
     private mutating func checkProgram(_ name: String, role: String) {
-        if let problem = LaunchConfiguration.problem(ofProgram: name) {
+        if let problem = LaunchConfiguration.launchProblem(ofProgram: name) {
             report.add(.bad, "\(role) \(name.printable): \(problem.printable)")
         } else if let path = LaunchConfiguration.path(ofProgram: name) {
             report.add(.good, "\(role) \(name.printable): \(path.printable)")

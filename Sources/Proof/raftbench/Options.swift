@@ -46,7 +46,7 @@ struct Options {
         program = arguments.value(.raftd) ?? siblingProgram("raftd")
         etcd =
             arguments.value(.etcd)
-            ?? (LaunchConfiguration.problem(ofProgram: "etcd") == nil ? "etcd" : nil)
+            ?? (LaunchConfiguration.launchProblem(ofProgram: "etcd") == nil ? "etcd" : nil)
         seconds = try arguments.count(.seconds, in: 1...86_400, default: 20)
         minutes = try arguments.count(.minutes, in: 1...10_000, default: 5)
         lossPercent = try arguments.count(.loss, in: 0...99, default: 0)

@@ -49,7 +49,7 @@ struct StandbyBenchmark {
     ///
     /// One cluster has standbys, one has none, and one runs a service that starts instantly.
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
-        if let problem = LaunchConfiguration.problem(ofProgram: "java") {
+        if let problem = LaunchConfiguration.launchProblem(ofProgram: "java") {
             throw Timeout("java cannot be started: \(problem)")
         }
         var runs = try [true, false].map { try StandbyBenchmark(options, usesStandby: $0) }

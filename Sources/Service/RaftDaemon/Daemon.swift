@@ -182,7 +182,7 @@ extension DaemonOptions {
     /// The value is `nil` if there is no command, or if no problem can be found without starting
     /// it.
     fileprivate var commandProblem: String? {
-        guardOptions.command.first.flatMap { LaunchConfiguration.problem(ofProgram: $0) }
+        guardOptions.command.first.flatMap { LaunchConfiguration.launchProblem(ofProgram: $0) }
     }
 }
 

@@ -34,7 +34,7 @@ struct PollTests {
         let seconds: Int64 = 8_000_000_000
         let start = SystemClock.sinceBoot.nanoseconds
         let deadline = Instant.now + .nanoseconds(seconds)
-        let time = SuspendAwareTimer.systemTime(of: deadline)
+        let time = SuspendAwareTimer.bootClockNanoseconds(for: deadline)
         let passed = Int64(SystemClock.sinceBoot.nanoseconds - start)
         let waited = time - Int64(start)
         #expect(waited >= seconds - seconds / 8 - 1_000)

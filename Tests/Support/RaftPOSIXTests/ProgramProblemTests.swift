@@ -15,8 +15,10 @@ struct ProgramProblemTests {
         #expect(fchmod(file.rawValue, 0o700) == 0)
         _ = consume file
         try FileUtilities.write(text, to: path)
-        if let number { return LaunchConfiguration.problem(ofProgram: path, after: number) }
-        return LaunchConfiguration.problem(ofProgram: path)
+        if let number {
+            return LaunchConfiguration.explainLaunchFailure(ofProgram: path, error: number)
+        }
+        return LaunchConfiguration.launchProblem(ofProgram: path)
     }
 
     @Test(
@@ -43,13 +45,16 @@ struct ProgramProblemTests {
     )
     func oneWord() {
         #expect(
-            LaunchConfiguration.problem(ofProgram: "sleep 5")
+            LaunchConfiguration.launchProblem(ofProgram: "sleep 5")
                 == "there is no program \"sleep 5\"; write its arguments as words of their own, or use "
                 + "/bin/sh -c")
         #expect(
-            LaunchConfiguration.problem(ofProgram: "no-such 5") == "not found, or not executable")
-        #expect(LaunchConfiguration.problem(ofProgram: "no-such") == "not found, or not executable")
-        #expect(LaunchConfiguration.problem(ofProgram: "sleep") == nil)
+            LaunchConfiguration.launchProblem(ofProgram: "no-such 5")
+                == "not found, or not executable")
+        #expect(
+            LaunchConfiguration.launchProblem(ofProgram: "no-such")
+                == "not found, or not executable")
+        #expect(LaunchConfiguration.launchProblem(ofProgram: "sleep") == nil)
     }
 
     @Test(
@@ -60,9 +65,12 @@ struct ProgramProblemTests {
         #expect(try problem(of: "\u{7F}ELF", after: .notFound) == loader)
         #expect(try problem(of: "#!/no/such\n", after: .notFound)?.contains("/no/such") == true)
         #expect(try problem(of: "#!/no/such\n", after: .accessDenied) == nil)
-        #expect(LaunchConfiguration.problem(ofProgram: "/no/such", after: .notFound) == nil)
         #expect(
-            LaunchConfiguration.problem(ofProgram: "sleep 5", after: .notFound)?.contains(
-                "/bin/sh -c") == true)
+            LaunchConfiguration.explainLaunchFailure(ofProgram: "/no/such", error: .notFound) == nil
+        )
+        #expect(
+            LaunchConfiguration.explainLaunchFailure(ofProgram: "sleep 5", error: .notFound)?
+                .contains(
+                    "/bin/sh -c") == true)
     }
 }

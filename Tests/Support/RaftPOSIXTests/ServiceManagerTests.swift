@@ -8,7 +8,8 @@ struct ServiceManagerTests {
     /// Opens a socket that plays the service manager's notification socket.
     private static func listen(at name: String) throws -> FileDescriptor {
         let owner = FileDescriptor(owning: socket(AF_UNIX, ServiceManager.socketType, 0))
-        let result: CInt? = unsafe ServiceManager.withAddress(named: name) { address, length in
+        let result: CInt? = unsafe ServiceManager.withNotifySocketAddress(named: name) {
+            address, length in
             unsafe bind(owner.rawValue, address, length)
         }
         try #require(result == 0)

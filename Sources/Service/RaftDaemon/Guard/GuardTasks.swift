@@ -227,8 +227,8 @@ extension GuardTasks {
         switch report {
         case .cannotStart(let term, let errno, _):
             let problem = options.command.first.flatMap {
-                LaunchConfiguration.problem(
-                    ofProgram: $0, after: ErrorNumber(rawValue: CInt(errno)))
+                LaunchConfiguration.explainLaunchFailure(
+                    ofProgram: $0, error: ErrorNumber(rawValue: CInt(errno)))
             }
             return .cannotStart(term, errno: errno, because: problem ?? "")
         case .lingers(let term, _):

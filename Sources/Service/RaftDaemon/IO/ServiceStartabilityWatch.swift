@@ -98,7 +98,7 @@ private struct ServiceInspector: Sendable {
         var next = self
         if let program {
             next.result = ServiceInspection(
-                startBlocker: LaunchConfiguration.problem(ofProgram: program))
+                startBlocker: LaunchConfiguration.launchProblem(ofProgram: program))
         } else {
             next.rereadUnitsIfChanged()
             next.result = next.inspectionOfUnits

@@ -56,7 +56,7 @@ final class StoreSocket {
     ///
     /// Existing clients stay connected.
     func recreateSocketFile() throws(SystemError) {
-        try listener.listenAgain()
+        try listener.recreateSocket()
         try sockets.replaceListener(with: listener.descriptor)
     }
 

@@ -90,7 +90,7 @@ struct StoreSocketDriver {
         let runtimeDirectory = Environment.inherited["RUNTIME_DIRECTORY"]?.split(separator: ":")
             .first
         directory = SocketDirectory(
-            named: SocketDirectory.name(for: lock, of: "raftd"),
+            named: SocketDirectory.uniqueName(for: lock, program: "raftd"),
             in: (runtimeDirectory.map { [String($0)] } ?? []) + ["/run", "/tmp", dataDirectory])
         let problem = "cannot create a socket in /run or /tmp, so the command has no RAFT_SOCKET"
         problems = directory == nil ? [problem] : []

@@ -7,7 +7,7 @@ import Glibc
 /// can replace.
 package enum FileUtilities {
     /// The bytes that were read from a file, and the permissions of that file.
-    package struct Content: Hashable, Sendable {
+    package struct BytesAndPermissions: Hashable, Sendable {
         package let bytes: [UInt8]
         /// The permission bits, such as 0o640.
         package let permissions: UInt32
@@ -21,7 +21,7 @@ package enum FileUtilities {
     ///
     /// - Throws: ``SystemError``, if the file cannot be read or is a directory.
     package static func content(of path: String, atMost limit: Int) throws(SystemError)
-        -> Content
+        -> BytesAndPermissions
     {
         let file = try FileDescriptor(reading: path)
         var status = stat()
@@ -32,7 +32,7 @@ package enum FileUtilities {
             guard case .bytes(let more) = try file.read(maximumBytes: part) else { break }
             bytes += more
         }
-        return Content(bytes: bytes, permissions: status.st_mode & 0o7777)
+        return BytesAndPermissions(bytes: bytes, permissions: status.st_mode & 0o7777)
     }
 
     /// Reads up to `limit` bytes from the beginning of the file at this path.

@@ -76,7 +76,7 @@ package struct SocketDirectory: Hashable, Sendable {
     /// exists.
     ///
     /// The name consists of the program's name and the file's device and inode numbers.
-    package static func name(for descriptor: CInt, of program: String) -> String {
+    package static func uniqueName(for descriptor: CInt, program: String) -> String {
         var status = stat()
         _ = unsafe fstat(descriptor, &status)
         let numbers = [UInt64(status.st_dev), UInt64(status.st_ino)]

@@ -31,7 +31,7 @@ package struct AbstractSocketName: ~Copyable, Sendable {
     /// follows the prefix.
     ///
     /// The result is empty if `/proc/net/unix` cannot be read.
-    package static func suffixes(after prefix: String) -> [String] {
+    package static func publishedSuffixes(after prefix: String) -> [String] {
         let table = (try? FileUtilities.read("/proc/net/unix", atMost: .max)) ?? []
         let start = Array("@\(prefix)".utf8)
         return table.split(separator: UInt8(ascii: "\n")).compactMap { line in

@@ -24,7 +24,7 @@ package final class RoutingSocket {
 
     /// The type numbers of the netlink attributes of addresses (`IFA_`), links (`IFLA_`) and routes
     /// (`RTA_`).
-    private enum Attribute {
+    private enum AttributeType {
         static let address: UInt16 = 1, local: UInt16 = 2, lifetimes: UInt16 = 6
         static let hardwareAddress: UInt16 = 1, name: UInt16 = 3, carrierChanges: UInt16 = 35
         static let destination: UInt16 = 1, interface: UInt16 = 4, metric: UInt16 = 6
@@ -51,7 +51,8 @@ package final class RoutingSocket {
         return try request(.getAddress, .all, header).compactMap { body in
             let attributes = body.dropFirst(header.count)
             let bytes =
-                attributes.attribute(Attribute.local) ?? attributes.attribute(Attribute.address)
+                attributes.attribute(AttributeType.local)
+                ?? attributes.attribute(AttributeType.address)
             // A kernel without IPv6 replies with the addresses of the other families.
             guard body.first == header[0], let address = bytes.flatMap(SocketAddress.init)
             else { return nil }
@@ -68,7 +69,8 @@ package final class RoutingSocket {
         named name: String?, index: UInt32 = 0
     ) throws(SystemError) -> NetworkInterface? {
         let header: [UInt8] = [0, 0, 0, 0] + index.hostOrder + [0, 0, 0, 0, 0, 0, 0, 0]
-        let selector = name.map { Self.encodeAttribute(Attribute.name, $0.systemBytes + [0]) } ?? []
+        let selector =
+            name.map { Self.encodeAttribute(AttributeType.name, $0.systemBytes + [0]) } ?? []
         let body: ArraySlice<UInt8>?
         do {
             body = try request(.getLink, .single, header + selector).first
@@ -85,11 +87,11 @@ package final class RoutingSocket {
         let isEthernet = body.number(at: 2) == 1 as UInt16 && flags & noARP == 0
         return NetworkInterface(
             index: body.number(at: 4),
-            name: String(systemBytes: attributes.attribute(Attribute.name)?.dropLast() ?? []),
+            name: String(systemBytes: attributes.attribute(AttributeType.name)?.dropLast() ?? []),
             isUp: flags & up != 0, hasCarrier: flags & lowerUp != 0,
-            carrierChanges: attributes.attribute(Attribute.carrierChanges)?.number(at: 0) ?? 0,
+            carrierChanges: attributes.attribute(AttributeType.carrierChanges)?.number(at: 0) ?? 0,
             hardwareAddress: isEthernet
-                ? attributes.attribute(Attribute.hardwareAddress).map(Array.init) : nil)
+                ? attributes.attribute(AttributeType.hardwareAddress).map(Array.init) : nil)
     }
 
     /// Adds an address that the kernel removes after `lifetime` seconds, or renews the lifetime if
@@ -103,7 +105,7 @@ package final class RoutingSocket {
         let body = Self.addressMessageBody(
             for: address, flags: isIPv6 ? Self.noDuplicateDetection : 0)
         _ = try request(
-            .newAddress, .upsert, body + Self.encodeAttribute(Attribute.lifetimes, lifetimes))
+            .newAddress, .upsert, body + Self.encodeAttribute(AttributeType.lifetimes, lifetimes))
     }
 
     /// Adds or renews a route to the subnet that contains this address.
@@ -124,9 +126,11 @@ package final class RoutingSocket {
             UInt8(family.number), UInt8(prefix), 0, 0, 254, 4, 253, 1, 0, 0, 0, 0,
         ]
         let attributes = [
-            (Attribute.destination, network), (Attribute.interface, address.interface.hostOrder),
-            (Attribute.metric, metric.hostOrder),
-            family == .ipv4 ? (Attribute.source, bytes) : (Attribute.expiry, lifetime.hostOrder),
+            (AttributeType.destination, network),
+            (AttributeType.interface, address.interface.hostOrder),
+            (AttributeType.metric, metric.hostOrder),
+            family == .ipv4
+                ? (AttributeType.source, bytes) : (AttributeType.expiry, lifetime.hostOrder),
         ]
         _ = try request(.newRoute, .upsert, header + attributes.flatMap(Self.encodeAttribute))
     }
@@ -155,8 +159,8 @@ package final class RoutingSocket {
         // A loopback address needs the scope `RT_SCOPE_HOST`.
         let scope: UInt8 = address.address.isLoopback ? 254 : 0
         let header = [UInt8(address.address.family.number), UInt8(address.prefix), flags, scope]
-        return header + address.interface.hostOrder + encodeAttribute(Attribute.local, bytes)
-            + encodeAttribute(Attribute.address, bytes)
+        return header + address.interface.hostOrder + encodeAttribute(AttributeType.local, bytes)
+            + encodeAttribute(AttributeType.address, bytes)
     }
 
     private static func encodeAttribute(_ kind: UInt16, _ value: [UInt8]) -> [UInt8] {
@@ -177,7 +181,8 @@ package final class RoutingSocket {
         var bodies: [ArraySlice<UInt8>] = []
         while case .bytes(let bytes) = try ownedDescriptor.read(maximumBytes: Self.maximumReplySize)
         {
-            for message in bytes[...].records(UInt32.self) where message.number(at: 8) == sequence {
+            for message in bytes[...].lengthPrefixedRecords(UInt32.self)
+            where message.number(at: 8) == sequence {
                 guard [.outcome, .done].contains(MessageType(rawValue: message.number(at: 4)))
                 else {
                     bodies.append(message.dropFirst(16))
@@ -236,7 +241,7 @@ extension ArraySlice<UInt8> {
 
     /// Splits the bytes into netlink messages or attributes, each of which begins with its length
     /// and is aligned to four bytes.
-    fileprivate func records<Length: FixedWidthInteger>(_: Length.Type) -> [Self] {
+    fileprivate func lengthPrefixedRecords<Length: FixedWidthInteger>(_: Length.Type) -> [Self] {
         var records: [Self] = []
         var rest = self
         while case let length = Int(rest.number(at: 0) as Length), length >= 4 {
@@ -249,6 +254,6 @@ extension ArraySlice<UInt8> {
     /// Returns the value of the first netlink attribute of this type, or `nil` if there is no such
     /// attribute.
     fileprivate func attribute(_ kind: UInt16) -> Self? {
-        records(UInt16.self).first { $0.number(at: 2) == kind }?.dropFirst(4)
+        lengthPrefixedRecords(UInt16.self).first { $0.number(at: 2) == kind }?.dropFirst(4)
     }
 }

@@ -67,12 +67,13 @@ extension SocketAddress.Host {
     /// An IPv4 address is mapped to `::ffff:a.b.c.d`.
     var asIPv6: (address: in6_addr, scope: UInt32) {
         switch self {
-        case .ipv4(let bits): (Self.bytes(high: 0, low: 0xFFFF << 32 | UInt64(bits)), 0)
-        case .ipv6(let high, let low, let scope): (Self.bytes(high: high, low: low), scope)
+        case .ipv4(let bits): (Self.makeIPv6Address(high: 0, low: 0xFFFF << 32 | UInt64(bits)), 0)
+        case .ipv6(let high, let low, let scope):
+            (Self.makeIPv6Address(high: high, low: low), scope)
         }
     }
 
-    private static func bytes(high: UInt64, low: UInt64) -> in6_addr {
+    private static func makeIPv6Address(high: UInt64, low: UInt64) -> in6_addr {
         var address = in6_addr()
         unsafe withUnsafeMutableBytes(of: &address) { bytes in
             unsafe bytes.storeBytes(of: high.bigEndian, as: UInt64.self)

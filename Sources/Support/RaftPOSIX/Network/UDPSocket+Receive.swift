@@ -65,7 +65,7 @@ extension UDPSocket {
     private borrowing func receive(
         into buffer: UnsafeMutableBufferPointer<UInt8>
     ) -> (Int, SocketAddress?, SocketAddress.Host?) {
-        guard !localAddress.isWildcard else { return unsafe receiveAtWildcard(into: buffer) }
+        guard !localAddress.isWildcard else { return unsafe receiveWithDestination(into: buffer) }
         let (length, source) = unsafe withSockaddrBuffer { source, length in
             retryingOnInterrupt {
                 let flags = CInt(MSG_TRUNC)
@@ -76,7 +76,7 @@ extension UDPSocket {
         return (length, source, nil)
     }
 
-    private borrowing func receiveAtWildcard(
+    private borrowing func receiveWithDestination(
         into buffer: UnsafeMutableBufferPointer<UInt8>
     ) -> (Int, SocketAddress?, SocketAddress.Host?) {
         var source = sockaddr_storage()

@@ -26,7 +26,7 @@ package struct UnixSocketListener: ~Copyable, Sendable {
     }
 
     /// Replaces the socket with a new one at the same path, which changes ``descriptor``.
-    package mutating func listenAgain() throws(SystemError) {
+    package mutating func recreateSocket() throws(SystemError) {
         ownedDescriptor = try Self.listen(at: path)
     }
 

@@ -22,8 +22,8 @@ extension LaunchConfiguration {
     /// started.
     ///
     /// The result is `nil` if no problem was found.
-    package static func problem(ofProgram name: String) -> String? {
-        if let path = path(ofProgram: name) { return problem(ofScript: path) }
+    package static func launchProblem(ofProgram name: String) -> String? {
+        if let path = path(ofProgram: name) { return shebangProblem(ofScript: path) }
         let words = name.split(separator: " ")
         guard words.count > 1, path(ofProgram: String(words[0])) != nil else {
             return "not found, or not executable"
@@ -37,12 +37,14 @@ extension LaunchConfiguration {
     ///
     /// The system reports "no such file" even if the program exists and only its interpreter or its
     /// dynamic loader is missing.
-    package static func problem(ofProgram name: String, after number: ErrorNumber) -> String? {
+    package static func explainLaunchFailure(ofProgram name: String, error number: ErrorNumber)
+        -> String?
+    {
         guard number == .notFound else { return nil }
         guard path(ofProgram: name) != nil else {
-            return name.contains(" ") ? problem(ofProgram: name) : nil
+            return name.contains(" ") ? launchProblem(ofProgram: name) : nil
         }
-        return problem(ofProgram: name)
+        return launchProblem(ofProgram: name)
             ?? "it was built for another system: the loader that it names is missing here"
     }
 
@@ -50,7 +52,7 @@ extension LaunchConfiguration {
     /// run.
     ///
     /// The result is `nil` if no problem was found, or if the file is not a script.
-    private static func problem(ofScript path: String) -> String? {
+    private static func shebangProblem(ofScript path: String) -> String? {
         // The kernel also reads only this many bytes of the first line.
         guard let start = try? FileUtilities.read(path, atMost: 256), start.starts(with: "#!".utf8)
         else {

@@ -21,10 +21,10 @@ package struct ProcessStatistics: Hashable, Sendable {
     ///
     /// - Throws: ``SystemError``, if there is no such process.
     package init(of process: ProcessID) throws(SystemError) {
-        let status = Self.parse(try FileUtilities.text(of: "/proc/\(process)/status"))
+        let status = Self.parseNumericFields(try FileUtilities.text(of: "/proc/\(process)/status"))
         self.processorMicroseconds = try Self.processorTime(of: process)
         self.residentBytes = (status["VmRSS"] ?? 0) * 1_024
-        let memory = Self.parse(
+        let memory = Self.parseNumericFields(
             (try? FileUtilities.text(of: "/proc/\(process)/smaps_rollup")) ?? "")
         self.privateBytes =
             1_024 * ((memory["Private_Clean"] ?? 0) + (memory["Private_Dirty"] ?? 0))
@@ -49,7 +49,7 @@ package struct ProcessStatistics: Hashable, Sendable {
     }
 
     /// Parses lines of the form `Name: number unit`.
-    private static func parse(_ text: String) -> [String: UInt64] {
+    private static func parseNumericFields(_ text: String) -> [String: UInt64] {
         var values: [String: UInt64] = [:]
         for line in text.split(separator: "\n") {
             let words = line.split(whereSeparator: { $0 == ":" || $0 == " " || $0 == "\t" })

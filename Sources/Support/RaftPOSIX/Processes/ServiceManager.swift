@@ -34,7 +34,7 @@ package enum ServiceManager {
         guard number >= 0 else { return false }
         let opened = FileDescriptor(owning: number)
         let bytes = Array(state.utf8)
-        let count = unsafe withAddress(named: name) { address, length in
+        let count = unsafe withNotifySocketAddress(named: name) { address, length in
             retryingOnInterrupt {
                 let flags = CInt(MSG_NOSIGNAL)
                 return unsafe sendto(opened.rawValue, bytes, bytes.count, flags, address, length)
@@ -64,7 +64,7 @@ package enum ServiceManager {
     /// if the value is invalid.
     ///
     /// A name that begins with `@` is in the abstract namespace instead of the file system.
-    static func withAddress<Result>(
+    static func withNotifySocketAddress<Result>(
         named name: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
     ) -> Result? {
         let name = Array(name.utf8)

@@ -62,7 +62,7 @@ package struct SignalPipe: ~Copyable {
     ///
     /// Call this method repeatedly until it returns `nil`.
     package borrowing func next() -> Signal? {
-        emptyPipe()
+        drainPipe()
         let signalBits = pendingSignals.load(ordering: .sequentiallyConsistent)
         guard signalBits != 0 else { return nil }
         let number = CInt(signalBits.trailingZeroBitCount)
@@ -79,7 +79,7 @@ package struct SignalPipe: ~Copyable {
     ///
     /// Call this before reading the pending signals, so that a signal that arrives afterwards
     /// leaves its byte in the pipe and ends the next wait.
-    private borrowing func emptyPipe() {
+    private borrowing func drainPipe() {
         var bytes: [UInt8] = Array(repeating: 0, count: 64)
         while retryingOnInterrupt({ unsafe read(descriptor, &bytes, 64) }) == 64 {}
     }

@@ -9,13 +9,13 @@ package final class SystemThread {
     ///
     /// - Throws: ``SystemError``, if this process has too many threads.
     init(_ body: @escaping () -> Void) throws(SystemError) {
-        let box = unsafe Unmanaged.passRetained(TransferBox(body))
+        let box = unsafe Unmanaged.passRetained(CrossThreadBox(body))
         var thread = pthread_t()
         let number = unsafe pthread_create(
             &thread, nil,
             { argument in
                 guard let argument = unsafe argument else { return nil }
-                let body = unsafe Unmanaged<TransferBox<() -> Void>>.fromOpaque(argument)
+                let body = unsafe Unmanaged<CrossThreadBox<() -> Void>>.fromOpaque(argument)
                     .takeRetainedValue()
                 body.value()
                 return nil

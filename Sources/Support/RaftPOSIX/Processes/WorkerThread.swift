@@ -25,8 +25,8 @@ package final class WorkerThread<Job: Sendable, Output: Sendable> {
         jobs = jobPipe.takeWriter()
         results = resultPipe.takeReader()
         thread = try SystemThread {
-            while let job: Job = try? TransferBox.receive(from: reader) {
-                guard (try? TransferBox(work(job)).send(to: writer)) != nil else { return }
+            while let job: Job = try? CrossThreadBox.receive(from: reader) {
+                guard (try? CrossThreadBox(work(job)).send(to: writer)) != nil else { return }
             }
         }
     }
@@ -36,7 +36,7 @@ package final class WorkerThread<Job: Sendable, Output: Sendable> {
     /// - Precondition: No more than 100 results are outstanding.
     package func submit(_ job: Job) throws(SystemError) {
         switch jobs {
-        case .some(let pipe): try TransferBox(job).send(to: pipe)
+        case .some(let pipe): try CrossThreadBox(job).send(to: pipe)
         case .none: preconditionFailure("the worker is not finished")
         }
     }
@@ -44,21 +44,21 @@ package final class WorkerThread<Job: Sendable, Output: Sendable> {
     /// Waits until the thread has finished all its jobs and has exited.
     ///
     /// By then, the thread has released the values that its `work` function captured.
-    package func finish() {
+    package func finishJobsAndJoin() {
         jobs = nil
         thread.join()
     }
 
     /// Returns the next job result in submission order, or `nil` if that job has not finished.
     package func nextResult() throws(SystemError) -> Output? {
-        try TransferBox.receive(from: results)
+        try CrossThreadBox.receive(from: results)
     }
 }
 
 /// A heap box that carries a value to another thread.
 ///
 /// Only the address of the box is sent, through a pipe.
-final class TransferBox<Value> {
+final class CrossThreadBox<Value> {
     let value: Value
 
     init(_ value: Value) { self.value = value }
@@ -80,7 +80,7 @@ final class TransferBox<Value> {
         case .bytes(let bytes):
             let address = bytes.reversed().reduce(UInt(0)) { $0 << 8 | UInt($1) }
             guard let pointer = unsafe UnsafeRawPointer(bitPattern: address) else { return nil }
-            return unsafe Unmanaged<TransferBox>.fromOpaque(pointer).takeRetainedValue().value
+            return unsafe Unmanaged<CrossThreadBox>.fromOpaque(pointer).takeRetainedValue().value
         case .wouldBlock: return nil
         case .ended: throw SystemError(call: "read", number: .brokenPipe)
         }

@@ -171,13 +171,13 @@ package struct SuspendAwareTimer: ~Copyable {
     /// with 800 ms to go it is set to 700 ms, which takes 778 ms if that clock is 10% slow. When
     /// the timer fires, check `Instant.now`, and set the timer again if necessary.
     package borrowing func set(to deadline: Instant?) {
-        let result = csystem_set_timer(descriptor, deadline.map(Self.systemTime) ?? 0)
+        let result = csystem_set_timer(descriptor, deadline.map(Self.bootClockNanoseconds) ?? 0)
         precondition(result == 0, "timerfd_settime: \(ErrorNumber.last)")
     }
 
     /// Returns the reading of `CLOCK_BOOTTIME`, in nanoseconds, at which the timer must fire for
     /// this deadline.
-    static func systemTime(of deadline: Instant) -> Int64 {
+    static func bootClockNanoseconds(for deadline: Instant) -> Int64 {
         let remaining = deadline.microsecondsLeft
         let wait = (remaining - remaining / 8).multipliedReportingOverflow(by: 1_000)
         guard !wait.overflow else { return .max }
