@@ -14,9 +14,9 @@ typealias LibraryServer = EmbeddedServer<DetachedStateMachine>
 enum PeerRequest: Sendable {
     case propose(Proposal)
     case read(StateMachineThread.Reader)
-    case lead(LeadCall)
+    case lead(LeaderWorkRequest)
     /// A call of `lead` is over, because its work has returned or it no longer waits for the lease.
-    case release(LeadCall)
+    case release(LeaderWorkRequest)
     case reload(ReloadedFiles)
     case input(LibraryServer.Input)
     /// The peer must stop with this error.

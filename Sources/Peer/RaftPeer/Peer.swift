@@ -276,9 +276,9 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// Waits until this peer holds the leader's lease, and starts the watchdog for it.
     ///
     /// If the lease has expired by the time this task resumes, the wait starts again.
-    private func waitForLease() async throws -> (LeadCall, Term) {
+    private func waitForLease() async throws -> (LeaderWorkRequest, Term) {
         while true {
-            let call = LeadCall()
+            let call = LeaderWorkRequest()
             guard mailbox.post(.lead(call)) else { throw PeerError.stopped }
             var hasValidLease = false
             defer { if !hasValidLease { _ = mailbox.post(.release(call)) } }

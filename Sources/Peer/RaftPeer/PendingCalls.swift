@@ -45,7 +45,7 @@ struct PendingCalls {
     /// The unfinished calls of `lead`, oldest first.
     ///
     /// Only the first call waits for the leader's lease or holds it.
-    private var leadCalls: [LeadCall] = []
+    private var leadCalls: [LeaderWorkRequest] = []
 
     /// The limit on the total size of unanswered proposals, which keeps a burst of proposals from
     /// delaying heartbeats.

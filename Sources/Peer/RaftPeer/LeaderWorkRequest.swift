@@ -12,7 +12,7 @@ internal import RaftPOSIX
 /// heartbeats, so peers 2 and 3 elect peer 2, which starts its own work. If the peer's thread were
 /// responsible for the cancellation, the work would now run on two machines. Instead, the watchdog
 /// wakes up at the last time that was set, and cancels the work on peer 1 before peer 2 starts.
-final class LeadCall: Sendable {
+final class LeaderWorkRequest: Sendable {
     private struct State {
         var cancellationTime = Instant.zero
         var cancel: (@Sendable () -> Void)?
