@@ -84,14 +84,15 @@ package struct ServiceOptions: Hashable, Sendable {
         check = arguments.shellCommand(.checkCommand)
         onChange = arguments.shellCommand(.onChange)
         checkPlan = try HealthCheckPlan(
-            interval: arguments.time(.checkInterval, atLeast: .seconds(1))
+            interval: arguments.parseDuration(.checkInterval, atLeast: .seconds(1))
                 ?? defaults.check.interval,
-            timeout: arguments.time(.checkTimeout, atLeast: .seconds(1)) ?? defaults.check.timeout,
+            timeout: arguments.parseDuration(.checkTimeout, atLeast: .seconds(1))
+                ?? defaults.check.timeout,
             failures: arguments.number(.checkFailures, in: 1...1_000).map { UInt32($0) }
                 ?? defaults.check.failures,
-            grace: arguments.time(.checkGrace) ?? defaults.check.grace)
+            grace: arguments.parseDuration(.checkGrace) ?? defaults.check.grace)
         checkScope = try arguments.choice(.checkOn) ?? .leader
-        grace = try arguments.time(.grace) ?? defaults.plan.grace
+        grace = try arguments.parseDuration(.grace) ?? defaults.plan.grace
         // systemd enforces a unit's own stop timeout, which the unit may extend while it is
         // stopping.
         let usesUnitTimeout = !units.isEmpty && !arguments.has(.grace)
@@ -150,7 +151,7 @@ extension ParsedArguments {
     /// absent.
     ///
     /// A number without a unit means seconds.
-    fileprivate func time(
+    fileprivate func parseDuration(
         _ flag: Flag, atLeast least: Duration = .zero
     ) throws(UsageError) -> Duration? {
         try duration(flag, in: least ... .seconds(86_400), unit: .seconds)

@@ -154,7 +154,8 @@ struct GatedUnitTests {
             #expect(unit.reasonStartWouldFail(isAlone: true) == reason)
         }
         var dependent = try unit()
-        dependent.brokenRequirement = GatedUnit.Requirement(name: "db.service", loadState: "masked")
+        dependent.brokenRequirement = GatedUnit.RequiredUnit(
+            name: "db.service", loadState: "masked")
         #expect(
             dependent.reasonStartWouldFail(isAlone: true) == "the required db.service is masked")
     }

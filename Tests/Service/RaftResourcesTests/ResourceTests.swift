@@ -81,17 +81,20 @@ import Testing
         arguments: ["10.0.1.99", "fd00::99"])
     func otherHolder(host: String) throws {
         let address = try #require(SocketAddress(host: host, port: 0))
-        let own = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 1])
-        let other = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 2])
-        #expect(own.otherHolder(in: other.announcement(isRouter: false)) == [2, 0, 0, 0, 0, 2])
-        #expect(own.otherHolder(in: own.announcement(isRouter: false)) == nil)
-        #expect(own.otherHolder(in: other.probe) == nil)
+        let own = AddressResolutionFrames(about: address, from: [2, 0, 0, 0, 0, 1])
+        let other = AddressResolutionFrames(about: address, from: [2, 0, 0, 0, 0, 2])
+        #expect(
+            own.conflictingHardwareAddress(in: other.announcement(isRouter: false)) == [
+                2, 0, 0, 0, 0, 2,
+            ])
+        #expect(own.conflictingHardwareAddress(in: own.announcement(isRouter: false)) == nil)
+        #expect(own.conflictingHardwareAddress(in: other.probe) == nil)
     }
 
     @Test("a D-Bus message is decoded only when all of its bytes have arrived")
     func partialBusMessage() throws {
         let names = try ["a", "nginx"].map { try #require(UnitName($0)) }
-        let bytes = BusCall.listUnits(names).bytes(serial: 1)
+        let bytes = BusCall.listUnits(names).encoded(serial: 1)
         for count in 0..<bytes.count {
             var part = bytes.prefix(count)
             #expect(BusMessage(from: &part) == nil)

@@ -19,13 +19,15 @@ struct UnitSettingsTests {
     func timer() {
         let timer = Self.texts("app.timer")
         #expect(
-            unitSettings(["TriggeredBy": timer]).reasonToRefuse(among: [])?.contains("app.timer")
+            unitSettings(["TriggeredBy": timer]).reasonToRejectUnit(serviceUnits: [])?.contains(
+                "app.timer")
                 == true)
         #expect(
-            unitSettings(["Type": .text("oneshot")]).reasonToRefuse(among: [])?.contains("a job")
+            unitSettings(["Type": .text("oneshot")]).reasonToRejectUnit(serviceUnits: [])?.contains(
+                "a job")
                 == true)
         let server = unitSettings(["TriggeredBy": timer, "Restart": .text("always")])
-        #expect(server.reasonToRefuse(among: []) == nil)
+        #expect(server.reasonToRejectUnit(serviceUnits: []) == nil)
     }
 
     @Test(
@@ -37,8 +39,9 @@ struct UnitSettingsTests {
             "Wants": Self.texts("work.service", "log.service"),
             "ConsistsOf": Self.texts("work.service"),
         ])
-        #expect(settings.workerUnits(besides: [app]) == ["work.service"])
-        #expect(settings.reasonToRefuse(among: [app, try #require(UnitName("work"))]) == nil)
+        #expect(settings.pulledInWorkerUnits(excluding: [app]) == ["work.service"])
+        #expect(
+            settings.reasonToRejectUnit(serviceUnits: [app, try #require(UnitName("work"))]) == nil)
     }
 
     @Test(
@@ -48,6 +51,6 @@ struct UnitSettingsTests {
         let rules = unitSettings([
             "SuccessExitStatus": .list([.list(statuses.map(BusValue.number))])
         ])
-        #expect((rules.reasonToRefuse(among: []) == nil) == (statuses.count == 1))
+        #expect((rules.reasonToRejectUnit(serviceUnits: []) == nil) == (statuses.count == 1))
     }
 }

@@ -165,7 +165,7 @@ extension ValidatedSetup {
         let secondProbeTime = Instant.now + .milliseconds(600)
         try checkPortIsClosedElsewhere(isForced: isForced)
         for address in service.options.addresses {
-            guard let holder = try address.probeForOtherHolder() else { continue }
+            guard let holder = try address.probeForAddressConflict() else { continue }
             throw CommandError("another machine has \(address.address.hostText) already: \(holder)")
         }
         _ = try Poll.wait(for: [], until: secondProbeTime)

@@ -285,7 +285,7 @@ extension ValidatedSetup {
             guard
                 let holder = address.isAssignedLocally
                     ? "this machine"
-                    : try address.probeForOtherHolder().map({ "another machine (\($0))" })
+                    : try address.probeForAddressConflict().map({ "another machine (\($0))" })
             else { continue }
             throw CommandError("\(holder) has \(address.host) already")
         }

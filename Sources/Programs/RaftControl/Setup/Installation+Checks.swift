@@ -139,7 +139,10 @@ extension ValidatedSetup {
     /// The units in `old` are not checked, because the cluster already has them.
     func requireSuitableUnits(except old: [UnitName] = []) throws {
         for unit in units where !old.contains(unit) {
-            guard let reason = try InstalledUnit(unit).settings.reasonToRefuse(among: units) else {
+            guard
+                let reason = try InstalledUnit(unit).settings.reasonToRejectUnit(
+                    serviceUnits: units)
+            else {
                 continue
             }
             throw CommandError(reason, status: .badConfiguration)

@@ -51,7 +51,7 @@ package struct LeaderResources {
         guard let units else { return }
         let killTime = Instant.now + (units.wereAbandoned ? .zero : grace)
         ServiceManager.notify(ServiceNotification.extendTimeout(grace).text)
-        units.spareContainersOfEarlierRun()
+        units.spareLeftoverContainersFromKill()
         var keeper = UnitController()
         var events = keeper.stop().flatMap(units.perform)
         while !keeper.isIdle {

@@ -128,7 +128,7 @@ private struct ServiceInspector: Sendable {
         inspection.lacksGate =
             isDropInRemoved || loaded.contains { !$0.settings.canBeBlocked(by: $0.gate) }
         inspection.ungatedUnit =
-            loaded.flatMap { $0.settings.workerUnits(besides: unitNames) }.first
+            loaded.flatMap { $0.settings.pulledInWorkerUnits(excluding: unitNames) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
         inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
         if !loaded.isEmpty, loaded.count == unitNames.count {

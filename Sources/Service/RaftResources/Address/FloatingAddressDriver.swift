@@ -119,7 +119,7 @@ package final class FloatingAddressDriver {
         for (held, placement) in held {
             let interface = placement.interface
             guard let hardwareAddress = interface.hardwareAddress else { continue }
-            let frame = NeighbourFrames(about: held.address, from: hardwareAddress)
+            let frame = AddressResolutionFrames(about: held.address, from: hardwareAddress)
                 .announcement(isRouter: held.address.family == .ipv6 && interface.forwardsIPv6)
             try? frames?.send(frame, through: interface.index)
         }

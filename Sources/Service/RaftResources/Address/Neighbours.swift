@@ -5,7 +5,7 @@ internal import RaftPOSIX
 /// has it.
 ///
 /// IPv4 uses ARP (RFC 5227), and IPv6 uses neighbour discovery (RFC 4861).
-struct NeighbourFrames {
+struct AddressResolutionFrames {
     private let address: [UInt8]
     private let ownHardwareAddress: [UInt8]
 
@@ -47,7 +47,7 @@ struct NeighbourFrames {
 
     /// Returns the sender's Ethernet address if the frame shows that another machine has the IP
     /// address, and `nil` otherwise.
-    func otherHolder(in frame: [UInt8]) -> [UInt8]? {
+    func conflictingHardwareAddress(in frame: [UInt8]) -> [UInt8]? {
         func part(_ start: Int, _ count: Int) -> [UInt8] {
             Array(frame.dropFirst(start).prefix(count))
         }
@@ -92,13 +92,13 @@ extension FloatingAddress {
     ///   `timeout`.
     /// - Throws: ``ResourceError`` if the interface is missing or has no carrier, or if this
     ///   process lacks `CAP_NET_RAW`.
-    package func probeForOtherHolder(
+    package func probeForAddressConflict(
         within timeout: Duration = .milliseconds(600)
     ) throws(ResourceError) -> String? {
         let placement = try findPlacement()
         if let problem = placement.problem { throw ResourceError(problem) }
         guard let own = placement.interface.hardwareAddress else { return nil }
-        let frames = NeighbourFrames(about: address, from: own)
+        let frames = AddressResolutionFrames(about: address, from: own)
         let index = placement.interface.index
         let holder = try ResourceError.wrappingSystemErrors(for: host) {
             () throws(SystemError) -> [UInt8]? in
@@ -108,7 +108,9 @@ extension FloatingAddress {
                 let end = Instant.now + timeout / 3
                 while Instant.now < end {
                     _ = try Poll.wait(for: [socket.descriptor], until: end)
-                    if let holder = socket.receive().flatMap(frames.otherHolder) { return holder }
+                    if let holder = socket.receive().flatMap(frames.conflictingHardwareAddress) {
+                        return holder
+                    }
                 }
             }
             return nil

@@ -39,7 +39,7 @@ struct ControlGroup {
         return false
     }
 
-    var holdsDockerClient: Bool {
+    var containsDockerClient: Bool {
         processes.contains { Self.dockerClients.contains($0.name ?? "") }
     }
 
@@ -49,7 +49,7 @@ struct ControlGroup {
     ///
     /// `control` is the control process that systemd runs alongside the client, if any, such as an
     /// `ExecStartPost=` that waits for the container. That process and its descendants are ignored.
-    func holdsOnlyDockerClient(besides control: ProcessID?) -> Bool {
+    func containsOnlyDockerClient(ignoring control: ProcessID?) -> Bool {
         let all = processes
         let service = all.filter { process in
             guard let control else { return true }
@@ -68,7 +68,7 @@ struct ControlGroup {
 
     /// Returns whether any process has left the process group of the command that started it, as a
     /// daemon does.
-    func holdsProcess(detachedFrom starter: ProcessID) -> Bool {
+    func containsProcess(detachedFrom starter: ProcessID) -> Bool {
         processes.contains { process in process.group.map { $0 != starter } ?? false }
     }
 

@@ -86,12 +86,14 @@ package struct InstalledUnit: Hashable, Sendable {
     static func controlGroupPath(of unit: UnitName, in slice: String) -> String {
         let components = slice.dropLast(".slice".count).split(separator: "-")
         let slices = components.indices.map { components[...$0].joined(separator: "-") + ".slice" }
-        return (slices + ["\(unit)"]).map { "/\(isReserved($0) ? "_" : "")\($0)" }.joined()
+        return (slices + ["\(unit)"]).map {
+            "/\(needsEscapingInControlGroupPath($0) ? "_" : "")\($0)"
+        }.joined()
     }
 
     /// Returns whether systemd escapes this name in a control group's path, because it could
     /// collide with one of the kernel's own files.
-    private static func isReserved(_ name: String) -> Bool {
+    private static func needsEscapingInControlGroupPath(_ name: String) -> Bool {
         let controllers = ["cpu", "cpuacct", "cpuset", "io", "blkio", "memory", "devices", "pids"]
         let stem = name.split(separator: ".").dropLast().joined(separator: ".")
         return ["_", ".", "cgroup."].contains(where: name.hasPrefix) || controllers.contains(stem)

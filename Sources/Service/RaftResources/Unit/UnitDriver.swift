@@ -69,7 +69,7 @@ package final class UnitDriver {
     ///
     /// The marker files of the earlier `raftd` are lost, because systemd has emptied the runtime
     /// directory.
-    package func spareContainersOfEarlierRun() {
+    package func spareLeftoverContainersFromKill() {
         for (index, settings) in initialSettings.enumerated() {
             let state = SystemdUnitState(
                 activeState: settings["ActiveState"].text, subState: settings["SubState"].text,
@@ -77,7 +77,7 @@ package final class UnitDriver {
             let observation = UnitObservation(state) { settings[$0] }
             guard observation.inspect(groups[index]).isContainer else { continue }
             try? makeDirectory(of: gates[index])
-            setSpared(true, gates[index])
+            setSparedFromKill(true, gates[index])
         }
     }
 
@@ -91,8 +91,10 @@ package final class UnitDriver {
         case .shutGate: _ = shutGates()
         case .kill:
             let areShut = shutGates()
-            let killable = zip(groups, gates).filter { !FileUtilities.exists($1.sparedMarkerPath) }
-                .map(\.0)
+            let killable = zip(groups, gates).filter {
+                !FileUtilities.exists($1.doNotKillMarkerPath)
+            }
+            .map(\.0)
             // `map` kills every group before `allSatisfy` can stop at one that was not empty.
             let wereEmpty = killable.map { $0.kill() }.allSatisfy(\.self)
             return [.killed(isEmpty: wereEmpty && areShut)]
@@ -127,17 +129,18 @@ package final class UnitDriver {
         // The processes may have changed since the last inspection.
         for (index, unit) in observations.enumerated() where FileUtilities.exists(gates[index].path)
         {
-            guard let isSpared = unit.mustSpareAtStop(unit.inspect(groups[index])) else { continue }
-            setSpared(isSpared, gates[index])
+            guard let isSpared = unit.mustSpareFromKillWhenStopping(unit.inspect(groups[index]))
+            else { continue }
+            setSparedFromKill(isSpared, gates[index])
         }
         return gates.map { try? FileUtilities.remove($0.path) }.allSatisfy { $0 != nil }
     }
 
     /// Creates or removes the marker file that exempts a unit from being killed.
-    private func setSpared(_ isSpared: Bool, _ gate: UnitGate) {
+    private func setSparedFromKill(_ isSpared: Bool, _ gate: UnitGate) {
         try? isSpared
-            ? FileUtilities.write("", to: gate.sparedMarkerPath)
-            : FileUtilities.remove(gate.sparedMarkerPath)
+            ? FileUtilities.write("", to: gate.doNotKillMarkerPath)
+            : FileUtilities.remove(gate.doNotKillMarkerPath)
     }
 
     /// The processes in the units' control groups, excluding those in subgroups.
@@ -171,10 +174,10 @@ extension UnitDriver {
         }
         // systemd counts a kill as a failure, and a few quick starts would hit the unit's start
         // limit.
-        let reset = units.map { BusCall.manager("ResetFailedUnit", "\($0)") }
+        let reset = units.map { BusCall.managerMethod("ResetFailedUnit", "\($0)") }
         switch request {
         case .start:
-            return reset + units.map { .manager("StartUnit", "\($0)", "replace") }
+            return reset + units.map { .managerMethod("StartUnit", "\($0)", "replace") }
                 + calls(for: .queryStatus)
         case .queryStatus:
             // The calls are in this order so that a restart between two of them is not counted
@@ -185,15 +188,15 @@ extension UnitDriver {
                 + properties(["RestartForceExitStatus", "RuntimeMaxUSec"])
                 + properties(UnitObservation.properties)
         case .stop(let resets):
-            return units.map { .manager("StopUnit", "\($0)", "replace") }
+            return units.map { .managerMethod("StopUnit", "\($0)", "replace") }
                 + properties(["ControlGroup"])
                 + calls(for: .queryStopProgress(resets: resets))
         case .stopIgnoringOrder(let names, let resets):
-            return names.map { .manager("StopUnit", $0, "ignore-dependencies") }
+            return names.map { .managerMethod("StopUnit", $0, "ignore-dependencies") }
                 + calls(for: .queryStopProgress(resets: resets))
         case .queryStopProgress(let resets):
             return [.listUnits(units), .listJobs, .ownUnitName]
-                + units.map { .laterUnits(than: $0) }
+                + units.map { .listUnitsOrdered(after: $0) }
                 + (resets ? reset : [])
         }
     }
@@ -201,7 +204,7 @@ extension UnitDriver {
     /// Reads the replies and signals that systemd has sent, and returns the resulting events.
     package func receive() -> [UnitEvent] {
         guard let connection else { return [] }
-        guard let messages = try? connection.exchange() else {
+        guard let messages = try? connection.sendAndReceive() else {
             disconnect()
             return [.disconnected]
         }
@@ -218,17 +221,19 @@ extension UnitDriver {
     ///
     /// Once a unit's gate is shut, the unit can no longer become exempt. Otherwise a killed unit
     /// would be spared as soon as its `ExecStop=` runs the Docker client.
-    private func updateSparedMarkers(_ phases: [SystemdUnitState], isWatching: Bool) {
+    private func updateDoNotKillMarkers(_ phases: [SystemdUnitState], isWatching: Bool) {
         for (index, phase) in phases.enumerated() {
             let gate = gates[index]
             if phase.hasEnded {
-                setSpared(false, gate)
+                setSparedFromKill(false, gate)
             } else if isWatching, FileUtilities.exists(gate.path) {
                 let unit = observations[index]
-                if let isSpared = unit.mustSpare(unit.contents) { setSpared(isSpared, gate) }
-            } else if !phase.isInTransition, !phase.isExited, !groups[index].holdsDockerClient {
+                if let isSpared = unit.mustSpareFromKill(unit.contents) {
+                    setSparedFromKill(isSpared, gate)
+                }
+            } else if !phase.isInTransition, !phase.isExited, !groups[index].containsDockerClient {
                 // The unit has started again since it was spared.
-                setSpared(false, gate)
+                setSparedFromKill(false, gate)
             }
         }
     }
@@ -262,7 +267,7 @@ extension UnitDriver {
             observation.contents = observation.inspect(groups[index])
             observations.append(observation)
         }
-        updateSparedMarkers(phases, isWatching: isWatching)
+        updateDoNotKillMarkers(phases, isWatching: isWatching)
         let jobs = value(.listJobs).list.map {
             SystemdJobQueue.Job(
                 unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")
@@ -272,9 +277,9 @@ extension UnitDriver {
             var status = UnitStatus(gate.unit, entries[index]) {
                 value(.property($0, of: gate.unit))
             }
-            status.isSpared = FileUtilities.exists(gate.sparedMarkerPath)
+            status.isSpared = FileUtilities.exists(gate.doNotKillMarkerPath)
             status.isStopDeadlocked = queue.isStopJobDeadlocked(for: status.name)
-            status.stopsAfter = value(.laterUnits(than: gate.unit)).texts
+            status.stopsAfter = value(.listUnitsOrdered(after: gate.unit)).texts
             if isWatching {
                 status.processes = observations[index].contents.processes
                 status.needsInspection = observations[index].needsInspection

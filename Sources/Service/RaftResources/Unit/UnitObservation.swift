@@ -6,7 +6,7 @@ internal import RaftPOSIX
 struct UnitObservation {
     /// A summary of the processes in a unit's control group, which can change without a signal from
     /// systemd.
-    struct Contents: Equatable {
+    struct ControlGroupContents: Equatable {
         /// What kind of processes are in the control group.
         ///
         /// The value is `nil` unless the unit has `RemainAfterExit=yes`.
@@ -28,7 +28,7 @@ struct UnitObservation {
     private let startProcess: ProcessID?
 
     /// The contents of the control group at the time of systemd's reply.
-    var contents = Contents()
+    var contents = ControlGroupContents()
 
     init(_ phase: SystemdUnitState, property: (String) -> BusValue) {
         func process(_ value: BusValue) -> ProcessID? {
@@ -49,15 +49,15 @@ struct UnitObservation {
         return remainsAfterExit || hasStopCommand
     }
 
-    func inspect(_ group: ControlGroup) -> Contents {
-        var contents = Contents()
+    func inspect(_ group: ControlGroup) -> ControlGroupContents {
+        var contents = ControlGroupContents()
         guard needsInspection else { return contents }
         contents.isContainer =
-            hasStopCommand && group.holdsOnlyDockerClient(besides: controlProcess)
+            hasStopCommand && group.containsOnlyDockerClient(ignoring: controlProcess)
         guard remainsAfterExit else { return contents }
         if group.isEmpty {
             contents.processes = .empty
-        } else if let startProcess, group.holdsProcess(detachedFrom: startProcess) {
+        } else if let startProcess, group.containsProcess(detachedFrom: startProcess) {
             contents.processes = .daemon
         } else {
             contents.processes = .other
@@ -70,7 +70,7 @@ struct UnitObservation {
     ///
     /// The result is `nil` while the unit is stopping or reloading, in which case the earlier
     /// decision still applies.
-    func mustSpare(_ contents: Contents) -> Bool? {
+    func mustSpareFromKill(_ contents: ControlGroupContents) -> Bool? {
         guard !phase.isInTransition else { return nil }
         let isActiveWithoutProcess = phase.isExited && contents.processes == .empty
         return contents.isContainer || isActiveWithoutProcess
@@ -84,8 +84,8 @@ struct UnitObservation {
     ///
     /// This differs from `mustSpareFromKill(_:)` for a unit that had no process. If such a unit now
     /// has a process, that process is most likely its `ExecStop=`, so the earlier decision is kept.
-    func mustSpareAtStop(_ contents: Contents) -> Bool? {
-        guard phase.isExited else { return mustSpare(contents) }
+    func mustSpareFromKillWhenStopping(_ contents: ControlGroupContents) -> Bool? {
+        guard phase.isExited else { return mustSpareFromKill(contents) }
         return contents.processes == .empty ? true : nil
     }
 }

@@ -35,7 +35,7 @@ extension UnitSettings {
     /// Returns whether one of the unit's private mounts may cover this path.
     ///
     /// If so, the unit may see a different file there than the rest of the machine does.
-    func mountsOwnFiles(at path: String) -> Bool {
+    func hasPrivateMount(covering path: String) -> Bool {
         let roots = ["RootDirectory", "RootImage"].map { self[$0].text }
         let images = ["MountImages", "ExtensionImages", "ExtensionDirectories"].map {
             self[$0].list

@@ -17,12 +17,12 @@ package struct UnitSettings: Hashable, Sendable {
 
     subscript(key: String) -> BusValue { properties[key] }
 
-    private func units(_ keys: String..., of kind: String = "service") -> [String] {
+    private func unitsListed(in keys: String..., ofType kind: String = "service") -> [String] {
         Set(keys.flatMap { self[$0].list.map(\.text) }).filter { $0.hasSuffix(".\(kind)") }.sorted()
     }
 
     /// Returns the command lines of a setting such as `ExecStart=`, each as a list of arguments.
-    func commands(_ key: String) -> [[String]] {
+    func commandLines(inSetting key: String) -> [[String]] {
         self[key].list.map { $0[1].list.map(\.text) }
     }
 
@@ -44,22 +44,24 @@ package struct UnitSettings: Hashable, Sendable {
 
     /// Returns the units of the given type that systemd starts together with this unit.
     func dependencies(ofType type: String = "service") -> [String] {
-        units("Wants", "Requires", "BindsTo", of: type)
+        unitsListed(in: "Wants", "Requires", "BindsTo", ofType: type)
     }
 
     /// The services that systemd stops together with this unit.
-    var dependents: [String] { units("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf") }
+    var dependents: [String] {
+        unitsListed(in: "RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf")
+    }
 
     /// Returns the programs that a setting such as `ExecStart=` runs, including those inside `sh
     /// -c`.
-    func programs(_ key: String) -> [SimpleCommand] {
+    func parsedCommands(inSetting key: String) -> [SimpleCommand] {
         var reader = ShellCommandParser()
-        return commands(key).flatMap { reader.commands(in: $0) }
+        return commandLines(inSetting: key).flatMap { reader.commands(in: $0) }
     }
 
     /// Whether the unit's own commands have no effect, as with `ExecStart=/bin/true`.
     var doesNothing: Bool {
-        ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop"].flatMap(programs)
+        ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop"].flatMap(parsedCommands)
             .allSatisfy(\.doesNothing)
     }
 
@@ -68,7 +70,7 @@ package struct UnitSettings: Hashable, Sendable {
     ///
     /// A drop-in that another release wrote counts too.
     package func hasGate(_ gate: UnitGate) -> Bool {
-        commands("ExecCondition").contains { $0.dropFirst() == ["-e", gate.path] }
+        commandLines(inSetting: "ExecCondition").contains { $0.dropFirst() == ["-e", gate.path] }
     }
 
     /// Returns whether removing the gate file really keeps the unit from starting.
@@ -77,7 +79,9 @@ package struct UnitSettings: Hashable, Sendable {
     /// commands.
     package func canBeBlocked(by gate: UnitGate) -> Bool {
         let isBlockedByTest = hasGate(gate) && !treatsAsSuccess(exitStatus: 1)
-        let hasScript = commands("ExecCondition").contains { $0.last == gate.conditionScript }
+        let hasScript = commandLines(inSetting: "ExecCondition").contains {
+            $0.last == gate.conditionScript
+        }
         let isBlockedByScript = hasScript && !treatsAsSuccess(exitStatus: 254)
         return isBlockedByTest || isBlockedByScript
     }
@@ -89,11 +93,13 @@ package struct UnitSettings: Hashable, Sendable {
     ///
     /// systemd starts such units before it checks this unit's gate, so they could run on any
     /// machine. A unit that does work of its own, such as `nfs-server`, has helpers but no workers.
-    package func workerUnits(besides held: [UnitName]) -> [String] {
-        guard isOneshot, remainsAfterExit, programs("ExecStart").allSatisfy(\.doesNothing) else {
+    package func pulledInWorkerUnits(excluding held: [UnitName]) -> [String] {
+        guard isOneshot, remainsAfterExit,
+            parsedCommands(inSetting: "ExecStart").allSatisfy(\.doesNothing)
+        else {
             return []
         }
-        let parts = units("ConsistsOf")
+        let parts = unitsListed(in: "ConsistsOf")
         let areAllDependenciesWorkers = doesNothing && parts.isEmpty
         let workers =
             areAllDependenciesWorkers ? dependencies() : dependencies().filter(parts.contains)
@@ -103,14 +109,14 @@ package struct UnitSettings: Hashable, Sendable {
     /// Returns why `raftd` cannot run this unit as part of the service, or `nil` if it can.
     ///
     /// `held` lists all units of the service.
-    package func reasonToRefuse(among held: [UnitName]) -> String? {
+    package func reasonToRejectUnit(serviceUnits held: [UnitName]) -> String? {
         if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
-        if case let workers = workerUnits(besides: held), !workers.isEmpty {
+        if case let workers = pulledInWorkerUnits(excluding: held), !workers.isEmpty {
             return
                 "\(name) only pulls in \(workers.listed(with: "and")), which would run on any machine: "
-                + "write \(Self.flags(for: workers)) instead"
+                + "write \(Self.commandLineFlags(for: workers)) instead"
         }
-        let timer = units("TriggeredBy", of: "timer").first
+        let timer = unitsListed(in: "TriggeredBy", ofType: "timer").first
         let isTimerJob = timer != nil && self["Restart"].text != "always"
         let isOneshotJob = isOneshot && !remainsAfterExit
         if isTimerJob || isOneshotJob {
@@ -123,7 +129,7 @@ package struct UnitSettings: Hashable, Sendable {
         return "no gate can hold \(name): remove 1 or 254 from its SuccessExitStatus="
     }
 
-    static func flags(for units: [String]) -> String {
+    static func commandLineFlags(for units: [String]) -> String {
         units.map { "--unit \($0.shellQuoted)" }.joined(separator: " ")
     }
 }

@@ -25,7 +25,7 @@ extension GatedUnit {
         let othersMayProvideFiles = !isAlone || settings.startsUnitsThatMayProvideFiles
         let missing = (requiredEnvironmentFiles + firstProgram).first { path in
             !automounts.contains(path) && FileUtilities.isMissing(path)
-                && !Self.mayAppear(path, othersMayProvideFiles)
+                && !Self.mayExistWhenUnitStarts(path, othersMayProvideFiles)
         }
         return missing.map { "\($0) does not exist" }
     }
@@ -51,19 +51,22 @@ extension GatedUnit {
     /// The programs of later commands are not checked, because an earlier command may install them.
     private var firstProgram: [String] {
         let commands = ["ExecCondition", "ExecStartPre", "ExecStart"].flatMap { settings[$0].list }
-        guard let first = commands.first(where: { !gate.isOwnCondition($0[1].texts) }) else {
+        guard let first = commands.first(where: { !gate.isOwnExecCondition($0[1].texts) }) else {
             return []
         }
         let program = first[0].text
         let ignoresFailure = first[2].number != 0
-        guard program.hasPrefix("/"), !ignoresFailure, !settings.mountsOwnFiles(at: program) else {
+        guard program.hasPrefix("/"), !ignoresFailure, !settings.hasPrivateMount(covering: program)
+        else {
             return []
         }
         return [program]
     }
 
     /// Returns whether a file that `raftd` cannot find now might still exist when the unit starts.
-    private static func mayAppear(_ path: String, _ othersMayProvideFiles: Bool) -> Bool {
+    private static func mayExistWhenUnitStarts(_ path: String, _ othersMayProvideFiles: Bool)
+        -> Bool
+    {
         // `raftd` has private temporary directories, and files appear in /run as units start.
         if ["/run", "/var/run", "/tmp", "/var/tmp"].contains(where: path.isAtOrBelow) {
             return true

@@ -26,11 +26,11 @@ package struct GatedUnit: Hashable, Sendable {
     var isGateDirectoryPrivate = false
 
     /// A service that this unit requires but that is masked or not installed, if there is one.
-    var brokenRequirement: Requirement?
+    var brokenRequirement: RequiredUnit?
 
     var automounts = Automounts()
 
-    struct Requirement: Hashable, Sendable {
+    struct RequiredUnit: Hashable, Sendable {
         let name: String
         let loadState: String
     }
@@ -64,7 +64,7 @@ package struct GatedUnit: Hashable, Sendable {
     package var pathThatExposesRoot: String? {
         let gateRunsAsRoot = runsConditionsAsRoot || reasonForRoot != nil
         guard gateRunsAsRoot, !settings.runsAsRoot else { return nil }
-        return settings.loaderInputWritableByNonRoot(ignoring: gate.environmentPath)
+        return settings.dynamicLoaderPathWritableByNonRoot(ignoring: gate.environmentPath)
     }
 
     /// A warning that a user could become root through ``pathThatExposesRoot``, or `nil` if there
@@ -103,7 +103,7 @@ package struct GatedUnit: Hashable, Sendable {
 
     private var loadedGateHasRootPrefix: Bool {
         settings["ExecConditionEx"].list.contains { command in
-            gate.isOwnCondition(command[1].texts) && command[2].texts.contains("privileged")
+            gate.isOwnExecCondition(command[1].texts) && command[2].texts.contains("privileged")
         }
     }
 }
@@ -145,7 +145,7 @@ extension GatedUnit {
         let required = rules.requiredServices
         guard !required.isEmpty else { return unit }
         unit.brokenRequirement = try result(of: .listUnits(required)).list
-            .map { Requirement(name: $0[0].text, loadState: $0[2].text) }
+            .map { RequiredUnit(name: $0[0].text, loadState: $0[2].text) }
             .first { ["masked", "not-found"].contains($0.loadState) }
         return unit
     }

@@ -62,7 +62,7 @@ package struct UnitGate: Hashable, Sendable {
     /// The file exists while the unit is active without a process or runs only the Docker client,
     /// and during the stop that follows. Only `ExecStop=` can end the work of such a unit. The file
     /// name ends in `.exited` because the drop-ins of earlier releases look for that name.
-    var sparedMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).exited" }
+    var doNotKillMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).exited" }
 
     /// The shell script of the gate's second `ExecCondition=`.
     ///
@@ -101,7 +101,7 @@ package struct UnitGate: Hashable, Sendable {
     }
 
     /// Returns whether a command line is one of the `ExecCondition=` commands of this gate.
-    func isOwnCondition(_ arguments: [String]) -> Bool {
+    func isOwnExecCondition(_ arguments: [String]) -> Bool {
         arguments.dropFirst() == ["-e", path] || arguments.last == conditionScript
     }
 
@@ -122,7 +122,7 @@ package struct UnitGate: Hashable, Sendable {
         let script =
             #"[ -e \#(environmentPath) ] || exit 0; rm -f \#(path); "#
             + #"systemctl stop --no-block -- "$$0"; "#
-            + #"[ -e \#(sparedMarkerPath) ] || systemctl kill --signal=KILL -- "$$0""#
+            + #"[ -e \#(doNotKillMarkerPath) ] || systemctl kill --signal=KILL -- "$$0""#
         return "ExecStopPost=-+/bin/sh -c '\(script)' \(name)"
     }
 }

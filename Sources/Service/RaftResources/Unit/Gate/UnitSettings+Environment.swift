@@ -7,7 +7,7 @@ extension UnitSettings {
     ///
     /// It is an environment file, or a path in a variable such as `LD_PRELOAD`, that such a user
     /// can change.
-    func loaderInputWritableByNonRoot(ignoring ownFile: String) -> String? {
+    func dynamicLoaderPathWritableByNonRoot(ignoring ownFile: String) -> String? {
         let patterns = self["EnvironmentFiles"].list.map { $0[0].text }.filter { $0 != ownFile }
         let files = patterns.flatMap(FileUtilities.paths(matching:))
         if let file = (files + patterns).first(where: Self.isWritableByNonRoot) { return file }
@@ -16,14 +16,14 @@ extension UnitSettings {
             let bytes = (try? FileUtilities.read(file, atMost: 1 << 20)) ?? []
             return String(systemBytes: bytes).split(whereSeparator: \.isNewline).map(String.init)
         }
-        return (self["Environment"].texts + lines).flatMap(loaderPaths(in:))
+        return (self["Environment"].texts + lines).flatMap(dynamicLoaderPaths(in:))
             .first(where: Self.isWritableByNonRoot)
     }
 
     /// Returns the library paths in an environment assignment such as `LD_LIBRARY_PATH=/a:/b`.
     ///
     /// The list is empty if the variable does not affect the dynamic loader.
-    private func loaderPaths(in assignment: String) -> [String] {
+    private func dynamicLoaderPaths(in assignment: String) -> [String] {
         let parts = assignment.split(separator: "=", maxSplits: 1)
         guard parts.count == 2 else { return [] }
         let name = parts[0].filter { !$0.isWhitespace }

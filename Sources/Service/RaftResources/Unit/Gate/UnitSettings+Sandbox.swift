@@ -52,14 +52,15 @@ extension UnitSettings {
     ///
     /// With such a setting, the commands are certain to fail unless they run as root (prefix `+`).
     func settingThatHidesFiles(of gate: UnitGate) -> String? {
-        if !paths(of: "NoExecPaths").isEmpty, !Self.executablesOfGate.allSatisfy(mayExecute) {
+        if !paths(inSetting: "NoExecPaths").isEmpty, !Self.executablesOfGate.allSatisfy(mayExecute)
+        {
             return "NoExecPaths="
         }
         // The gate's programs find the dynamic loader through links in these directories.
         let directories = ["/bin", "/lib", "/lib64"].filter(FileUtilities.exists).map(
             FileUtilities.realPath)
         let needed = Self.executablesOfGate + directories + [gate.path]
-        for hidden in paths(of: "InaccessiblePaths")
+        for hidden in paths(inSetting: "InaccessiblePaths")
         where needed.contains(where: { $0.isAtOrBelow(hidden) }) {
             return "InaccessiblePaths="
         }
@@ -81,7 +82,7 @@ extension UnitSettings {
     /// The setting with the longest matching path wins.
     private func mayExecute(_ file: String) -> Bool {
         func longestMatch(in key: String) -> Int {
-            paths(of: key).filter(file.isAtOrBelow).map(\.count).max() ?? 0
+            paths(inSetting: key).filter(file.isAtOrBelow).map(\.count).max() ?? 0
         }
         let forbidden = longestMatch(in: "NoExecPaths")
         return forbidden == 0 || longestMatch(in: "ExecPaths") > forbidden
@@ -110,7 +111,7 @@ extension UnitSettings {
 
     /// Returns the paths in a setting, with the prefixes `-` and `+` removed and symbolic links
     /// resolved.
-    private func paths(of key: String) -> [String] {
+    private func paths(inSetting key: String) -> [String] {
         self[key].texts.map { FileUtilities.realPath(String($0.drop { "-+".contains($0) })) }
     }
 

@@ -31,7 +31,7 @@ struct BusCall: Hashable {
     let arguments: [BusValue]
 
     /// Encodes the call as described under "Message Protocol" in the D-Bus specification.
-    func bytes(serial: UInt32) -> [UInt8] {
+    func encoded(serial: UInt32) -> [UInt8] {
         var body: [UInt8] = []
         for argument in arguments { body.append(argument) }
         let signature = arguments.map { if case .list = $0 { "as" } else { "s" } }.joined()
@@ -129,14 +129,14 @@ private struct BusReader {
 
     private mutating func readValue(of types: inout Substring) -> BusValue? {
         switch types.popFirst() {
-        case "y": return readNumber(1).map(BusValue.number)
-        case "n", "q": return readNumber(2).map(BusValue.number)
-        case "b", "i", "u", "h": return readNumber(4).map(BusValue.number)
-        case "x", "t", "d": return readNumber(8).map(BusValue.number)
+        case "y": return readNumber(byteCount: 1).map(BusValue.number)
+        case "n", "q": return readNumber(byteCount: 2).map(BusValue.number)
+        case "b", "i", "u", "h": return readNumber(byteCount: 4).map(BusValue.number)
+        case "x", "t", "d": return readNumber(byteCount: 8).map(BusValue.number)
         case "s", "o": return readText(lengthBytes: 4)
         case "g": return readText(lengthBytes: 1)
         case "v": return readText(lengthBytes: 1).flatMap { readValue(of: $0.text) }
-        case "a": return readArray(of: types.removeFirstType())
+        case "a": return readArray(of: types.removeFirstCompleteType())
         case "(", "{":
             align(to: 8)
             var fields: [BusValue] = []
@@ -151,7 +151,7 @@ private struct BusReader {
     }
 
     private mutating func readArray(of type: String) -> BusValue? {
-        guard let length = readNumber(4), let first = type.first else { return nil }
+        guard let length = readNumber(byteCount: 4), let first = type.first else { return nil }
         if "({xtd".contains(first) { align(to: 8) }
         let end = offset + Int(length)
         var elements: [BusValue] = []
@@ -170,7 +170,7 @@ private struct BusReader {
         return bytes.dropFirst(offset).prefix(count)
     }
 
-    private mutating func readNumber(_ size: Int) -> UInt64? {
+    private mutating func readNumber(byteCount size: Int) -> UInt64? {
         align(to: size)
         guard let digits = readBytes(size) else { return nil }
         let isLittleEndian = bytes.first == UInt8(ascii: "l")
@@ -180,7 +180,8 @@ private struct BusReader {
     }
 
     private mutating func readText(lengthBytes: Int) -> BusValue? {
-        guard let length = readNumber(lengthBytes), let text = readBytes(Int(length) + 1) else {
+        guard let length = readNumber(byteCount: lengthBytes), let text = readBytes(Int(length) + 1)
+        else {
             return nil
         }
         return .text(String(decoding: text.dropLast(), as: UTF8.self))
@@ -189,7 +190,7 @@ private struct BusReader {
 
 extension Substring {
     /// Removes one complete type from the start of a D-Bus signature, and returns it.
-    fileprivate mutating func removeFirstType() -> String {
+    fileprivate mutating func removeFirstCompleteType() -> String {
         var type = ""
         var depth = 0
         while let letter = popFirst() {

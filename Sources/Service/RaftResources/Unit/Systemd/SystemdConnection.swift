@@ -32,14 +32,14 @@ final class SystemdConnection {
     func queue(_ calls: [BusCall]) {
         for call in calls {
             serial = serial % .max + 1
-            unwritten += call.bytes(serial: serial)
+            unwritten += call.encoded(serial: serial)
         }
     }
 
     /// Sends the queued calls, and returns the messages that have arrived.
     ///
     /// - Throws: `SystemError` if the connection has been closed.
-    func exchange() throws(SystemError) -> [BusMessage] {
+    func sendAndReceive() throws(SystemError) -> [BusMessage] {
         let ended = SystemError(call: "read", subject: Self.path, number: .brokenPipe)
         while case let result = try socket.read(maximumBytes: 1 << 16), result != .wouldBlock {
             guard case .bytes(let bytes) = result else { throw ended }
@@ -68,13 +68,13 @@ final class SystemdConnection {
     /// reached.
     func sendAndWait(_ calls: [BusCall], until limit: Instant) throws(SystemError) -> [BusMessage] {
         queue(calls)
-        var replies = try exchange().filter { $0.kind != .signal }
+        var replies = try sendAndReceive().filter { $0.kind != .signal }
         while replies.count < calls.count {
             guard Instant.now < limit else {
                 throw SystemError(call: "read", subject: Self.path, number: .timedOut)
             }
             _ = try Poll.wait(for: [descriptor], until: limit)
-            replies += try exchange().filter { $0.kind != .signal }
+            replies += try sendAndReceive().filter { $0.kind != .signal }
         }
         return replies
     }
@@ -86,7 +86,7 @@ extension BusCall {
     private static let prefix = "org.freedesktop.systemd1"
 
     /// Returns a call of a method of systemd's `Manager` interface, with string arguments.
-    static func manager(_ member: String, _ texts: String...) -> BusCall {
+    static func managerMethod(_ member: String, _ texts: String...) -> BusCall {
         BusCall(
             path: root, interface: "\(prefix).Manager", member: member,
             arguments: texts.map(BusValue.text))
@@ -100,7 +100,7 @@ extension BusCall {
             arguments: [.list(units.map { .text("\($0)") })])
     }
 
-    static var listJobs: BusCall { manager("ListJobs") }
+    static var listJobs: BusCall { managerMethod("ListJobs") }
 
     /// The call that reads the name of the unit in which this process runs.
     static var ownUnitName: BusCall { unitProperty("Id", at: "self".unitObjectPath) }
@@ -108,7 +108,7 @@ extension BusCall {
     /// Returns a D-Bus call that lists the units ordered after the given unit.
     ///
     /// systemd stops those units first.
-    static func laterUnits(than unit: UnitName) -> BusCall {
+    static func listUnitsOrdered(after unit: UnitName) -> BusCall {
         unitProperty("Before", at: unit.objectPath)
     }
 

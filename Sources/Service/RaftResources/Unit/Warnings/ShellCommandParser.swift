@@ -72,7 +72,7 @@ struct ShellCommandParser {
             return []
         }
         let isShell = Self.shells.contains(first.lastPathComponent)
-        if isShell, let flag = arguments.firstIndex(where: Self.isCommandFlag) {
+        if isShell, let flag = arguments.firstIndex(where: Self.containsDashCOption) {
             // The script's variables are expanded later, after it has been split into words.
             let position = line.firstIndex(of: arguments[flag]) ?? line.endIndex
             let script = line.dropFirst(position + 1).first ?? ""
@@ -123,7 +123,7 @@ struct ShellCommandParser {
 
     /// Returns whether a shell argument contains the option `-c`, either alone or combined as in
     /// `-ec`.
-    private static func isCommandFlag(_ word: String) -> Bool {
+    private static func containsDashCOption(_ word: String) -> Bool {
         word.hasPrefix("-") && !word.hasPrefix("--") && word.contains { $0 == "c" }
     }
 

@@ -8,10 +8,10 @@ struct StartOrder {
     ///
     /// Not every pair has to be ordered. For example, two servers may both start after the unit
     /// that mounts their data.
-    func connects(_ units: [String]) -> Bool {
+    func areLinkedByOrdering(_ units: [String]) -> Bool {
         // systemd knows only the settings of loaded units, so the search starts from both ends.
-        let earlier = units.map { reachable(from: $0, by: "After") }
-        let later = units.map { reachable(from: $0, by: "Before") }
+        let earlier = units.map { reachableUnits(from: $0, by: "After") }
+        let later = units.map { reachableUnits(from: $0, by: "Before") }
         var connected = Array(units.indices.prefix(1))
         func isOrdered(_ unit: Int) -> Bool {
             connected.contains {
@@ -29,7 +29,7 @@ struct StartOrder {
     /// that unit.
     ///
     /// `setting` selects the direction, and is `After` or `Before`.
-    private func reachable(from unit: String, by setting: String) -> Set<String> {
+    private func reachableUnits(from unit: String, by setting: String) -> Set<String> {
         var found: Set = [unit]
         var pending = [unit]
         while let next = pending.popLast() {

@@ -24,35 +24,44 @@ package struct UnitWarnings {
     ///
     /// If a unit cannot be used at all, the array contains only the reasons for that.
     package var all: [String] {
-        let refusals = units.compactMap { $0.reasonToRefuse(among: units.map(\.name)) }
+        let refusals = units.compactMap { $0.reasonToRejectUnit(serviceUnits: units.map(\.name)) }
         guard refusals.isEmpty else { return refusals }
         let working = units.filter { !$0.doesNothing }
         let general = [
-            companionWarning, orderWarning(about: working), healthCheckWarning(about: working),
+            companionWarning, missingStartOrderWarning(about: working),
+            missingHealthCheckWarning(about: working),
         ]
         return (units.flatMap(warnings) + general).compactMap(\.self)
     }
 
     private func warnings(about unit: UnitSettings) -> [String?] {
-        let containers = UnitContainers(of: unit, readFile: readFile)
+        let containers = DockerContainerAnalysis(of: unit, readFile: readFile)
         // A cleanup such as `docker rm -f app` also stops the container.
         let words = Set(options.cleanup?.split { !$0.isLetter }.map { String($0) } ?? [])
         let stopsSomething = !words.isDisjoint(with: ["rm", "stop", "kill", "down"])
         let hasCleanup = words.contains("docker") && stopsSomething
         return [
             containers.restartPolicyWarning, hasCleanup ? nil : containers.crashWarning,
-            outsideWorkWarning(about: unit, hasContainer: containers.startCommand != nil),
-            helperWarning(about: unit), mountWarning(about: unit), timeoutWarning(about: unit),
+            workOutsideControlGroupWarning(
+                about: unit, hasContainer: containers.startCommand != nil),
+            helperUnitWarning(about: unit), mountWarning(about: unit),
+            missingStartTimeoutWarning(about: unit),
         ]
     }
 
     // MARK: Work that raftd cannot kill
 
-    private func outsideWorkWarning(about unit: UnitSettings, hasContainer: Bool) -> String? {
-        guard unit.remainsAfterExit, !unit.doesNothing, !unit.commands("ExecStop").isEmpty else {
+    private func workOutsideControlGroupWarning(about unit: UnitSettings, hasContainer: Bool)
+        -> String?
+    {
+        guard unit.remainsAfterExit, !unit.doesNothing,
+            !unit.commandLines(inSetting: "ExecStop").isEmpty
+        else {
             return nil
         }
-        let isNFS = unit.programs("ExecStart").contains { $0.program == "rpc.nfsd" }
+        let isNFS = unit.parsedCommands(inSetting: "ExecStart").contains {
+            $0.program == "rpc.nfsd"
+        }
         let work: String? =
             if isNFS {
                 "kernel threads"
@@ -71,10 +80,10 @@ package struct UnitWarnings {
     ///
     /// A helper is a dependency that also stops with the unit. An ordinary dependency, such as
     /// `docker.service`, is meant to run on every machine and causes no warning.
-    private func helperWarning(about unit: UnitSettings) -> String? {
-        let pulledIn = unit.dependencies().filter { !isInService($0) }
+    private func helperUnitWarning(about unit: UnitSettings) -> String? {
+        let pulledIn = unit.dependencies().filter { !isPartOfService($0) }
         guard pulledIn.contains(where: unit.dependents.contains) else { return nil }
-        let helpers = pulledIn.filter(canBeAdded)
+        let helpers = pulledIn.filter(canBeAddedToService)
         guard !helpers.isEmpty else { return nil }
         return "\(unit.name) also starts \(helpers.listed(with: "and")), which can run without "
             + "the lease. If such a helper is active on the leader, and must never run on two "
@@ -102,19 +111,19 @@ package struct UnitWarnings {
     private var companionWarning: String? {
         let pulledIn = units.flatMap { $0.dependencies() }
         let companions = Set(units.flatMap(\.dependents)).sorted()
-            .filter { !isInService($0) && !pulledIn.contains($0) && canBeAdded($0) }
+            .filter { !isPartOfService($0) && !pulledIn.contains($0) && canBeAddedToService($0) }
         guard !companions.isEmpty else { return nil }
         let causes = units.filter { $0.dependents.contains(where: companions.contains) }
         let isOne = companions.count == 1
         return "\(companions.listed(with: "and")) \(isOne ? "stops" : "stop") with "
             + "\(causes.map(\.name.description).listed(with: "or")), but the next leader does not "
             + "start \(isOne ? "it" : "them"). To change that, give raftctl update the flags "
-            + UnitSettings.flags(for: units.map(\.name.description) + companions)
+            + UnitSettings.commandLineFlags(for: units.map(\.name.description) + companions)
     }
 
-    private func orderWarning(about units: [UnitSettings]) -> String? {
+    private func missingStartOrderWarning(about units: [UnitSettings]) -> String? {
         let names = units.map(\.name.description)
-        guard names.count > 1, !StartOrder(properties: properties).connects(names) else {
+        guard names.count > 1, !StartOrder(properties: properties).areLinkedByOrdering(names) else {
             return nil
         }
         return "no After= puts \(names.listed(with: "and")) in order, so a server could start "
@@ -122,7 +131,7 @@ package struct UnitWarnings {
             + "systemctl edit, on every machine"
     }
 
-    private func isInService(_ unit: String) -> Bool {
+    private func isPartOfService(_ unit: String) -> Bool {
         units.contains { $0.name.description == unit }
     }
 
@@ -130,24 +139,25 @@ package struct UnitWarnings {
     ///
     /// It must be accepted by that flag, and must then stay active. A unit whose condition fails
     /// would end the whole service, as `rpc-svcgssd` does without Kerberos.
-    private func canBeAdded(_ unit: String) -> Bool {
+    private func canBeAddedToService(_ unit: String) -> Bool {
         guard let name = UnitName(unit) else { return false }
         let settings = UnitSettings(name, properties(unit))
         let meetsConditions =
             settings["Conditions"].list.isEmpty || settings["ActiveState"].text == "active"
         return settings["LoadState"].text == "loaded"
-            && settings.reasonToRefuse(among: units.map(\.name)) == nil && meetsConditions
+            && settings.reasonToRejectUnit(serviceUnits: units.map(\.name)) == nil
+            && meetsConditions
     }
 
     // MARK: Failures that nobody would notice
 
-    private func timeoutWarning(about unit: UnitSettings) -> String? {
+    private func missingStartTimeoutWarning(about unit: UnitSettings) -> String? {
         guard unit["TimeoutStartUSec"].number == .max else { return nil }
         let waitsForMain = !["simple", "exec", "idle"].contains(unit["Type"].text)
         let keys = ["ExecStartPre", "ExecStartPost"] + (waitsForMain ? ["ExecStart"] : [])
         // PostgreSQL's unit has no start timeout, because these programs have their own timeout of
         // 60 s.
-        let canHang = keys.flatMap(unit.programs).contains {
+        let canHang = keys.flatMap(unit.parsedCommands).contains {
             !$0.doesNothing && !["pg_ctl", "pg_ctlcluster"].contains($0.program)
         }
         guard canHang else { return nil }
@@ -156,7 +166,7 @@ package struct UnitWarnings {
             + "on every machine"
     }
 
-    private func healthCheckWarning(about units: [UnitSettings]) -> String? {
+    private func missingHealthCheckWarning(about units: [UnitSettings]) -> String? {
         let names = units.filter(\.remainsAfterExit).map(\.name.description)
         guard options.check == nil, !names.isEmpty else { return nil }
         return "systemd calls \(names.listed(with: "and")) active even without a process, so "

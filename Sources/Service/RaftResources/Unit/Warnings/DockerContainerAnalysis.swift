@@ -4,7 +4,7 @@ internal import RaftCommandLine
 /// lease.
 ///
 /// Containers run outside the unit's control group, so killing the unit does not end them.
-struct UnitContainers {
+struct DockerContainerAnalysis {
     private let unit: UnitSettings
     private let readFile: (String) -> String?
     private var commands: [DockerCommand] = []
@@ -20,7 +20,7 @@ struct UnitContainers {
         for variable in unit["Environment"].list { reader.recordAssignment(variable.text) }
         for file in unit["EnvironmentFiles"].list { reader.readVariables(from: file[0].text) }
         for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
-            let programs = unit.commands(key).flatMap { words in
+            let programs = unit.commandLines(inSetting: key).flatMap { words in
                 var reader = reader
                 return reader.commands(in: words)
             }
@@ -44,7 +44,7 @@ struct UnitContainers {
         let risk = "Docker can start a second copy when a former leader boots"
         let repair = "docker update --restart no"
         for command in commands {
-            let names = Self.names(in: command)
+            let names = Self.quotedContainerNames(in: command)
             if let project = command.project {
                 // `docker compose run` ignores the file's policy.
                 guard command.action != .run else { continue }
@@ -81,7 +81,7 @@ struct UnitContainers {
     /// group is empty.
     var crashWarning: String? {
         guard let startCommand else { return nil }
-        let hasStop = !unit.commands("ExecStop").isEmpty
+        let hasStop = !unit.commandLines(inSetting: "ExecStop").isEmpty
         if startCommand.isWrapped, !unit.remainsAfterExit {
             return "\(unit.name) runs Docker's client under a shell or another program, so its "
                 + "container survives a crash of raftd. Start the client directly or with exec"
@@ -94,7 +94,7 @@ struct UnitContainers {
             } else if startCommand.containers.isEmpty {
                 "Give the container a --name, and add an ExecStop= that runs docker stop NAME"
             } else {
-                "Add an ExecStop= that runs docker stop \(Self.names(in: startCommand))"
+                "Add an ExecStop= that runs docker stop \(Self.quotedContainerNames(in: startCommand))"
             }
         return "\(unit.name) has no ExecStop=, so nothing stops its container after a crash of "
             + "raftd. \(remedy)"
@@ -108,7 +108,7 @@ struct UnitContainers {
         }
     }
 
-    private static func names(in command: DockerCommand) -> String {
+    private static func quotedContainerNames(in command: DockerCommand) -> String {
         command.containers.isEmpty
             ? "NAME" : command.containers.map(\.shellQuoted).joined(separator: " ")
     }
