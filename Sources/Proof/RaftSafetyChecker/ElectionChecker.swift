@@ -13,19 +13,19 @@ package import Raft
 /// The caller must also report lost disks, because they decide which of a peer's earlier votes
 /// still bind it.
 package struct ElectionChecker: Sendable {
-    private var votes: [Ballot: NodeID] = [:]
+    private var votes: [VoterAndTerm: NodeID] = [:]
     private var leaders: [Term: NodeID] = [:]
     private var terms: [NodeID: Term] = [:]
 
     /// The candidates that crashed before saving their own vote, each with the term of its
     /// election.
-    private var unsavedCandidacies: Set<Ballot> = []
+    private var unsavedCandidacies: Set<VoterAndTerm> = []
 
     /// The votes that still count even though the voter has since lost its disk.
-    private var forgottenVotes: Set<Ballot> = []
+    private var forgottenVotes: Set<VoterAndTerm> = []
 
     /// A voter and a term, which together identify at most one legitimate vote.
-    private struct Ballot: Hashable {
+    private struct VoterAndTerm: Hashable {
         let voter: NodeID
         let term: Term
     }
@@ -44,7 +44,7 @@ package struct ElectionChecker: Sendable {
 
     /// Returns the candidate that a peer voted for in a term, or `nil` if no such vote is recorded.
     package func vote(of voter: NodeID, in term: Term) -> NodeID? {
-        votes[Ballot(voter: voter, term: term)]
+        votes[VoterAndTerm(voter: voter, term: term)]
     }
 
     /// Records a vote, and returns a violation if the voter has already voted for another candidate
@@ -58,7 +58,7 @@ package struct ElectionChecker: Sendable {
         -> [String]
     {
         terms[voter] = max(terms[voter] ?? .zero, term)
-        let ballot = Ballot(voter: voter, term: term)
+        let ballot = VoterAndTerm(voter: voter, term: term)
         if candidate == voter { unsavedCandidacies.remove(ballot) }
         guard let other = votes[ballot] else {
             votes[ballot] = candidate
@@ -91,8 +91,8 @@ package struct ElectionChecker: Sendable {
     /// Records that a candidate crashed before saving its own vote.
     ///
     /// The votes that it received in that term can no longer elect it.
-    package mutating func recordUnsavedCandidacy(of peer: NodeID, in term: Term) {
-        unsavedCandidacies.insert(Ballot(voter: peer, term: term))
+    package mutating func recordCrashBeforeSavingOwnVote(of peer: NodeID, in term: Term) {
+        unsavedCandidacies.insert(VoterAndTerm(voter: peer, term: term))
         for ballot in forgottenVotes where ballot.term == term && votes[ballot] == peer {
             votes[ballot] = nil
         }
@@ -112,7 +112,7 @@ package struct ElectionChecker: Sendable {
         terms[peer] = .zero
         votes = votes.filter { ballot, candidate in
             guard ballot.voter == peer else { return true }
-            let candidacy = Ballot(voter: candidate, term: ballot.term)
+            let candidacy = VoterAndTerm(voter: candidate, term: ballot.term)
             return candidate != peer && !unsavedCandidacies.contains(candidacy)
         }
         forgottenVotes.formUnion(votes.keys.filter { $0.voter == peer })

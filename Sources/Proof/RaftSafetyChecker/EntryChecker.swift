@@ -56,7 +56,7 @@ package struct EntryChecker: Sendable {
             return ["it writes entry \(change.start), but its disk ends at \(log.last) (§5.3)"]
         }
         var previous = log.term(at: change.start.previous) ?? .zero
-        var broken = checkForDeletedCommits(change, from: log)
+        var broken = checkKeepsCommittedEntries(change, in: log)
         for entry in change.entries {
             let other = knownEntries[entry.position] ?? (previous, entry.command)
             knownEntries[entry.position] = other
@@ -71,7 +71,7 @@ package struct EntryChecker: Sendable {
 
     /// Returns a violation if the change would remove a committed entry from the log, or replace it
     /// with a different entry.
-    private func checkForDeletedCommits(_ change: LogChange, from log: Log) -> [String] {
+    private func checkKeepsCommittedEntries(_ change: LogChange, in log: Log) -> [String] {
         for number in stride(from: change.start.number, through: log.last.index.number, by: 1) {
             guard let entry = commits[LogIndex(number)]?.entry, log[entry.index] == entry else {
                 continue

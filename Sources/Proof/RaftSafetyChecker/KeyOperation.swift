@@ -52,8 +52,8 @@ package struct KeyOperation: Hashable, Sendable {
 
     /// Returns a conditional write that was rejected because the key did not have the expected
     /// value.
-    package static func conflict(
-        with expected: String?, from start: Int64, to end: Int64
+    package static func rejectedWrite(
+        expecting expected: String?, from start: Int64, to end: Int64
     ) -> KeyOperation {
         KeyOperation(condition: .anythingBut(expected), effect: .none, start: start, end: end)
     }

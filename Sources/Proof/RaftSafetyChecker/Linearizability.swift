@@ -4,7 +4,7 @@
 /// Each operation must appear to take effect at one moment between its request and its response
 /// (Herlihy and Wing, "Linearizability", 1990). The simulator and the end-to-end tests record the
 /// operations of their clients as ``KeyOperation`` values, and pass those of each key to
-/// ``contradiction(in:)``.
+/// ``counterexample(in:)``.
 ///
 /// Suppose that one client writes `a` from time 1 to 2, and then writes `b` from time 3 to 6. A
 /// read from time 4 to 5 may return either value, because it overlaps the second write. A read from
@@ -20,7 +20,7 @@ package enum Linearizability {
     ///   before the first of them.
     /// - Returns: A reduced set of operations that no order explains, or `nil` if the operations
     ///   are linearizable.
-    package static func contradiction(in operations: [KeyOperation]) -> [KeyOperation]? {
+    package static func counterexample(in operations: [KeyOperation]) -> [KeyOperation]? {
         guard !isLinearizable(operations) else { return nil }
         return simplified(shortestFailingPrefix(of: operations.sorted { $0.start < $1.start }))
             .sorted { $0.start < $1.start }
@@ -56,7 +56,7 @@ package enum Linearizability {
             var start = 0
             while start < operations.count {
                 let range = start..<min(start + chunkSize, operations.count)
-                let simpler = operations.removingUnneeded(in: range)
+                let simpler = operations.removingUnneededOperations(in: range)
                 if simpler != operations, !isLinearizable(simpler) {
                     start += chunkSize - (operations.count - simpler.count)
                     operations = simpler
@@ -88,7 +88,7 @@ extension [KeyOperation] {
     ///
     /// Removing such a write would create a false contradiction, such as a read of a value that
     /// nobody wrote.
-    fileprivate func removingUnneeded(in range: Range<Int>) -> [KeyOperation] {
+    fileprivate func removingUnneededOperations(in range: Range<Int>) -> [KeyOperation] {
         let rest = enumerated().filter { !range.contains($0.offset) || $0.element.effect != .none }
         let conditions = Set(rest.map(\.element.condition))
         let hasConflicts = conditions.contains {

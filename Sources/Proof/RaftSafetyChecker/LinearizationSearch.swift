@@ -116,7 +116,7 @@ struct LinearizationSearch {
             case .response(let index):
                 states = states(afterResponseTo: index, now)
                 pendingOperations.removeAll { $0 == index }
-                discardSettledWrites()
+                forgetWritesAppliedInAllStates()
                 if states.isEmpty { return false }
             }
         }
@@ -150,7 +150,7 @@ struct LinearizationSearch {
             if let position = state.applied.firstIndex(of: index) {
                 state.applied.remove(at: position)
                 found.insert(state)
-            } else if !mustKeep(state.value, now) {
+            } else if !mustKeepValue(state.value, after: now) {
                 open += candidateWrites(in: state, for: index, now).map {
                     applyingWrite($0, to: state)
                 }
@@ -174,7 +174,7 @@ struct LinearizationSearch {
     ///
     /// That is the case if a later operation requires the value, and no other operation writes it
     /// again.
-    private func mustKeep(_ value: Int, _ now: Int) -> Bool {
+    private func mustKeepValue(_ value: Int, after now: Int) -> Bool {
         guard writeCounts[value] == 1, let lastRequest = lastRequestRequiring[value] else {
             return false
         }
@@ -188,14 +188,17 @@ struct LinearizationSearch {
             guard let writtenValue = operations[other].writtenValue, !state.applied.contains(other),
                 operations[other].isPossible(at: state.value)
             else { return false }
-            if other == index || enablesOperation(writtenValue, in: state) { return true }
-            return !isUnobservableWrite(other) && !mustKeep(writtenValue, now)
+            if other == index || unblocksOperation(byWriting: writtenValue, in: state) {
+                return true
+            }
+            return !isUnobservableWrite(other) && !mustKeepValue(writtenValue, after: now)
         }
         let kinds = [unansweredWrites[nil], unansweredWrites[state.value]].compactMap(\.self)
             .joined()
         return answered
             + kinds.compactMap { written, indices in
-                guard written != state.value, enablesOperation(written, in: state) else {
+                guard written != state.value, unblocksOperation(byWriting: written, in: state)
+                else {
                     return nil
                 }
                 return indices.first { !state.applied.contains($0) }
@@ -203,7 +206,7 @@ struct LinearizationSearch {
     }
 
     /// Returns whether writing the given value would make a waiting operation possible.
-    private func enablesOperation(_ value: Int, in state: State) -> Bool {
+    private func unblocksOperation(byWriting value: Int, in state: State) -> Bool {
         unansweredWrites[value] != nil
             || pendingOperations.contains { other in
                 !operations[other].isPossible(at: state.value)
@@ -237,7 +240,7 @@ struct LinearizationSearch {
     }
 
     /// Stops tracking unanswered writes once they have taken effect in every possible state.
-    private mutating func discardSettledWrites() {
+    private mutating func forgetWritesAppliedInAllStates() {
         guard let first = states.first else { return }
         let certain = first.applied.filter { index in
             !operations[index].hasResponse && states.allSatisfy { $0.applied.contains(index) }

@@ -12,7 +12,7 @@ struct LinearizabilityTests {
             .write("a", from: 0, to: 9), .read("a", from: 1, to: 2), .read("a", from: 3, to: 4),
             .write("b", from: 3, to: 12), .read("b", from: 10, to: 11),
         ]
-        #expect(Linearizability.contradiction(in: history) == nil)
+        #expect(Linearizability.counterexample(in: history) == nil)
     }
 
     @Test(
@@ -23,7 +23,7 @@ struct LinearizabilityTests {
             .read("b", from: 5, to: 6), .read("a", from: 7, to: 8), .write("c", from: 20, to: 21),
         ]
         #expect(
-            Linearizability.contradiction(in: history)?.map(\.description) == [
+            Linearizability.counterexample(in: history)?.map(\.description) == [
                 "from 0 to 1: writes a", "from 4 on, without an answer: writes b",
                 "from 5 to 6: finds b", "from 7 to 8: finds a",
             ])
@@ -49,7 +49,7 @@ struct LinearizabilityTests {
                 .write("b", from: 3, to: 4), .read("a", from: 5, to: 6),
             ],
             // A change is refused although its condition holds.
-            [.write("a", from: 0, to: 1), .conflict(with: "a", from: 2, to: 3)],
+            [.write("a", from: 0, to: 1), .rejectedWrite(expecting: "a", from: 2, to: 3)],
             // A key that was deleted comes back.
             [
                 .write("a", from: 0, to: 1), .write(nil, from: 2, to: 3),
@@ -57,7 +57,7 @@ struct LinearizabilityTests {
             ],
         ] as [[KeyOperation]])
     func wrong(history: [KeyOperation]) {
-        #expect(Linearizability.contradiction(in: history) != nil)
+        #expect(Linearizability.counterexample(in: history) != nil)
     }
 
     @Test("the linearizability checker agrees with a brute-force search on 5,000 small histories")
@@ -66,7 +66,7 @@ struct LinearizabilityTests {
         var contradictions = 0
         for _ in 0..<5_000 {
             let history = randomHistory(&generator)
-            let isWrong = Linearizability.contradiction(in: history) != nil
+            let isWrong = Linearizability.counterexample(in: history) != nil
             guard isWrong == !hasOrder(history[...], nil) else {
                 Issue.record("\(history)")
                 return
@@ -91,7 +91,7 @@ struct LinearizabilityTests {
             case 0, 1: .read(one, from: start, to: end)
             case 2, 3: .write(one, from: start, to: answer)
             case 4: .write(one, if: .value(other), from: start, to: answer)
-            default: .conflict(with: one, from: start, to: end)
+            default: .rejectedWrite(expecting: one, from: start, to: end)
             }
         }
     }
@@ -126,10 +126,10 @@ struct LinearizabilityTests {
                 .write("x\(round)", if: .value(last), from: time, to: nil))
         }
         let clock = ContinuousClock()
-        let duration = clock.measure { #expect(Linearizability.contradiction(in: history) == nil) }
+        let duration = clock.measure { #expect(Linearizability.counterexample(in: history) == nil) }
         #expect(duration < .seconds(20))
         history.append(.read("7", from: 40_000, to: 40_001))
-        #expect(Linearizability.contradiction(in: history)?.count ?? .max < 6)
+        #expect(Linearizability.counterexample(in: history)?.count ?? .max < 6)
     }
 }
 

@@ -41,7 +41,7 @@ struct SafetyCheckerTests {
         for isSavedLater in [false, true] {
             var checker = ElectionChecker()
             _ = checker.recordVote(for: two, by: one, in: Term(3))
-            checker.recordUnsavedCandidacy(of: two, in: Term(3))
+            checker.recordCrashBeforeSavingOwnVote(of: two, in: Term(3))
             if isSavedLater { _ = checker.recordVote(for: two, by: two, in: Term(3)) }
             checker.recordLostDisk(of: one)
             let second = checker.recordVote(for: three, by: one, in: Term(3))
@@ -56,7 +56,7 @@ struct SafetyCheckerTests {
         var checker = ElectionChecker()
         _ = checker.recordVote(for: two, by: one, in: Term(3))
         checker.recordLostDisk(of: one)
-        checker.recordUnsavedCandidacy(of: two, in: Term(3))
+        checker.recordCrashBeforeSavingOwnVote(of: two, in: Term(3))
         #expect(checker.recordVote(for: three, by: one, in: Term(3)) == [])
     }
 

@@ -180,7 +180,7 @@ extension SimulationChecker {
     mutating func recordCrash(of index: Int, _ peer: SimulatedPeer) {
         let node = peer.node
         guard node.durable.vote == node.id, peer.disk.state.term < node.durable.term else { return }
-        clusters[clusterIndex(of: index)].elections.recordUnsavedCandidacy(
+        clusters[clusterIndex(of: index)].elections.recordCrashBeforeSavingOwnVote(
             of: NodeID(at: index), in: node.durable.term)
     }
 

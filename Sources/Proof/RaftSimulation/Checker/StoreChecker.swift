@@ -99,10 +99,10 @@ struct StoreChecker: Sendable {
             histories[operation.key, default: []].append(
                 found == .zero || values[found] != nil
                     ? .read(values[found], from: start, to: end)
-                    : .conflict(with: operation.expected?.value, from: start, to: end))
+                    : .rejectedWrite(expecting: operation.expected?.value, from: start, to: end))
         }
         return histories.sorted { $0.key < $1.key }.compactMap { key, history in
-            Linearizability.contradiction(in: history).map { part in
+            Linearizability.counterexample(in: history).map { part in
                 "no order of these operations on the key \(key) explains the answers (times in µs):"
                     + part.map { "\n    \($0)" }.joined()
             }

@@ -89,7 +89,7 @@ final class StoreOperations: Sendable {
             state.withLock { _ = $0.unconfirmed.remove(name) }
         case .conflict:
             guard case .value(let value) = expected else { return }
-            record(.conflict(with: value, from: start, to: Self.now), of: key)
+            record(.rejectedWrite(expecting: value, from: start, to: Self.now), of: key)
         case .value, .unknown: record(.write(value, if: expected, from: start, to: nil), of: key)
         }
     }

@@ -107,7 +107,7 @@ extension StoreOperations {
             isOver ? true : nil
         }
         for (key, operations) in operations {
-            let contradiction = Linearizability.contradiction(in: operations)
+            let contradiction = Linearizability.counterexample(in: operations)
             #expect(contradiction == nil, "\(key): \(contradiction ?? [])")
         }
         #expect(termsThatWentBack == [])
