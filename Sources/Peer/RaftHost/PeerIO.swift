@@ -185,7 +185,7 @@ package struct PeerIO: ~Copyable {
             case .recordFailed(let error):
                 pendingRecordResult = .recordSaved(failure: error.problem)
             case .recordSaved(let copy):
-                if let copy { pendingLogLines.append(.logSetAside(at: copy)) }
+                if let copy { pendingLogLines.append(.logBackupSaved(at: copy)) }
                 pendingRecordResult = .recordSaved(failure: nil)
             }
         }

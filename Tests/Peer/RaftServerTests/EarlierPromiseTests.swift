@@ -133,7 +133,7 @@ struct EarlierPromiseTests {
         let output = ServerOutput<RigActions>(durableChange: rig.saved.first)
         #expect(commit.submit(output) == nil)
         _ = commit.beginWrite()
-        #expect(commit.endWriteWithoutLog().persisted.promiseDuration == .milliseconds(300))
+        #expect(commit.endWriteOnFullDisk().persisted.promiseDuration == .milliseconds(300))
     }
 
     @Test(

@@ -16,7 +16,7 @@ struct QueryScheduleTests {
             OpenQuery(topic: .logs, interval: .milliseconds(100)),
             OpenQuery(topic: .path(NodeID(2)), interval: .milliseconds(50)),
         ]
-        let asked = [0, 49, 50, 100].map { schedule.takeDue(of: open, at: at($0)) }
+        let asked = [0, 49, 50, 100].map { schedule.takeDueTopics(of: open, at: at($0)) }
         #expect(
             asked == [
                 [.logs, .path(NodeID(2))], [], [.path(NodeID(2))], [.logs, .path(NodeID(2))],
@@ -32,11 +32,11 @@ struct QueryScheduleTests {
         let open = [
             OpenQuery(topic: .records, interval: .milliseconds(250), delaysFirstAttempt: true)
         ]
-        #expect(schedule.takeDue(of: open, at: at(0)) == [])
+        #expect(schedule.takeDueTopics(of: open, at: at(0)) == [])
         #expect(schedule.deadline == at(250))
-        #expect(schedule.takeDue(of: [], at: at(200)) == [])
+        #expect(schedule.takeDueTopics(of: [], at: at(200)) == [])
         #expect(schedule.deadline == nil)
-        #expect(schedule.takeDue(of: open, at: at(250)) == [])
+        #expect(schedule.takeDueTopics(of: open, at: at(250)) == [])
         #expect(schedule.deadline == at(500))
     }
 
@@ -46,7 +46,7 @@ struct QueryScheduleTests {
     func changedInterval() {
         var schedule = QuerySchedule()
         let deadlines = [(0, 1_000), (100, 250), (200, 1_000)].map { now, interval in
-            _ = schedule.takeDue(
+            _ = schedule.takeDueTopics(
                 of: [OpenQuery(topic: .newMachines, interval: .milliseconds(interval))], at: at(now)
             )
             return schedule.deadline

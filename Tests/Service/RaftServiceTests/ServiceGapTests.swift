@@ -48,6 +48,6 @@ struct ServiceGapTests {
             restart(&rig, because: .lease)
             rig.leadOn(for: .seconds(1))
         }
-        #expect(gaps(&rig).count == LeaderChangeHistory.gapCapacity)
+        #expect(gaps(&rig).count == LeaderChangeHistory.downtimeCapacity)
     }
 }

@@ -85,7 +85,7 @@ private let pinnedStrings: [Strings] = [
     Strings(ForeignPeer.Kind.self, ["elder", "member", "foreign"]),
     Strings(DockerCommand.Action.self, ["run", "create", "start", "update", "up"]),
     Strings(
-        Counters.ChangeCause.self,
+        Counters.LeaderChangeCause.self,
         ["start", "timeout", "silent", "refused", "deposed", "handover", "unknown"]),
     Strings(
         RaftServer::DropReason.self,

@@ -109,7 +109,7 @@ package struct PeerSockets: ~Copyable {
         connection.lossDetector.recordBatch(batch, lastHeard: connection.lastHeard, at: .now)
         guard connection.lossDetector.areSegmentsLost else { return }
         connection.usesSegmentation = false
-        pendingLogLines.append(.segmentsDropped(to: connection.peer))
+        pendingLogLines.append(.segmentedPacketsDropped(to: connection.peer))
     }
 
     /// Removes and returns the log lines that the sockets have produced since the last call.

@@ -20,7 +20,7 @@ extension RaftServer {
         self.repair = nil
         step.save(change)
         updateStorageState(&step)
-        step.log(.logReplaced(newest))
+        step.log(.damagedLogReplaced(newest))
     }
 
     /// Asks the other peers how far their logs go, in order to repair this peer's damaged log.

@@ -43,9 +43,9 @@ struct SnapshotSchedule: Hashable, Sendable {
     private var trial: LogPosition?
 
     /// The most recent trial snapshot, if it was discarded.
-    private var discardedTrial: DiscardedTrial?
+    private var discardedTrial: DiscardedTrialSnapshot?
 
-    private struct DiscardedTrial: Hashable {
+    private struct DiscardedTrialSnapshot: Hashable {
         let size: Int
 
         /// The bytes applied since the last saved snapshot, measured when this trial snapshot was
@@ -86,7 +86,7 @@ struct SnapshotSchedule: Hashable, Sendable {
         // Entries that wait to be applied would soon make the snapshot outdated, so they delay it.
         // The delay is limited, because entries may never stop coming.
         if cursor.bytes - commandAllowance - 2 * waiting > interval {
-            restartInterval(&cursor)
+            resetBytesSinceSnapshot(&cursor)
             return true
         }
         let nextTrial = discardedTrial?.nextTrial ?? now
@@ -116,19 +116,19 @@ struct SnapshotSchedule: Hashable, Sendable {
         let tail = log.suffix(after: snapshot.last.index)
         let needed = tail.reduce(snapshot.data.count + Self.margin) { $0 + $1.command.count + 12 }
         guard needed <= space.free, needed < space.log else {
-            discardedTrial = DiscardedTrial(
+            discardedTrial = DiscardedTrialSnapshot(
                 size: snapshot.data.count, appliedBytes: cursor.bytes,
                 nextTrial: needed <= space.free ? now : now + Self.trialBackoff)
             return false
         }
-        restartInterval(&cursor)
+        resetBytesSinceSnapshot(&cursor)
         return true
     }
 
     /// Forgets the last trial snapshot, because a snapshot from the leader has replaced the log.
-    mutating func forgetDiscardedTrial() { discardedTrial = nil }
+    mutating func forgetDiscardedTrialSnapshot() { discardedTrial = nil }
 
-    private mutating func restartInterval(_ cursor: inout ApplyCursor) {
+    private mutating func resetBytesSinceSnapshot(_ cursor: inout ApplyCursor) {
         cursor.bytes = 0
         discardedTrial = nil
     }

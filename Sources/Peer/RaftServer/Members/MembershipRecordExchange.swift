@@ -7,7 +7,7 @@ struct MembershipRecordExchange: Hashable, Sendable {
     /// The exchange of membership records with one known peer.
     ///
     /// It starts over whenever that peer's disk changes.
-    struct PeerTransfer: Hashable {
+    struct RecordTransferState: Hashable {
         /// The earliest time for the next offer or request of a membership record to that peer.
         var nextOffer = Instant.zero
         var incoming: PartialRecord?
@@ -38,7 +38,7 @@ struct MembershipRecordExchange: Hashable, Sendable {
         var session: ForeignPeerSession?
     }
 
-    var transfers: [NodeID: PeerTransfer] = [:]
+    var transfers: [NodeID: RecordTransferState] = [:]
     var foreignPeers = ForeignPeerTable<ForeignPeerLink>()
 
     /// Limits how many dropped datagrams are checked for signs of a foreign peer.
@@ -54,7 +54,7 @@ extension RaftServer {
     ///
     /// - Throws: `DropReason.stranger` if the sender is a duplicate: it uses the id of a member
     ///   that still answers at another address, but has a different disk.
-    mutating func updateContact(
+    mutating func recordPeerDiskAndConfiguration(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
         _ step: inout ServerStep
     ) throws(DropReason) {
@@ -68,7 +68,7 @@ extension RaftServer {
             if file?.membershipHeader != nil { offerRecord(to: peer, at: source, &step) }
             throw .stranger
         }
-        if file?.membershipHeader != nil { recordSoleMembership(&step) }
+        if file?.membershipHeader != nil { createSingleMemberRecordIfNeeded(&step) }
     }
 
     /// Creates the first membership record of a single-peer cluster that was upgraded from an
@@ -76,7 +76,7 @@ extension RaftServer {
     ///
     /// The record gives the cluster a cluster id. The cluster needs that id before it meets new
     /// peers, which may have bootstrapped a cluster of their own.
-    mutating func recordSoleMembership(_ step: inout ServerStep) {
+    mutating func createSingleMemberRecordIfNeeded(_ step: inout ServerStep) {
         guard membersPolicy.needsSingleMemberRecord(node, remembered: memoryKeeper.memory.members)
         else { return }
         let record = membersPolicy.makeSingleMemberRecord(
@@ -122,7 +122,7 @@ extension RaftServer {
     private mutating func offerRecord(
         to peer: NodeID, at endpoint: SocketAddress? = nil, _ step: inout ServerStep
     ) {
-        if reserveRecordExchange(to: peer, at: step.now) {
+        if tryStartRecordExchange(with: peer, at: step.now) {
             sendRecord(to: peer, at: endpoint, &step)
         }
     }
@@ -132,13 +132,13 @@ extension RaftServer {
     /// The probe shows this peer's version of the record, and a peer with a newer version responds
     /// by sending its record.
     private mutating func requestRecord(of peer: NodeID, _ step: inout ServerStep) {
-        if reserveRecordExchange(to: peer, at: step.now) { sendProbe(to: peer, &step) }
+        if tryStartRecordExchange(with: peer, at: step.now) { sendProbe(to: peer, &step) }
     }
 
     /// Limits the offers and requests of membership records to one every 20 ms for each peer.
     ///
     /// Returns `true` and starts the next interval if one may be sent now.
-    private mutating func reserveRecordExchange(to peer: NodeID, at now: Instant) -> Bool {
+    private mutating func tryStartRecordExchange(with peer: NodeID, at now: Instant) -> Bool {
         guard let next = recordExchange.transfers[peer]?.nextOffer, now >= next else {
             return false
         }
@@ -150,14 +150,14 @@ extension RaftServer {
         to peer: NodeID, at endpoint: SocketAddress? = nil, _ step: inout ServerStep
     ) {
         guard let endpoint = endpoint ?? peers.endpoint(of: peer, at: step.now) else { return }
-        for plain in recordDatagrams(to: peer) {
+        for plain in encodeRecordAsDatagrams(for: peer) {
             enqueueImmediate(
                 authentication.sign(plain, to: peer, at: step.now), to: endpoint, &step)
         }
     }
 
     /// Encodes this peer's membership record as unsigned datagrams, one for each piece.
-    mutating func recordDatagrams(to peer: NodeID) -> [[UInt8]] {
+    mutating func encodeRecordAsDatagrams(for peer: NodeID) -> [[UInt8]] {
         guard let bytes = node.record?.bytes else { return [] }
         return Piece.offsets(of: bytes.count, in: MembershipRecord.pieceBytes).compactMap {
             offset in

@@ -95,7 +95,7 @@ extension RaftServer {
         _ step: inout ServerStep
     ) {
         guard step.now >= link.nextOffer else { return }
-        let pieces = recordDatagrams(to: id)
+        let pieces = encodeRecordAsDatagrams(for: id)
         let signatures = authentication.hasKeys ? pieces.count * Authenticator.signatureBytes : 0
         let cost = pieces.reduce(signatures) { $0 + $1.count }
         guard cost <= link.credit else { return }

@@ -74,7 +74,7 @@ extension RaftServer {
                 sendRecord(to: peer, &step)
             }
         case .skipAhead(let record):
-            if skipLogAhead(&step) { applyPolicyDecision(.write(record), &step) }
+            if skipLogToHigherIndex(&step) { applyPolicyDecision(.write(record), &step) }
         case .recover(let record):
             reconfigure(.adopt(record), &step)
             for peer in node.others { sendRecord(to: peer, &step) }
@@ -102,7 +102,7 @@ extension RaftServer {
     /// That snapshot then supersedes whatever log a lost peer may still have.
     ///
     /// - Returns: `false` while the state machine is still taking the snapshot.
-    private mutating func skipLogAhead(_ step: inout ServerStep) -> Bool {
+    private mutating func skipLogToHigherIndex(_ step: inout ServerStep) -> Bool {
         stepNode(.commitWholeLog, &step)
         guard let data = fullSnapshot(&step) else { return !isStateMachineDetached }
         guard data.count <= Limits.snapshotBytes, !snapshotSchedule.isLastSnapshotUnrestorable
@@ -125,7 +125,9 @@ extension RaftServer {
         if record.clusterID != old?.clusterID {
             recordExchange.foreignPeers = ForeignPeerTable()
             clusterIDQueries = [:]
-            if let old, !record.ancestors.isEmpty { step.log(.recovered(record, after: old)) }
+            if let old, !record.ancestors.isEmpty {
+                step.log(.recoveredFromLostMajority(record, after: old))
+            }
         }
         if record.members != old?.members {
             step.log(.newMembershipRecord(record, after: old, at: node.id, disk: node.disk))

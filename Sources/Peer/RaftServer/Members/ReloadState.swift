@@ -28,7 +28,7 @@ struct ReloadState: Hashable, Sendable {
     /// A reload that is on hold because it gives a member's address to another id.
     ///
     /// It waits until probes have shown whether that member is still running.
-    fileprivate(set) var held: HeldReload?
+    fileprivate(set) var awaitingProbes: ReloadAwaitingProbes?
 
     /// The machines in the last refused cluster file, if it was refused for listing none of the
     /// current members.
@@ -43,7 +43,7 @@ struct ReloadState: Hashable, Sendable {
     /// elect a leader of their own at once.
     fileprivate(set) var fastProbingEnd = Instant.zero
 
-    struct HeldReload: Hashable {
+    struct ReloadAwaitingProbes: Hashable {
         let change: ConfigurationChange
 
         /// The members that would lose their addresses to other ids under the new cluster file.
@@ -69,7 +69,7 @@ extension RaftServer {
         guard let file = change.file else { return acceptReload(change, &step) }
         reloadState.postponedFile = nil
         reloadState.peersOfRefusedFile = nil
-        reloadState.held = nil
+        reloadState.awaitingProbes = nil
         let displaced =
             file == settings.file
             ? [] : membersPolicy.reassignedAddresses(by: file, node, address: address).map(\.owner)
@@ -79,7 +79,7 @@ extension RaftServer {
         // Wait for probes to show whether the displaced members are running. Past traffic does not
         // show that: followers do not talk to each other, and a member that was heard recently may
         // just have stopped.
-        reloadState.held = .init(
+        reloadState.awaitingProbes = .init(
             change: change, displaced: displaced, until: step.now + node.contactTimeout * 3 / 2)
     }
 
@@ -87,10 +87,11 @@ extension RaftServer {
     ///
     /// Such a reload gives a member's address to another id. The probes show whether that member is
     /// still running.
-    mutating func finishHeldReloadIfDue(_ step: inout ServerStep) {
-        guard let held = reloadState.held, let file = held.change.file, step.now >= held.until
+    mutating func finishReloadAfterProbing(_ step: inout ServerStep) {
+        guard let held = reloadState.awaitingProbes, let file = held.change.file,
+            step.now >= held.until
         else { return }
-        reloadState.held = nil
+        reloadState.awaitingProbes = nil
         applyReloadedFile(file, of: held.change, &step)
     }
 

@@ -41,7 +41,7 @@ struct DistantFollowerDetector: Hashable, Sendable {
     ///
     /// The report also gets an election timeout that would suit them. Followers that have stopped
     /// replying are left out.
-    func add(to report: inout StateReport, _ node: RaftNode, at now: Instant) {
+    func addDistantFollowers(to report: inout StateReport, _ node: RaftNode, at now: Instant) {
         report.distantFollowers = node.others.filter {
             guard node.isLeader, let last = followers[$0], last.lateRepliesLeft <= 0 else {
                 return false

@@ -28,10 +28,10 @@ struct LookupSchedule: Hashable, Sendable {
         }
     }
 
-    mutating func begin() { backoffStartTime = nil }
+    mutating func beginLookup() { backoffStartTime = nil }
 
     /// Records the end of a lookup, and doubles the backoff before the next one.
-    mutating func end(at now: Instant) {
+    mutating func endLookup(at now: Instant) {
         guard backoffStartTime == nil else { return }
         backoffStartTime = now
         backoff = min(max(backoff * 2, PeerDirectory.silenceTimeout), Self.maximumBackoff)

@@ -44,7 +44,7 @@ struct PeerAuthentication: Hashable, Sendable {
     let acceptsUnsigned: Bool
     var reusedCounters = ReusedCounterDetector()
     private var loggedProblems: [LoggedProblem] = []
-    private var reminder: UnsignedReminder?
+    private var reminder: UnsignedTrafficReminder?
 
     /// The minimum time between two log lines about the same problem.
     static let logInterval = Duration.seconds(60)
@@ -53,7 +53,7 @@ struct PeerAuthentication: Hashable, Sendable {
     ///
     /// It holds the time of the next reminder, and the number of unsigned datagrams since the last
     /// one.
-    private struct UnsignedReminder: Hashable, Sendable {
+    private struct UnsignedTrafficReminder: Hashable, Sendable {
         let due: Instant
         var count: UInt64
     }
@@ -103,7 +103,9 @@ struct PeerAuthentication: Hashable, Sendable {
         hasKeys = settings.keys != nil
         acceptsUnsigned = settings.keys?.unsigned == .accepted
         guard let keys = settings.keys else { return }
-        if acceptsUnsigned { reminder = UnsignedReminder(due: now + Self.logInterval, count: 0) }
+        if acceptsUnsigned {
+            reminder = UnsignedTrafficReminder(due: now + Self.logInterval, count: 0)
+        }
         authenticator = Authenticator(
             id: settings.id.number, cluster: settings.cluster,
             others: others.map(\.number),
@@ -127,7 +129,7 @@ struct PeerAuthentication: Hashable, Sendable {
     ///
     /// Returns `nil` if the receiver would not accept it, because no session with that peer exists
     /// yet.
-    mutating func signAhead(_ bytes: [UInt8], to peer: NodeID) -> [UInt8]? {
+    mutating func signInAdvance(_ bytes: [UInt8], to peer: NodeID) -> [UInt8]? {
         guard hasKeys else { return bytes }
         return authenticator?.signInAdvance(bytes, to: peer.number)
     }
@@ -136,9 +138,9 @@ struct PeerAuthentication: Hashable, Sendable {
     /// are no keys.
     ///
     /// A datagram that was signed in advance must be signed again when the result changes.
-    func signingBasis(with peer: NodeID) -> SigningBasis? {
+    func signingKeyAndSession(with peer: NodeID) -> SigningKeyAndSession? {
         authenticator.map {
-            SigningBasis(key: $0.signingKeyID, sessions: $0.sessionCount(with: peer.number))
+            SigningKeyAndSession(key: $0.signingKeyID, sessions: $0.sessionCount(with: peer.number))
         }
     }
 
@@ -153,7 +155,7 @@ struct PeerAuthentication: Hashable, Sendable {
     ///
     /// A valid signature resolves the problems that were logged for the peer. An unsigned message
     /// is counted for the next reminder.
-    mutating func recordProof(_ proof: SenderProof, of peer: NodeID) {
+    mutating func recordSenderProof(_ proof: SenderProof, of peer: NodeID) {
         switch proof {
         case .signed, .notNeeded:
             for index in loggedProblems.indices where loggedProblems[index].problem.peer == peer {
@@ -180,9 +182,9 @@ struct PeerAuthentication: Hashable, Sendable {
 
     /// Returns the periodic reminder of how many unsigned datagrams were accepted, or `nil` if it
     /// is not due.
-    mutating func takeReminder(at now: Instant) -> LogLine? {
+    mutating func takeUnsignedTrafficReminder(at now: Instant) -> LogLine? {
         guard let due = reminder, now >= due.due else { return nil }
-        reminder = UnsignedReminder(due: now + Self.logInterval, count: 0)
+        reminder = UnsignedTrafficReminder(due: now + Self.logInterval, count: 0)
         return .unsignedDatagramsReminder(due.count)
     }
 }
@@ -190,7 +192,7 @@ struct PeerAuthentication: Hashable, Sendable {
 /// The key and the session with which a datagram was signed in advance.
 ///
 /// If either of them changes, the datagram has to be signed again.
-package struct SigningBasis: Hashable, Sendable {
+package struct SigningKeyAndSession: Hashable, Sendable {
     let key: KeyID
     let sessions: UInt64
 }

@@ -27,7 +27,7 @@ extension PeerDirectory {
             $0.lookupDeadline(hasLeader: hasLeader).map { now >= $0 } ?? false
         }.map(\.id)
         for id in due {
-            self[id]?.lookups.begin()
+            self[id]?.lookups.beginLookup()
             self[id]?.switchToAlternateName()
             step.output.actions.lookups.append(id)
             step.output.actions.names[id] = address(of: id)
@@ -47,7 +47,7 @@ extension PeerDirectory {
     {
         guard let index = endLookup(of: id, at: now) else { return false }
         let others = entries.indices.filter { $0 != index }
-        let taken = others.filter { entries[$0].keepsAddresses(at: now) }
+        let taken = others.filter { entries[$0].areAddressesReserved(at: now) }
             .flatMap { entries[$0].endpoints }
         let own = endpoints.filter { !taken.contains($0) }
         guard !own.isEmpty else { return false }
@@ -81,7 +81,7 @@ extension PeerDirectory {
         // During the lookup, a reload or a new membership record may have replaced the host name
         // with an IP address. The result of the lookup must not overwrite that address.
         guard let index = index(of: id), entries[index].needsLookup else { return nil }
-        entries[index].lookups.end(at: now)
+        entries[index].lookups.endLookup(at: now)
         return index
     }
 }
@@ -94,7 +94,7 @@ extension PeerDirectory.Entry {
     /// Returns whether this peer's addresses are protected from being reassigned to another peer.
     ///
     /// They are protected if they are configured as IP addresses, or if the peer was just heard.
-    fileprivate func keepsAddresses(at now: Instant) -> Bool {
+    fileprivate func areAddressesReserved(at now: Instant) -> Bool {
         guard needsLookup else { return true }
         return lastHeardTime.map { now < $0 + PeerDirectory.silenceTimeout } ?? false
     }

@@ -253,7 +253,7 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Returns whether any peer other than a former member has this IP address.
-    func hasHost(_ host: SocketAddress.Host) -> Bool {
+    func hasPeerOnHost(_ host: SocketAddress.Host) -> Bool {
         entries.contains { !$0.isFormerMember && $0.endpoints.contains { $0.host == host } }
     }
 
@@ -281,13 +281,13 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Records that a peer's host refused a datagram because no process is listening on the port.
-    mutating func recordRefusal(by id: NodeID, at now: Instant) {
+    mutating func recordConnectionRefused(by id: NodeID, at now: Instant) {
         self[id]?.lastRefusalTime = now
         self[id]?.observedSource = nil
     }
 
     /// Returns the peers whose hosts have refused a datagram within the last three seconds.
-    func refusingPeers(at now: Instant) -> [NodeID] {
+    func peersWithClosedPort(at now: Instant) -> [NodeID] {
         entries.filter { $0.lastRefusalTime.map { now - $0 < Self.observationLifetime } ?? false }
             .map(\.id)
     }

@@ -8,7 +8,7 @@ extension RaftServer {
     ///
     /// Each reply names the latest term in which its sender heard from this peer. Nothing is sent
     /// if the Raft node is going to probe the peers anyway.
-    mutating func probeForRememberedTerms(_ step: inout ServerStep) {
+    mutating func probePeersToDetectDiskRollback(_ step: inout ServerStep) {
         guard !node.timing.isProbing, node.mayVote else { return }
         for peer in node.others { sendProbe(to: peer, &step) }
     }

@@ -12,7 +12,7 @@ extension RaftServer {
     }
 
     /// Sends a probe to every other member, so that none of them considers this peer silent.
-    package mutating func probeOthers(_ step: inout ServerStep) {
+    package mutating func probeOtherMembers(_ step: inout ServerStep) {
         for peer in node.others { sendProbe(to: peer, &step) }
     }
 }

@@ -42,7 +42,7 @@ struct ReusedCounterDetector: Hashable, Sendable {
 
     /// Returns the peers that keep sending reused counters, which suggests that they were reverted
     /// to a VM snapshot.
-    func suspects(_ timing: Timing, at now: Instant) -> [NodeID] {
+    func peersReusingCounters(_ timing: Timing, at now: Instant) -> [NodeID] {
         let limit = max(.seconds(2), timing.heartbeatInterval * 3)
         return streaks.filter { $1.count == Self.threshold && now < $1.last + limit }.keys.sorted()
     }

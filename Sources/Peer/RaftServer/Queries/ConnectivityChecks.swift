@@ -53,7 +53,9 @@ struct ConnectivityChecks: Hashable, Sendable {
 
     /// Starts a check for each member that has not been heard recently, because a client has asked
     /// whether all paths work.
-    mutating func begin(_ node: RaftNode, _ peers: PeerDirectory, at now: Instant) {
+    mutating func startCheckingSilentMembers(
+        _ node: RaftNode, _ peers: PeerDirectory, at now: Instant
+    ) {
         guard node.storage != .damaged, node.isMember else { return }
         // Also check the members for which a different disk answered last. That disk may be gone by
         // now, while the member's own disk is unreachable.

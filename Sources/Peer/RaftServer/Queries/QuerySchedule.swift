@@ -30,29 +30,29 @@ struct QuerySchedule: Hashable, Sendable {
         var delaysFirstAttempt = false
     }
 
-    private struct Entry: Hashable {
+    private struct NextAttempt: Hashable {
         let topic: Topic
         let due: Instant
     }
 
-    private var entries: [Entry] = []
+    private var nextAttempts: [NextAttempt] = []
 
-    var deadline: Instant? { entries.isEmpty ? nil : entries.lazy.map(\.due).min() }
+    var deadline: Instant? { nextAttempts.isEmpty ? nil : nextAttempts.lazy.map(\.due).min() }
 
     /// Returns the topics of the queries that are due now, and schedules their next attempt.
     ///
     /// `open` replaces the previous list of open queries, and determines the order of the result.
-    mutating func takeDue(of open: [OpenQuery], at now: Instant) -> [Topic] {
-        guard !open.isEmpty || !entries.isEmpty else { return [] }
+    mutating func takeDueTopics(of open: [OpenQuery], at now: Instant) -> [Topic] {
+        guard !open.isEmpty || !nextAttempts.isEmpty else { return [] }
         var dueTopics: [Topic] = []
-        entries = open.map { query in
+        nextAttempts = open.map { query in
             let latest = now + query.interval
             let due =
-                entries.first { $0.topic == query.topic }?.due
+                nextAttempts.first { $0.topic == query.topic }?.due
                 ?? (query.delaysFirstAttempt ? latest : now)
-            guard now >= due else { return Entry(topic: query.topic, due: min(due, latest)) }
+            guard now >= due else { return NextAttempt(topic: query.topic, due: min(due, latest)) }
             dueTopics.append(query.topic)
-            return Entry(topic: query.topic, due: latest)
+            return NextAttempt(topic: query.topic, due: latest)
         }
         return dueTopics
     }
@@ -60,11 +60,11 @@ struct QuerySchedule: Hashable, Sendable {
 
 extension RaftServer {
     mutating func sendDueQueries(_ step: inout ServerStep) {
-        for topic in querySchedule.takeDue(of: openQueries(at: step.now), at: step.now) {
+        for topic in querySchedule.takeDueTopics(of: openQueries(at: step.now), at: step.now) {
             switch topic {
             case .logs: queryPeerLogs(&step)
             case .path(let peer), .rememberedTerm(let peer): sendProbe(to: peer, &step)
-            case .records: queryRecords(&step)
+            case .records: queryMembershipRecords(&step)
             case .newMachines: announceClusterToNewMachines(&step)
             }
         }
@@ -78,7 +78,7 @@ extension RaftServer {
         }
         if !knowsEveryMachine {
             // Delay the first round, so that an ordinary failover is over before any query is sent.
-            if let interval = recordQueryInterval(at: now) {
+            if let interval = membershipQueryInterval(at: now) {
                 open.append(.init(topic: .records, interval: interval, delaysFirstAttempt: true))
             }
             if let interval = announcementInterval(at: now) {

@@ -13,7 +13,8 @@ extension RaftServer {
     /// This is nearly always true. Checking it first saves each step from building the lists of
     /// machines to contact.
     var knowsEveryMachine: Bool {
-        guard case .none = reloadState.peersOfRefusedFile, case .none = reloadState.held else {
+        guard case .none = reloadState.peersOfRefusedFile, case .none = reloadState.awaitingProbes
+        else {
             return false
         }
         return membersPolicy.hasNoPeersToProbe(node) && peers.movingPeers.isEmpty
@@ -22,9 +23,10 @@ extension RaftServer {
 
     /// Returns the interval between two rounds of `queryMembershipRecords(_:)`, or `nil` if there
     /// is no machine to query.
-    func recordQueryInterval(at now: Instant) -> Duration? {
+    func membershipQueryInterval(at now: Instant) -> Duration? {
         guard node.disk != nil else { return nil }
-        if !peersToSearchFor(at: now).isEmpty || !peers.movingPeers.isEmpty || !unheardPeers.isEmpty
+        if !peersToProbeForMembership(at: now).isEmpty || !peers.movingPeers.isEmpty
+            || !unheardPeers.isEmpty
         {
             return .milliseconds(node.durable.isEmpty ? 100 : 250)
         }
@@ -32,11 +34,12 @@ extension RaftServer {
     }
 
     /// Probes or queries every machine that may have a newer membership record or a different disk.
-    mutating func queryRecords(_ step: inout ServerStep) {
+    mutating func queryMembershipRecords(_ step: inout ServerStep) {
         let movingPeers = peers.movingPeers
-        for peer in Set(peersToSearchFor(at: step.now) + lostPeers).subtracting(movingPeers)
-            .sorted()
-        {
+        for peer in Set(peersToProbeForMembership(at: step.now) + lostPeers).subtracting(
+            movingPeers
+        )
+        .sorted() {
             sendProbe(to: peer, &step)
         }
         for peer in movingPeers {
@@ -47,9 +50,9 @@ extension RaftServer {
         queryClusterIDs(at: endpointsToQuery(at: step.now), &step)
     }
 
-    private func peersToSearchFor(at now: Instant) -> [NodeID] {
+    private func peersToProbeForMembership(at now: Instant) -> [NodeID] {
         membersPolicy.peersToProbe(node, settings.file, at: now) + membersWithUnconfirmedAddress
-            + (reloadState.held?.displaced ?? [])
+            + (reloadState.awaitingProbes?.displaced ?? [])
     }
 
     private var lostPeers: [NodeID] { membersPolicy.lostPeers(node) + node.vacancies }
@@ -126,7 +129,8 @@ extension RaftServer {
     private mutating func announceCluster(_ target: PeerEndpoint, _ step: inout ServerStep) {
         let probe = Datagram.peer(
             from: node.id, to: target.id, sequence: node.sequence(at: step.now),
-            addServerFields(.probe(Probe(term: node.durable.term)), to: target.id, at: step.now),
+            fillInNonRaftFields(
+                .probe(Probe(term: node.durable.term)), to: target.id, at: step.now),
             configuration: advertisedConfiguration)
         guard let bytes = try? codec.encode(probe, maximumBytes: maximumMessageBytes) else {
             return

@@ -99,7 +99,7 @@ package struct PrometheusText {
     init(labels: String) { self.labels = labels }
 
     package mutating func addGauge(_ name: String, _ help: String, _ value: String) {
-        add(name, "gauge", help, [("", value)])
+        addMetric(name, "gauge", help, [("", value)])
     }
 
     /// Adds a gauge with one sample for each state, which is 1 for the current state and 0 for the
@@ -108,15 +108,15 @@ package struct PrometheusText {
         _ name: String, _ help: String, _ label: String, _ all: [State], _ current: State
     ) {
         let samples = all.map { (",\(label)=\"\($0.rawValue)\"", $0 == current ? "1" : "0") }
-        add(name, "gauge", help, samples)
+        addMetric(name, "gauge", help, samples)
     }
 
     package mutating func addCounter(_ name: String, _ help: String, _ value: UInt64) {
-        add(name, "counter", help, [("", "\(value)")])
+        addMetric(name, "counter", help, [("", "\(value)")])
     }
 
     package mutating func addCounter(_ name: String, _ help: String, _ duration: Duration) {
-        add(name, "counter", help, [("", duration.inSeconds)])
+        addMetric(name, "counter", help, [("", duration.inSeconds)])
     }
 
     /// Adds a counter with one sample for each value of a label.
@@ -130,10 +130,10 @@ package struct PrometheusText {
         let samples = Label.allCases.map {
             (",\(label)=\"\($0.rawValue)\"", "\(counts[$0] ?? 0)")
         }
-        add(name, "counter", help, samples)
+        addMetric(name, "counter", help, samples)
     }
 
-    private mutating func add(
+    private mutating func addMetric(
         _ name: String, _ kind: String, _ help: String, _ samples: [(labels: String, value: String)]
     ) {
         lines += ["# HELP \(name) \(help)", "# TYPE \(name) \(kind)"]

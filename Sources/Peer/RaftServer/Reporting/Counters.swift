@@ -3,7 +3,7 @@ internal import Raft
 /// What the server has counted since it started, as shown by `raftctl metrics`.
 struct Counters: Hashable, Sendable {
     var elections: [Observation.ElectionStage: UInt64] = [:]
-    var leaderChanges: [ChangeCause: UInt64] = [:]
+    var leaderChanges: [LeaderChangeCause: UInt64] = [:]
     var dropped: [DropReason: UInt64] = [:]
     var unsent: [SendFailure: UInt64] = [:]
     var heartbeatsSent: UInt64 = 0
@@ -15,7 +15,7 @@ struct Counters: Hashable, Sendable {
     var flushTime = Duration.zero
 
     /// Why a leader was elected, as far as its followers know.
-    enum ChangeCause: String, CaseIterable {
+    enum LeaderChangeCause: String, CaseIterable {
         case start, timeout, silent, refused, deposed, handover, unknown
     }
 
@@ -30,7 +30,7 @@ struct Counters: Hashable, Sendable {
     }
 
     private mutating func countLeaderChange(_ cause: ElectionCause?) {
-        let cause = cause.flatMap { ChangeCause(rawValue: $0.rawValue) } ?? .unknown
+        let cause = cause.flatMap { LeaderChangeCause(rawValue: $0.rawValue) } ?? .unknown
         leaderChanges[cause, default: 0] += 1
     }
 

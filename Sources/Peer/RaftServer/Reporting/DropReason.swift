@@ -86,7 +86,7 @@ package enum SendFailure: String, Hashable, Sendable, CaseIterable {
 /// Counts dropped datagrams by source and reason, so that they cause at most one log line per
 /// minute.
 struct DropSummary: Hashable, Sendable {
-    private var groups: [Group] = []
+    private var groups: [DropsFromSource] = []
     private var ungroupedCount: UInt64 = 0
 
     /// When the next summary is due.
@@ -101,7 +101,7 @@ struct DropSummary: Hashable, Sendable {
     static let capacity = 8
 
     /// The datagrams from one IP address that were dropped for the same reason.
-    struct Group: Hashable, Sendable {
+    struct DropsFromSource: Hashable, Sendable {
         let source: String
         let reason: DropReason
         var count: UInt64
@@ -113,7 +113,7 @@ struct DropSummary: Hashable, Sendable {
         if let index = groups.firstIndex(where: { $0.source == host && $0.reason == reason }) {
             groups[index].count += 1
         } else if groups.count < Self.capacity {
-            groups.append(Group(source: host, reason: reason, count: 1))
+            groups.append(DropsFromSource(source: host, reason: reason, count: 1))
         } else {
             ungroupedCount += 1
         }

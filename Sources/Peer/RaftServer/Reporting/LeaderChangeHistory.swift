@@ -11,9 +11,9 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// The maximum number of service outages that are kept for one leader change.
     ///
     /// A leader change and its outages must fit into a single datagram.
-    static let gapCapacity = 8
+    static let downtimeCapacity = 8
 
-    private var changes: [TimedChange] = []
+    private var changes: [TimestampedChange] = []
     private var totalCount: UInt64 = 0
 
     /// Whether this peer has taken part in an election.
@@ -21,7 +21,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// If it has not, the first leader that it hears was elected before this peer started.
     private var hasSeenElection = false
 
-    private struct TimedChange: Hashable, Sendable {
+    private struct TimestampedChange: Hashable, Sendable {
         var change: LeaderChange
         let time: Instant
         var workStartTime: Instant?
@@ -38,9 +38,9 @@ struct LeaderChangeHistory: Hashable, Sendable {
     private var lastLeaderContact = Instant.zero
 
     /// The last election that another peer started on a TimeoutNow from the leader.
-    private var orderedElection: OrderedElection?
+    private var timeoutNowElection: TimeoutNowElection?
 
-    private struct OrderedElection: Hashable, Sendable {
+    private struct TimeoutNowElection: Hashable, Sendable {
         let term: Term
         let requestedAt: Instant
     }
@@ -59,7 +59,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
     ) {
         let term = node.durable.term
         func add(_ leader: NodeID?, in term: Term, because cause: String?, at instant: Instant) {
-            self.add(leader, in: term, because: cause, "\(observation)", at: instant)
+            self.appendChange(leader, in: term, because: cause, "\(observation)", at: instant)
         }
         switch observation {
         case .leadershipWon(let term, _, _, let cause):
@@ -77,7 +77,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
             guard case .received(.requestVote(let request), _, _) = event,
                 request.isLeadershipTransfer, hasJustHeardLeader(node.timing, at: now)
             else { return }
-            orderedElection = OrderedElection(term: term, requestedAt: now)
+            timeoutNowElection = TimeoutNowElection(term: term, requestedAt: now)
         case .electionStarted(_, let cause):
             hasSeenElection = true
             guard let last = changes.last?.change, last.leader != nil, last.leader != node.id
@@ -115,15 +115,15 @@ struct LeaderChangeHistory: Hashable, Sendable {
         let text = "peer \(leader) no longer leads term \(last.term)"
         // A peer that was suspended reads old and new datagrams in the same step, so their arrival
         // times measure nothing. The comparisons with `now` exclude that case.
-        if let election = orderedElection, election.term == term, election.requestedAt < now {
+        if let election = timeoutNowElection, election.term == term, election.requestedAt < now {
             let reason = cause == .refused ? ElectionCause.refused : .leadershipTransfer
-            add(nil, in: term, because: reason.rawValue, text, at: election.requestedAt)
+            appendChange(nil, in: term, because: reason.rawValue, text, at: election.requestedAt)
         } else if lastLeaderContact < now {
-            add(nil, in: last.term, because: nil, text, at: lastLeaderContact)
+            appendChange(nil, in: last.term, because: nil, text, at: lastLeaderContact)
         }
     }
 
-    private mutating func add(
+    private mutating func appendChange(
         _ leader: NodeID?, in term: Term, because cause: String?, _ text: String,
         at instant: Instant
     ) {
@@ -133,7 +133,8 @@ struct LeaderChangeHistory: Hashable, Sendable {
         let change = LeaderChange(
             number: totalCount, term: term, leader: leader, cause: cause, text: text, age: .zero,
             beganEarlier: totalCount == 1 && !hasSeenElection)
-        changes.append(TimedChange(change: change, time: max(instant, changes.last?.time ?? .zero)))
+        changes.append(
+            TimestampedChange(change: change, time: max(instant, changes.last?.time ?? .zero)))
     }
 
     /// Copies the time of the last leader contact from the Raft node.
@@ -162,7 +163,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
 
     /// Records the start of an outage, because the leader's work has ended or could not start in
     /// the given term.
-    mutating func recordServiceGap(
+    mutating func recordServiceDowntime(
         _ cause: ServiceGap.Cause, of id: NodeID, in term: Term, at end: Instant
     ) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
@@ -175,7 +176,8 @@ struct LeaderChangeHistory: Hashable, Sendable {
                 from = gaps.removeLast().from
             }
         }
-        changes[index].change.gaps = gaps.suffix(Self.gapCapacity - 1) + [.init(cause, from: from)]
+        changes[index].change.gaps =
+            gaps.suffix(Self.downtimeCapacity - 1) + [.init(cause, from: from)]
     }
 
     /// Returns the leader changes that follow the change with the given number, each with its

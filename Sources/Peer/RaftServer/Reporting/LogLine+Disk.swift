@@ -77,14 +77,14 @@ extension LogLine {
     /// Reports that a recovery is replacing this peer's log, and that a copy was kept at `path`.
     ///
     /// The old log may hold the last copy of a confirmed change.
-    package static func logSetAside(at path: String) -> LogLine {
+    package static func logBackupSaved(at path: String) -> LogLine {
         LogLine(
             .warning, "logSetAside", [.text("file", path)],
             "a recovery replaces this peer's log, which may have changes that the cluster lacks. A "
                 + "copy is in \(path): see \"A replaced log\" in the manual, or delete it")
     }
 
-    static func logReplaced(_ needed: LogPosition) -> LogLine {
+    static func damagedLogReplaced(_ needed: LogPosition) -> LogLine {
         LogLine(
             .warning, "logReplaced", [.number("index", needed.index.number)],
             "sets the damaged log aside as log.damaged, and gets a new one from the leader. Check the "

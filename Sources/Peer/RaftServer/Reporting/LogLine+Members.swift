@@ -20,15 +20,15 @@ extension LogLine {
         _ record: MembershipRecord, after old: MembershipRecord?, at id: NodeID, disk: UInt64?
     ) -> LogLine {
         if old?.hasVoter(id, disk: disk) == true, !record.hasVoter(id, disk: disk) {
-            return .removed(from: record)
+            return .thisPeerRemoved(from: record)
         }
         return record.phase == .joint ? .membersChanging(record) : .currentMembers(record)
     }
 
     /// Returns the log line saying that this peer was removed from the cluster, or `nil` if it was
     /// not.
-    static func removal(of node: RaftNode) -> LogLine? {
-        node.isRemoved ? node.record.map(removed(from:)) : nil
+    static func removalNotice(for node: RaftNode) -> LogLine? {
+        node.isRemoved ? node.record.map(thisPeerRemoved(from:)) : nil
     }
 
     private static func currentMembers(_ record: MembershipRecord) -> LogLine {
@@ -46,7 +46,7 @@ extension LogLine {
                 + (replaced.isEmpty ? "" : ", with a new disk for \(replaced.asPeers)"))
     }
 
-    static func removed(from record: MembershipRecord) -> LogLine {
+    static func thisPeerRemoved(from record: MembershipRecord) -> LogLine {
         let ids = record.nextIDs.commaSeparated
         return LogLine(
             .warning, "removed", [.text("members", ids)],
@@ -65,7 +65,9 @@ extension LogLine {
             "cannot save the members, so a change of them may have to wait; retrying: \(reason)")
     }
 
-    static func recovered(_ record: MembershipRecord, after old: MembershipRecord) -> LogLine {
+    static func recoveredFromLostMajority(_ record: MembershipRecord, after old: MembershipRecord)
+        -> LogLine
+    {
         let ids = record.ids.commaSeparated
         let hasJumped =
             record.version.term.number >= old.version.term.number + MembershipRecord.minimumTermJump
@@ -94,7 +96,7 @@ extension LogLine {
         switch peer.kind {
         case .elder: .bootstrapBlocked(by: peer)
         case .member: .recoveryBlocked(by: peer)
-        case .foreign: .secondCluster(peer)
+        case .foreign: .secondClusterDetected(peer)
         }
     }
 
@@ -112,7 +114,7 @@ extension LogLine {
                 + "\(member.kind.remedy)")
     }
 
-    private static func secondCluster(_ other: ForeignPeer) -> LogLine {
+    private static func secondClusterDetected(_ other: ForeignPeer) -> LogLine {
         LogLine(
             .error, "secondCluster", [.otherPeer(other.id), .text("address", other.address)],
             "peer \(other.id) at \(other.address) has another history of this cluster; "

@@ -26,9 +26,9 @@ extension LogLine {
     init(_ rollback: ClusterMemoryTracker.Rollback) {
         switch rollback {
         case .ownDisk(let restored, let peer, let term):
-            self = .rolledBack(to: restored, peer, remembers: term)
+            self = .diskRolledBack(to: restored, peer, remembers: term)
         case .termLedTwice(let term, let first, let second):
-            self = .termLedTwice(term, by: first, and: second)
+            self = .twoLeadersInTerm(term, by: first, and: second)
         }
     }
 
@@ -36,7 +36,7 @@ extension LogLine {
     ///
     /// The evidence is that another peer has heard from this peer in a later term than the one on
     /// the disk.
-    static func rolledBack(
+    static func diskRolledBack(
         to restored: Term, _ peer: NodeID, remembers remembered: Term
     ) -> LogLine {
         LogLine(
@@ -51,7 +51,7 @@ extension LogLine {
     ///
     /// `saved` is the election timeout under which it made them. If `saved` is `nil`, the peer
     /// assumes the longest possible timeout.
-    static func waitingForEarlierPromise(_ saved: Duration?) -> LogLine {
+    static func notVotingUntilPromiseExpires(_ saved: Duration?) -> LogLine {
         let milliseconds = (saved ?? Timing.longestMinimumTimeout).milliseconds
         let reason =
             saved == nil
@@ -65,7 +65,7 @@ extension LogLine {
     }
 
     /// Reports that two leaders had the same term, and therefore the same fencing token.
-    static func termLedTwice(_ term: Term, by first: NodeID, and second: NodeID) -> LogLine {
+    static func twoLeadersInTerm(_ term: Term, by first: NodeID, and second: NodeID) -> LogLine {
         LogLine(
             .error, "termLedTwice", [.term(term), .leader(second), .otherPeer(first)],
             "two leaders had term \(term), first peer \(first) and then peer \(second): the "

@@ -148,7 +148,8 @@ extension LogLine {
                 + "(raftctl keygen)")
     }
 
-    static func datagramsRefused(_ groups: [DropSummary.Group], others: UInt64) -> LogLine {
+    static func datagramsRefused(_ groups: [DropSummary.DropsFromSource], others: UInt64) -> LogLine
+    {
         let count = groups.reduce(others) { $0 + $1.count }
         var parts = groups.map { "\($0.count) from \($0.source) (\($0.reason.rawValue))" }
         if others > 0 { parts.append("\(others) from elsewhere") }
@@ -171,7 +172,7 @@ extension LogLine {
             "hands over to peer \(successor): \(reason) on this machine")
     }
 
-    static func handOverWhileWarming(to successor: NodeID, of part: String) -> LogLine {
+    static func handOverBecauseNotReady(to successor: NodeID, waitingFor part: String) -> LogLine {
         LogLine(
             .info, "warmingHandOver", [.otherPeer(successor)],
             "hands over to peer \(successor): that peer's \(part) is ready, and this one's is not")

@@ -113,7 +113,7 @@ extension LogLine {
 
     /// Reports that the network path to a peer drops datagrams that are sent with UDP segmentation
     /// offload.
-    package static func segmentsDropped(to peer: NodeID) -> LogLine {
+    package static func segmentedPacketsDropped(to peer: NodeID) -> LogLine {
         LogLine(
             .warning, "segmentsDropped", [.otherPeer(peer)],
             "peer \(peer) answers, but misses datagrams that leave joined (UDP segmentation offload): "
@@ -152,7 +152,9 @@ extension LogLine {
                 + "shrink the state to at most \(Limits.snapshotBytes) bytes")
     }
 
-    static func repaired(_ sentence: String) -> Self { Self(.warning, "repaired", [], sentence) }
+    static func dataDirectoryRepaired(_ sentence: String) -> Self {
+        Self(.warning, "repaired", [], sentence)
+    }
 
     static func configurationRead(_ change: ConfigurationChange) -> LogLine {
         let keys = change.restartKeys.joined(separator: ", ")
@@ -225,7 +227,7 @@ extension LogLine {
 
     package static var stopped: LogLine { LogLine(.info, "stopped", [], "stopped") }
 
-    static func unencodable(_ peer: NodeID, _ reason: String) -> LogLine {
+    static func messageUnencodable(_ peer: NodeID, _ reason: String) -> LogLine {
         LogLine(
             .error, "unencodable", [.otherPeer(peer), .detail(reason)],
             "cannot send a message to peer \(peer): \(reason)")

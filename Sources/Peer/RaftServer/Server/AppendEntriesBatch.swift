@@ -52,7 +52,7 @@ struct AppendEntriesBatch {
         return true
     }
 
-    mutating func setTemplate(_ datagram: IncomingDatagram, _ proof: SenderProof) {
+    mutating func setTemplateDatagram(_ datagram: IncomingDatagram, _ proof: SenderProof) {
         template = (datagram, proof)
         frame = nil
     }
@@ -112,7 +112,7 @@ extension RaftServer {
             step.appendEntriesBatch = AppendEntriesBatch(
                 request, membershipHeader, sequence: sequence, inputIndex: inputIndex)
         }
-        step.appendEntriesBatch?.setTemplate(datagram, proof)
+        step.appendEntriesBatch?.setTemplateDatagram(datagram, proof)
     }
 
     /// Passes the current batch of AppendEntries requests to the Raft node, if there is one.
@@ -126,7 +126,7 @@ extension RaftServer {
         stepNode(
             appendEntriesBatch.message, from: appendEntriesBatch.leader,
             appendEntriesBatch.membershipHeader, sequence: appendEntriesBatch.sequence, &step)
-        updateCatchUp(after: appendEntriesBatch.message)
+        updateHasCaughtUp(after: appendEntriesBatch.message)
         step.inputIndex = inputIndex
     }
 }

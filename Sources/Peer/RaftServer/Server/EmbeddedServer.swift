@@ -76,7 +76,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     package var peer: RaftServer<Machine>
     private var work = LeaderWorkController()
-    private var attempts: WorkAttempts?
+    private var attempts: LeaderWorkAttempts?
     private var health = StateMachineHealth()
 
     package init(_ peer: RaftServer<Machine>) { self.peer = peer }
@@ -160,7 +160,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         // leadership was lost, before the cancellation has reached the work.
         let isWorkStillWanted = work.isRunning(at: step.now) && peer.wantsWork
         guard error == nil || isWorkStillWanted, peer.node.isLeader else { return }
-        attempts?.finish(in: peer.node.durable.term, error: error, &step)
+        attempts?.recordWorkFinished(in: peer.node.durable.term, error: error, &step)
         if error != nil { peer.resign() }
     }
 
@@ -175,7 +175,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             health.recordSample(activity, committed: peer.node.commitIndex, &step)
         case .snapshotRefused(let snapshot):
             peer.handleTakenSnapshot(snapshot, isRefused: true, &step)
-        case .workExpected: attempts = WorkAttempts(at: step.now)
+        case .workExpected: attempts = LeaderWorkAttempts(at: step.now)
         case .workFinished(let error): finishWork(error: error, &step)
         case .workWaiting: work.markWaiting()
         case .workEnded: work.markEnded()

@@ -111,7 +111,7 @@ package struct EventLoop<Composition: Server>: Sendable {
         case .full(let reason):
             saveRetryTime = now + .seconds(1)
             add(.diskFull(reason))
-            end = groupCommit.endWriteWithoutLog()
+            end = groupCommit.endWriteOnFullDisk()
         }
         if !end.actions.isEmpty { readyActions += end.actions }
         add(.event(.persisted(end.persisted)))

@@ -120,7 +120,7 @@ struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
     ///
     /// The changes to the log are kept, and included in the next write.
     @usableFromInline
-    mutating func endWriteWithoutLog() -> (actions: [Actions], persisted: DurableChange) {
+    mutating func endWriteOnFullDisk() -> (actions: [Actions], persisted: DurableChange) {
         let (actions, change) = endWrite()
         postponedLogChange = change.logOnly
         return (actions, change.withoutLog)

@@ -13,7 +13,7 @@ struct HandOverTracker: Hashable, Sendable {
 
     /// Records the current leader, and returns whether it has just taken over through a hand-over
     /// from another peer.
-    mutating func observe(_ node: RaftNode) -> Bool {
+    mutating func observeLeader(_ node: RaftNode) -> Bool {
         guard let newLeader = node.leader, node.durable.term != term else { return false }
         let isHandOver = node.cause == .leadershipTransfer && node.durable.term == term.next
         let previous = leader
@@ -34,7 +34,7 @@ struct HandOverTracker: Hashable, Sendable {
     /// A peer that does not reply counts as a success, because a `raftd` that is being stopped
     /// hands over and exits. A peer that is still warming up does not count yet, because it may
     /// have handed over without running anything.
-    mutating func checkForSuccessfulLeader(_ node: RaftNode, at now: Instant) -> Bool {
+    mutating func hasPeerHandedOverWithoutFailure(_ node: RaftNode, at now: Instant) -> Bool {
         guard !formerLeaders.isEmpty, !node.awaitsFirstReplies(at: now) else { return false }
         formerLeaders.removeAll { node.fitness(of: $0).failure != nil }
         return formerLeaders.contains { node.fitness(of: $0).readiness != .warming }

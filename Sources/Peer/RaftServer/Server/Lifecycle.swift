@@ -78,23 +78,23 @@ extension RaftServer {
     package var isReadyToExit: Bool { lifecycle == .stopping(.readyToExit) }
 
     mutating func handleStartup(_ startup: StartupInfo, _ step: inout ServerStep) {
-        step.log(startup.repairs.map { .repaired($0) })
+        step.log(startup.repairs.map { .dataDirectoryRepaired($0) })
         step.log(.listening(startup, settings, saved: node.durable))
         step.log(settings.logDamage.map { .logDamaged($0) })
         step.log(startup.warnings.map { .misconfigured($0) })
         step.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
         step.log(authentication.startupLogLines)
-        step.log(.removal(of: node))
+        step.log(.removalNotice(for: node))
         if node.abstains(because: .outdatedClusterFile),
             let uncertainty = settings.memory.mismatch(with: node.membership)
         {
             step.log(.clusterFileMayBeOutdated(settings.memory.members, node, uncertainty))
         }
         if node.abstains(because: .earlierPromise) {
-            step.log(.waitingForEarlierPromise(settings.promiseDuration))
+            step.log(.notVotingUntilPromiseExpires(settings.promiseDuration))
         }
         if node.hasRecord { updateStorageState(&step) }
-        probeForRememberedTerms(&step)
+        probePeersToDetectDiskRollback(&step)
         if membersPolicy.singleMemberRecordMayBeOutdated(node, at: step.now) {
             for peer in node.learners { sendProbe(to: peer, &step) }
         }
@@ -123,14 +123,14 @@ extension RaftServer {
     /// The hand-over takes place once the leader's work has ended.
     mutating func planHandOver(_ step: inout ServerStep) {
         guard lifecycle == .running else { return }
-        guard let succession = preferredSuccession(at: step.now) else {
+        guard let succession = findPreferredSuccessor(at: step.now) else {
             return planHandOverToFitterPeer(&step)
         }
         step.log(.handOverToPreferredPeer(succession, at: node))
         lifecycle = .yielding(to: succession.successor)
     }
 
-    private func preferredSuccession(at now: Instant) -> Succession? {
+    private func findPreferredSuccessor(at now: Instant) -> Succession? {
         // Compute this first. As an argument of the call below, it would copy the node in every
         // step.
         let isPreempting = settings.isPreempting && !isPaused && !reloadState.isServiceOutdated
@@ -155,7 +155,7 @@ extension RaftServer {
             // cancelled the hand-over, the work would restart, the followers would catch up, and
             // the work would be stopped again, over and over.
             let fallback = node.mustHandOver ? node.successors(at: step.now).first : nil
-            let successor = preferredSuccession(at: step.now)?.successor ?? fallback
+            let successor = findPreferredSuccessor(at: step.now)?.successor ?? fallback
             if let successor { stepNode(.transferRequested(to: successor), &step) }
         case .resigning: completeResignation(&step)
         case .stopping(.waitingForWork):

@@ -65,14 +65,14 @@ extension RaftServer {
             if authentication.authenticator?.hasKey(claimed.key) == false {
                 step.log(authentication.reportProblem(.otherKey(peer, claimed.key), at: step.now))
             }
-            if reason == .replayed { checkForRevertedPeer(datagram, from: peer, &step) }
+            if reason == .replayed { warnIfPeerReusesCounters(datagram, from: peer, &step) }
             throw DropReason(reason)
         }
     }
 
     /// Warns if a peer keeps reusing signature counters, which suggests that it was reverted to a
     /// VM snapshot.
-    private mutating func checkForRevertedPeer(
+    private mutating func warnIfPeerReusesCounters(
         _ datagram: IncomingDatagram, from peer: NodeID, _ step: inout ServerStep
     ) {
         guard peers.isSilent(peer, for: ReusedCounterDetector.minimumSilence, at: step.now),
@@ -156,7 +156,7 @@ extension RaftServer {
     /// impersonate the peer anyway.
     private func isFromPeerMachine(_ datagram: IncomingDatagram) -> Bool {
         let host = datagram.source.host
-        return datagram.isLocal || peers.hasHost(host)
+        return datagram.isLocal || peers.hasPeerOnHost(host)
             || settings.peers.contains { $0.endpoint?.host == host }
     }
 }

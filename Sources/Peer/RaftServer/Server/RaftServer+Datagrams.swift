@@ -51,7 +51,7 @@ extension RaftServer {
         if let sender, datagram.bytes.count <= settings.datagramBytes,
             step.appendEntriesBatch?.add(datagram, proof, input: inputIndex) == true
         {
-            authentication.recordProof(proof, of: sender)
+            authentication.recordSenderProof(proof, of: sender)
             return nil
         }
         switch try decode(datagram.bytes) {
@@ -59,7 +59,7 @@ extension RaftServer {
             try verifySender(from, to: to, in: datagram, of: sender, proof)
             try checkConfiguration(configuration, of: from, &step)
             try recordContact(from, with: configuration, at: datagram.source, &step)
-            recordServicePresence(of: from, in: message)
+            recordWhetherPeerHasService(from, in: message)
             guard try admitMessage(message, from: from, configuration?.membershipHeader, &step)
             else {
                 return nil
@@ -82,7 +82,7 @@ extension RaftServer {
                 message, from: from, configuration?.membershipHeader, sequence: sequence,
                 in: datagram,
                 proof, &step)
-            updateCatchUp(after: message)
+            updateHasCaughtUp(after: message)
             return nil
         case .record(let piece, let from, let to, let configuration):
             // A peer that runs on another port with a copy of a data directory must not be able to
@@ -126,7 +126,7 @@ extension RaftServer {
         guard sender == from, proof == .signed || peers.isConfigured(datagram.source) else {
             throw .stranger
         }
-        authentication.recordProof(proof, of: from)
+        authentication.recordSenderProof(proof, of: from)
         guard proof.isSufficientForPeer else { throw .unauthenticated }
     }
 
@@ -135,7 +135,7 @@ extension RaftServer {
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
         _ step: inout ServerStep
     ) throws(DropReason) {
-        try updateContact(peer, with: file, at: source, &step)
+        try recordPeerDiskAndConfiguration(peer, with: file, at: source, &step)
         let isMember = node.record?.hasVoter(peer, disk: file?.membershipHeader?.disk) ?? true
         peers.recordContact(
             peer, with: file?.membershipHeader?.disk, from: source, isMember: isMember, at: step.now
@@ -187,7 +187,9 @@ extension RaftServer {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
         if let difference = digest.describeDifference(from: other) {
             let hasSameTiming = digest.hasSameTiming(as: other)
-            if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&step) }
+            if hasSameTiming, other.membershipHeader != nil {
+                createSingleMemberRecordIfNeeded(&step)
+            }
             guard hasSameTiming, node.admitsDifferentPeerList(from: other.membershipHeader) else {
                 if mismatches.configurations.insert(peer).inserted {
                     step.log(.configurationMismatch(peer, difference))
@@ -232,7 +234,7 @@ extension RaftServer {
         guard
             !peers.movingPeers.contains(peer) || peers.endpoint(of: peer, at: step.now) == endpoint
         else { return }
-        peers.recordRefusal(by: peer, at: step.now)
+        peers.recordConnectionRefused(by: peer, at: step.now)
         stepNode(.connectionRefused(by: peer), &step)
     }
 }

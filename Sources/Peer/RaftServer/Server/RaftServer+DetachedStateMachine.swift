@@ -26,9 +26,9 @@ extension RaftServer {
     /// Call this just before collecting the responses of a step, so that a command and its response
     /// leave in the same step.
     mutating func queueBacklog(_ step: inout ServerStep) {
-        updateCatchUp()
-        if !isLogSealed { applyState?.queue?.unseal() }
-        let isEarly = awaitsEarlierLease(at: step.now)
+        updateHasCaughtUp()
+        if !isLogSealed { applyState?.queue?.cancelFullSnapshotRequest() }
+        let isEarly = isWaitingForOldLeaseToExpire(at: step.now)
         let queued = applyState?.fillQueue(before: isEarly ? node.durable.term : nil, &step) ?? []
         for command in queued { pendingRequests.markApplied(command) }
         let waitingBytes = applyState?.queue?.waitingBytes ?? 0
@@ -44,7 +44,7 @@ extension RaftServer {
     ///
     /// The optimizer of Swift 6.3 crashes if it inlines this method.
     @inline(never)
-    private func awaitsEarlierLease(at now: Instant) -> Bool {
+    private func isWaitingForOldLeaseToExpire(at now: Instant) -> Bool {
         guard let end = node.leaseFreeFrom else { return false }
         return now < end && pendingRequests.hasCommands
     }
@@ -53,7 +53,7 @@ extension RaftServer {
     ///
     /// The state machine has caught up once it has applied everything that was committed when this
     /// peer first heard a leader.
-    mutating func updateDetachedCatchUp(after message: Message?) {
+    mutating func updateHasCaughtUpFromQueue(after message: Message?) {
         if applyState?.queue?.catchUpTarget == nil {
             let goal = leaderCommitPosition(message)
             applyState?.queue?.catchUpTarget = goal
@@ -97,7 +97,7 @@ extension ApplyState {
             restoredBytes = snapshot.data.count
             add(.restore(snapshot))
         }
-        add(queue.advance(to: cursor.lastApplied, by: restoredBytes))
+        add(queue.extendQueue(to: cursor.lastApplied, by: restoredBytes))
         while queue.hasRoom, let entry = backlog.first, entry.term != term {
             backlog.removeFirst()
             queue.waitingBytes -= entry.bytes
@@ -106,7 +106,7 @@ extension ApplyState {
                 queued.append(command)
                 add(.apply(command.command, at: command.position))
             }
-            add(queue.advance(to: entry.position, by: entry.bytes))
+            add(queue.extendQueue(to: entry.position, by: entry.bytes))
         }
         backlog.releaseRemovedElements()
         if isCurrent { add(queue.beginFullSnapshot()) }

@@ -39,7 +39,7 @@ extension RaftServer {
     /// Learns from a probe or a probe reply whether its sender has a service configured.
     ///
     /// Every peer probes all other peers when it starts.
-    mutating func recordServicePresence(of peer: NodeID, in message: Message) {
+    mutating func recordWhetherPeerHasService(_ peer: NodeID, in message: Message) {
         let hasCommand: Bool
         switch message {
         case .probe(let probe): hasCommand = probe.hasCommand
@@ -88,8 +88,8 @@ extension RaftServer {
             return node.successorWithReadyService(at: now, orCold: isStateMachineDetached).map {
                 (
                     $0,
-                    .handOverWhileWarming(
-                        to: $0, of: isStateMachineDetached ? "state machine" : "standby")
+                    .handOverBecauseNotReady(
+                        to: $0, waitingFor: isStateMachineDetached ? "state machine" : "standby")
                 )
             }
         }
@@ -100,9 +100,9 @@ extension RaftServer {
     ///
     /// A follower calls this after each message from a peer, and a leader calls it without a
     /// message.
-    mutating func updateCatchUp(after message: Message? = nil) {
+    mutating func updateHasCaughtUp(after message: Message? = nil) {
         guard !hasCaughtUp else { return }
-        guard !isStateMachineDetached else { return updateDetachedCatchUp(after: message) }
+        guard !isStateMachineDetached else { return updateHasCaughtUpFromQueue(after: message) }
         guard applyState?.isCurrent == true else { return }
         if case .appendEntries(let request) = message {
             hasCaughtUp = node.hasAllCommittedEntries(asOf: request)

@@ -26,7 +26,7 @@ extension RaftServer {
     ///
     /// The pause continues if the new leader is a witness (a peer with priority 0), which leads
     /// only to pass on its entries.
-    mutating func endPauseIfReplaced(_ step: inout ServerStep) {
+    mutating func endPauseIfAnotherPeerLeads(_ step: inout ServerStep) {
         guard isPaused, let leader = node.leader, leader != node.id,
             !node.membership.contains(leader) || node.membership.priority(of: leader) > 0
         else { return }

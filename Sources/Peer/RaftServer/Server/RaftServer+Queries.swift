@@ -41,32 +41,32 @@ extension RaftServer {
         switch query {
         case .state, .lease: return .state(asksForLease: query == .lease, client)
         case .paths:
-            connectivityChecks.begin(node, peers, at: step.now)
+            connectivityChecks.startCheckingSilentMembers(node, peers, at: step.now)
             return .state(asksForLease: false, client)
         case .metrics(let line): return .metrics(afterLine: line, client)
         case .store(let request): return .store(request, client)
         case .transfer(let target):
-            bytes = executeChange(Reply.transfer, isAllowed, client, &step) {
+            bytes = executeControlRequest(Reply.transfer, isAllowed, client, &step) {
                 $0.requestTransfer(to: target, &$1)
             }
         case .drain:
-            bytes = executeChange(Reply.drain, isAllowed, client, &step) {
+            bytes = executeControlRequest(Reply.drain, isAllowed, client, &step) {
                 $0.setDrained(true, &$1)
             }
         case .undrain:
-            bytes = executeChange(Reply.undrain, isAllowed, client, &step) {
+            bytes = executeControlRequest(Reply.undrain, isAllowed, client, &step) {
                 $0.setDrained(false, &$1)
             }
         case .pause(let isPaused):
-            bytes = executeChange(Reply.pause, isAllowed, client, &step) {
+            bytes = executeControlRequest(Reply.pause, isAllowed, client, &step) {
                 $0.setPaused(isPaused, &$1)
             }
         case .vouch, .vouchForFile:
-            bytes = executeChange(Reply.vouch, isAllowed, client, &step) {
-                $0.vouch(query == .vouchForFile, client.sequence, &$1)
+            bytes = executeControlRequest(Reply.vouch, isAllowed, client, &step) {
+                $0.handleVouchRequest(query == .vouchForFile, client.sequence, &$1)
             }
         case .recover(let gone):
-            bytes = executeChange(Reply.recover, isAllowed, client, &step) {
+            bytes = executeControlRequest(Reply.recover, isAllowed, client, &step) {
                 $0.recover(gone: gone, request: client.sequence, &$1)
             }
         case .members(let offset):
@@ -154,7 +154,7 @@ extension RaftServer {
     ///
     /// If the reply would be too long to send, nothing is changed and the result is `nil`, because
     /// the client would never learn the outcome.
-    private mutating func executeChange(
+    private mutating func executeControlRequest(
         _ reply: (ControlReport) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
         _ step: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
     ) -> [UInt8]? {
@@ -194,7 +194,7 @@ extension RaftServer {
                 let who = target.map { "peer \($0)" } ?? "every willing follower"
                 return "\(who) lags behind the log; its disk may be full or slow"
             }
-            if let refusal = successorFitnessRefusal(to: target, at: step.now) { return refusal }
+            if let refusal = reasonSuccessorIsUnfit(target, at: step.now) { return refusal }
             lifecycle = .transferring(to: target)
         case .underWay: break
         case let refusal?: return "\(refusal)"
@@ -207,7 +207,7 @@ extension RaftServer {
     /// A successor is always refused if its last run of the service has not ended, because it could
     /// not start another run. It is also refused if its health check fails. The exception is a
     /// successor that the client has named while this leader's check fails too.
-    private func successorFitnessRefusal(to target: NodeID?, at now: Instant) -> String? {
+    private func reasonSuccessorIsUnfit(_ target: NodeID?, at now: Instant) -> String? {
         guard let successor = target ?? node.successors(at: now).first else { return nil }
         let reason = node.fitness(of: successor).reason
         if reason == .stuck { return "the last run on peer \(successor) has not ended" }
@@ -238,7 +238,9 @@ extension RaftServer {
     ///
     /// With that command, the operator asserts that no process has run under this id before, or
     /// that the cluster file is current (`isForFile`).
-    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ step: inout ServerStep)
+    private mutating func handleVouchRequest(
+        _ isForFile: Bool, _ request: UInt64, _ step: inout ServerStep
+    )
         -> String?
     {
         switch membersPolicy.outcomeOfOperatorVouch(
@@ -263,12 +265,13 @@ extension RaftServer {
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
-        report.refusingPeers = peers.refusingPeers(at: now)
+        report.refusingPeers = peers.peersWithClosedPort(at: now)
         let connectivity = connectivityChecks.results(node, peers, at: now)
         report.silentMembers = connectivity.unheard
         report.membersBeingProbed = connectivity.untried
-        report.replayingPeers = authentication.reusedCounters.suspects(node.timing, at: now)
-        distantFollowers.add(to: &report, node, at: now)
+        report.replayingPeers = authentication.reusedCounters.peersReusingCounters(
+            node.timing, at: now)
+        distantFollowers.addDistantFollowers(to: &report, node, at: now)
         report.isChangingMembers = membersPolicy.hasUnfinishedMembershipChange(node)
         report.reloadError = reloadState.refusal
         report.restartKeys =

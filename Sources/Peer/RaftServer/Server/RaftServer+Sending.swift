@@ -21,11 +21,12 @@ extension RaftServer {
             let first = requests[next]
             let sent = send(first, &step)
             next += 1
-            guard next < requests.count, first.burstRequest(in: requests[next]) != nil, let sent,
+            guard next < requests.count, first.appendEntriesOfSameBurst(in: requests[next]) != nil,
+                let sent,
                 let frame = BurstFrame(of: sent.bytes)
             else { continue }
             while next < requests.count, case let envelope = requests[next],
-                let request = first.burstRequest(in: envelope),
+                let request = first.appendEntriesOfSameBurst(in: envelope),
                 let bytes = frame.datagram(
                     with: request.entries, after: request.previous, limit: maximumMessageBytes)
             {
@@ -48,7 +49,7 @@ extension RaftServer {
     {
         let envelope = Envelope(
             to: envelope.to, sequence: envelope.sequence,
-            message: addServerFields(envelope.message, to: envelope.to, at: step.now))
+            message: fillInNonRaftFields(envelope.message, to: envelope.to, at: step.now))
         guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: step.now) else {
             counters.unsent[.unknownAddress, default: 0] += 1
             return nil
@@ -62,14 +63,14 @@ extension RaftServer {
             return (bytes, endpoint)
         } catch {
             counters.unsent[.unencodable, default: 0] += 1
-            step.log(.unencodable(envelope.to, "\(error)"))
+            step.log(.messageUnencodable(envelope.to, "\(error)"))
             return nil
         }
     }
 
     /// Fills in the fields of an outgoing message that the Raft node does not know, such as whether
     /// this peer has a service.
-    mutating func addServerFields(
+    mutating func fillInNonRaftFields(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
         switch memoryKeeper.attachRememberedTerm(to: message, for: peer, at: now) {
@@ -100,8 +101,8 @@ extension RaftServer {
     /// `nil` if there are no keys.
     ///
     /// When the result changes, earlier orders for that peer are no longer valid.
-    package func signingBasis(with peer: NodeID) -> SigningBasis? {
-        authentication.signingBasis(with: peer)
+    package func signingKeyAndSession(with peer: NodeID) -> SigningKeyAndSession? {
+        authentication.signingKeyAndSession(with: peer)
     }
 
     /// Returns a signed TimeoutNow datagram that another process can send after this peer has died,
@@ -117,7 +118,7 @@ extension RaftServer {
             from: node.id, to: successor, sequence: now.microseconds, .timeoutNow(order),
             configuration: advertisedConfiguration)
         return (try? codec.encode(datagram, maximumBytes: maximumMessageBytes))
-            .flatMap { authentication.signAhead($0, to: successor) }
+            .flatMap { authentication.signInAdvance($0, to: successor) }
     }
 
     /// Queues a datagram for sending.
@@ -156,7 +157,7 @@ extension Envelope {
     /// envelope, and otherwise `nil`.
     ///
     /// The requests of a burst go to the same peer, and differ only in their entries.
-    fileprivate func burstRequest(in other: Envelope) -> AppendEntries? {
+    fileprivate func appendEntriesOfSameBurst(in other: Envelope) -> AppendEntries? {
         guard to == other.to, sequence == other.sequence, case .appendEntries(let own) = message,
             case .appendEntries(let request) = other.message, own.term == request.term,
             own.commit == request.commit, own.roundTrip == request.roundTrip,

@@ -117,7 +117,7 @@ extension RaftServer {
     ///
     /// A large snapshot is decoded on another thread.
     private mutating func install(_ snapshot: Snapshot, _ step: inout ServerStep) {
-        snapshotSchedule.forgetDiscardedTrial()
+        snapshotSchedule.forgetDiscardedTrialSnapshot()
         guard let current = stateMachine, let cursor = applyState?.cursor else {
             return step.output.actions.installed = snapshot
         }

@@ -54,7 +54,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
     var leaderServiceQuery: LeaderServiceQuery?
     var recordSave = RecordSaveState()
-    var savedPromise: ElectionTimeoutSaver
+    var electionTimeoutSaver: ElectionTimeoutSaver
     var diskHealth = DiskHealth()
     var snapshotSchedule = SnapshotSchedule()
     /// The state of the repair of a damaged log.
@@ -138,7 +138,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
         memoryKeeper = ClusterMemoryTracker(
             settings.memory, restoring: durable, others: peers.ids, at: now)
-        savedPromise = ElectionTimeoutSaver(settings.promiseDuration)
+        electionTimeoutSaver = ElectionTimeoutSaver(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
         for order in membersPolicy.reconfigurations(for: node, settings.file, at: now) {
             _ = node.reconfigure(order, at: now, using: &generator)
@@ -163,7 +163,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
                 authentication.deadline
             )
             .orEarlier(membersPolicy.deadline).orEarlier(recordSave.deadline).orEarlier(
-                reloadState.held?.until)
+                reloadState.awaitingProbes?.until)
     }
 
     /// Begins a step of the server.
@@ -246,13 +246,13 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package mutating func planStep(_ step: inout ServerStep) {
         flushAppendEntriesBatch(&step)
         advanceRepair(&step)
-        finishHeldReloadIfDue(&step)
+        finishReloadAfterProbing(&step)
         runMembershipPolicy(&step)
         sendDueQueries(&step)
         proposeCommands(&step)
         planHandOver(&step)
         step.log(dropSummary.takeSummaryIfDue(at: step.now))
-        step.log(authentication.takeReminder(at: step.now))
+        step.log(authentication.takeUnsignedTrafficReminder(at: step.now))
         peers.startLookups(hasLeader: node.leader != nil, &step)
         reloadState.peersOfRefusedFile?.startLookups(hasLeader: false, &step)
     }
@@ -269,10 +269,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if let lent = step.secrets.source.take() { Self.restoreGenerator(&generator, from: lent) }
         advanceLifecycle(&step)
         serveClients(&step)
-        updateCatchUp()
+        updateHasCaughtUp()
         guard repair == nil else { return }
         updateClusterHealth(&step)
-        if let change = savedPromise.changeToSave(for: node) { step.save(change) }
+        if let change = electionTimeoutSaver.changeToSave(for: node) { step.save(change) }
         step.output.actions.memory = memoryKeeper.update(from: node, at: step.now)
     }
 
@@ -348,7 +348,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         for reply in promises.replies { send(reply, &step) }
         applyCommitted(promises, &step)
         recordObservations(output.observations, after: event, &step)
-        endPauseIfReplaced(&step)
+        endPauseIfAnotherPeerLeads(&step)
         return output.proposal
     }
 }
@@ -405,7 +405,7 @@ extension RaftServer {
 
     package mutating func recordWorkEnded(_ cause: ServiceGap.Cause, in term: Term, at end: Instant)
     {
-        leaderHistory.recordServiceGap(cause, of: node.id, in: term, at: end)
+        leaderHistory.recordServiceDowntime(cause, of: node.id, in: term, at: end)
     }
 }
 

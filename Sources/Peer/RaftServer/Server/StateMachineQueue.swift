@@ -66,14 +66,14 @@ struct StateMachineQueue: Hashable, Sendable {
     ///
     /// The value is `nil` if no snapshot is in progress.
     private var snapshotPurpose: SnapshotPurpose?
-    private var seal: LogSeal?
+    private var fullSnapshotRequest: FullSnapshotRequest?
 
     enum SnapshotPurpose { case compaction, fullSnapshot }
 
     /// A leader's request for a snapshot that covers its whole log.
     ///
     /// Until that snapshot arrives, the log is *sealed*: nothing may be appended to it.
-    private struct LogSeal: Hashable {
+    private struct FullSnapshotRequest: Hashable {
         let term: Term
         var isSnapshotRequested = false
         var state: [UInt8]?
@@ -101,7 +101,7 @@ struct StateMachineQueue: Hashable, Sendable {
     /// Each report wakes the peer's thread, so most commands do not get one. The server needs a
     /// report only to learn that the queue has space, that the first entry of a term has been
     /// applied, or that `catchUpTarget` has been reached.
-    mutating func advance(to position: LogPosition, by bytes: Int) -> StateMachineJob? {
+    mutating func extendQueue(to position: LogPosition, by bytes: Int) -> StateMachineJob? {
         end.position = position
         end.bytes += bytes
         let reachesTarget =
@@ -117,7 +117,7 @@ struct StateMachineQueue: Hashable, Sendable {
 
     // MARK: Snapshots
 
-    var isFreeForSnapshot: Bool { snapshotPurpose == nil && seal == nil }
+    var isFreeForSnapshot: Bool { snapshotPurpose == nil && fullSnapshotRequest == nil }
 
     mutating func beginSnapshot(after last: LogPosition) -> StateMachineJob {
         snapshotPurpose = .compaction
@@ -127,8 +127,8 @@ struct StateMachineQueue: Hashable, Sendable {
     /// Records that the state machine has finished a snapshot, and returns why that snapshot was
     /// requested.
     mutating func endSnapshot(with data: [UInt8]) -> SnapshotPurpose? {
-        if snapshotPurpose == .fullSnapshot, seal?.isSnapshotRequested == true {
-            seal?.state = data
+        if snapshotPurpose == .fullSnapshot, fullSnapshotRequest?.isSnapshotRequested == true {
+            fullSnapshotRequest?.state = data
         }
         return snapshotPurpose.take()
     }
@@ -139,15 +139,17 @@ struct StateMachineQueue: Hashable, Sendable {
     /// of the whole log.
     ///
     /// The value is `nil` if the leader is not waiting for one.
-    var sealedTerm: Term? { seal?.term }
+    var sealedTerm: Term? { fullSnapshotRequest?.term }
 
     /// Removes and returns the snapshot of the whole log, if it has arrived.
     ///
     /// Otherwise, this method requests the snapshot and returns `nil`. Nothing may be appended to
     /// the log while the request is open.
     mutating func takeFullSnapshot(in term: Term) -> [UInt8]? {
-        if seal?.term != term { seal = LogSeal(term: term) }
-        return seal?.state == nil ? nil : seal.take()?.state
+        if fullSnapshotRequest?.term != term {
+            fullSnapshotRequest = FullSnapshotRequest(term: term)
+        }
+        return fullSnapshotRequest?.state == nil ? nil : fullSnapshotRequest.take()?.state
     }
 
     /// Returns the job that takes a snapshot of the whole log, if one is wanted and no other
@@ -155,11 +157,13 @@ struct StateMachineQueue: Hashable, Sendable {
     ///
     /// Call this only when every entry of the log has been queued.
     mutating func beginFullSnapshot() -> StateMachineJob? {
-        guard seal?.isSnapshotRequested == false, snapshotPurpose == nil else { return nil }
-        seal?.isSnapshotRequested = true
+        guard fullSnapshotRequest?.isSnapshotRequested == false, snapshotPurpose == nil else {
+            return nil
+        }
+        fullSnapshotRequest?.isSnapshotRequested = true
         snapshotPurpose = .fullSnapshot
         return .takeSnapshot(end.position)
     }
 
-    mutating func unseal() { seal = nil }
+    mutating func cancelFullSnapshotRequest() { fullSnapshotRequest = nil }
 }

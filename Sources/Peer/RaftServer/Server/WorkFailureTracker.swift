@@ -115,17 +115,17 @@ package struct WorkFailureTracker: Hashable, Sendable {
     ///
     /// Call this in every step. ``last`` is kept, so that every other peer is still tried before
     /// this one.
-    package mutating func forgetIfOutdated(_ node: RaftNode, at now: Instant) {
+    package mutating func forgetFailureStreakIfOutdated(_ node: RaftNode, at now: Instant) {
         guard let lastUpdate = streakUpdateTime else { return }
         // Work that crashes every 10 s takes over a minute to go around seven peers. So the streak
         // is kept alive for as long as no other peer outlasts the probation either.
-        if handOvers.observe(node), now - lastUpdate < probation { streakUpdateTime = now }
+        if handOvers.observeLeader(node), now - lastUpdate < probation { streakUpdateTime = now }
         // On a leader the streak does not expire, because the outcome of the current run is still
         // open. With `--check-grace 2m`, a service that never passes its check fails only every two
         // minutes, and that is still a streak.
         let isOutdated =
             node.isLeader
-            ? handOvers.checkForSuccessfulLeader(node, at: now) : hasStreakExpired(at: now)
+            ? handOvers.hasPeerHandedOverWithoutFailure(node, at: now) : hasStreakExpired(at: now)
         guard isOutdated else { return }
         streakUpdateTime = nil
         streakLength = 0

@@ -42,7 +42,7 @@ struct LastWillWriter: Hashable, Sendable {
         var leaseFreeFrom = Instant.zero
         var roundTrip = Duration.zero
         var addresses: [SocketAddress?] = []
-        var signatures: [SigningBasis?] = []
+        var signatures: [SigningKeyAndSession?] = []
     }
 
     private static let roundTripIncrement = Duration.milliseconds(20)
@@ -108,7 +108,7 @@ struct LastWillWriter: Hashable, Sendable {
             leaseFreeFrom: max(leaseFreeFrom, peer.reportedLeaseEnd),
             roundTrip: updateLongestRoundTrip(with: roundTrip, in: node.durable.term),
             addresses: recipients.map { peer.endpoint(of: $0, at: now) },
-            signatures: recipients.map { peer.signingBasis(with: $0) })
+            signatures: recipients.map { peer.signingKeyAndSession(with: $0) })
     }
 
     /// Returns how long after the leader's death the takeover order is sent to this successor.

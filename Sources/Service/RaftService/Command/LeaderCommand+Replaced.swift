@@ -45,7 +45,7 @@ extension LeaderCommand {
             step.actions.guardOrders.append(.releaseAddress)
             // The new leader announces the addresses again when it hears from this peer. Without
             // the probe, a peer that is shutting down might exit before it has sent anything.
-            peer.probeOthers(&step.peer)
+            peer.probeOtherMembers(&step.peer)
         }
         stop(by: step.now + settings.plan.stopTimeAtLeaseEnd, &step)
     }

@@ -101,7 +101,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             handleInput(.networkChanged(problem: pending.problem), &step)
         }
         command?.interruptions.measureOutageIfOver(peer.node, at: step.now)
-        command?.exitTracker.failures.forgetIfOutdated(peer.node, at: step.now)
+        command?.exitTracker.failures.forgetFailureStreakIfOutdated(peer.node, at: step.now)
         command?.markStuckIfOverdue(&step)
         syncPeerAndCommand(&step)
         if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,

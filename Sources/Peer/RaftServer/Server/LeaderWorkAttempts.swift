@@ -3,7 +3,7 @@ internal import RaftWire
 
 /// Tracks the runs of the leader's work in a `RaftPeer`, and reports them to clients in the same
 /// form as the runs of a service.
-struct WorkAttempts: Hashable, Sendable {
+struct LeaderWorkAttempts: Hashable, Sendable {
     private(set) var failures = WorkFailureTracker()
     private var report = CommandReport(state: .idle, timeInState: .zero)
     private var stateStartTime: Instant
@@ -18,9 +18,9 @@ struct WorkAttempts: Hashable, Sendable {
     /// Records that the work has ended without being cancelled.
     ///
     /// `error` is `nil` if the work succeeded.
-    mutating func finish(in term: Term, error: String?, _ step: inout ServerStep) {
+    mutating func recordWorkFinished(in term: Term, error: String?, _ step: inout ServerStep) {
         guard let error else { return finishedTerm = term }
-        enter(.backingOff, at: step.now)
+        enterState(.backingOff, at: step.now)
         failures.beginBackoff(after: .init(.run, in: term), handsOver: true, at: step.now)
         report.exits += 1
         report.reason = "with the error \(error.truncated(toBytes: 80))"
@@ -28,19 +28,19 @@ struct WorkAttempts: Hashable, Sendable {
     }
 
     mutating func update(_ work: LeaderWorkController, _ node: RaftNode, at now: Instant) {
-        failures.forgetIfOutdated(node, at: now)
+        failures.forgetFailureStreakIfOutdated(node, at: now)
         let hasFinishedThisTerm = node.isLeader && finishedTerm == node.durable.term
         if work.isRunning(at: now) || hasFinishedThisTerm {
-            enter(.running, at: now)
+            enterState(.running, at: now)
             if now - stateStartTime >= WorkFailureTracker.probationRange.lowerBound {
                 failures.last = nil
             }
         } else if report.state != .backingOff {
-            enter(work.state == .ended ? .idle : .stopping, at: now)
+            enterState(work.state == .ended ? .idle : .stopping, at: now)
         }
     }
 
-    private mutating func enter(_ state: CommandReport.State, at now: Instant) {
+    private mutating func enterState(_ state: CommandReport.State, at now: Instant) {
         guard state != report.state else { return }
         if report.state == .running {
             failures.resetIfHealthy(afterRunOf: now - stateStartTime)
