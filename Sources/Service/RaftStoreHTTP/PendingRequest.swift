@@ -15,7 +15,7 @@ enum PendingRequest {
     /// The read is waiting for the data to change (a long poll).
     case watch(HTTPStoreRequest.Read, until: Instant)
     /// The key listing is queued, or is being produced on another thread.
-    case listing(SocketListingRequest)
+    case listing(HTTPKeyListingRequest)
     /// The service has asked to lead with `POST /lead`, and is waiting for its term.
     case lead
 

@@ -64,7 +64,7 @@ extension Response {
                 store.entries[other] != nil
             {
                 problem.message +=
-                    ", but it has \("\(other)".quoted): \(SocketListingRequest.plusSignHint)"
+                    ", but it has \("\(other)".quoted): \(HTTPKeyListingRequest.plusSignHint)"
             }
             self.init(problem)
             return

@@ -50,7 +50,7 @@ extension StoreHTTPHandler {
     /// waiting.
     ///
     /// The first grant binds a standby's socket to the granted term.
-    package mutating func respondToLeadRequests(with answer: LeadResponse, at now: Instant) {
+    package mutating func respondToLeadRequests(with answer: PermissionToLead, at now: Instant) {
         hasNewLeadRequest = false
         let response: Response
         switch answer {

@@ -65,7 +65,7 @@ package struct StoreHTTPHandler: Sendable {
 
     /// The key listings whose clients have disconnected since the last call of
     /// ``takeRequests(at:isFromCommand:)``.
-    private var withdrawnListings: [SocketListingRequest] = []
+    private var withdrawnListings: [HTTPKeyListingRequest] = []
 
     /// How long a request waits for a result from the leader before it fails.
     static let leaderTimeout = Duration.seconds(10)
@@ -293,7 +293,7 @@ package struct StoreHTTPHandler: Sendable {
                 return nil
             }
             lastTicket += 1
-            let listing = SocketListingRequest(
+            let listing = HTTPKeyListingRequest(
                 .keys(withPrefix: prefix, hasValues: withValues), in: term ?? .zero,
                 ticket: lastTicket,
                 prefixWithSpaces: read.nameWithSpaces)
@@ -305,7 +305,7 @@ package struct StoreHTTPHandler: Sendable {
     /// Sends finished key listings to their clients.
     ///
     /// A client gets "busy" instead if too many bytes are still queued for slow clients.
-    package mutating func sendListings(_ listings: [FinishedListing], at now: Instant) {
+    package mutating func sendListings(_ listings: [FinishedKeyListing], at now: Instant) {
         for listing in listings {
             for case (let number, .listing(listing.request)) in requests.sortedByConnection {
                 let hasRoom = server.unsentBytes <= Self.maximumUnsentBytes

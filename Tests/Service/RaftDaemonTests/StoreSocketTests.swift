@@ -25,13 +25,13 @@ struct StoreSocketTests {
     /// Allows a read of all keys, and builds the key listing that the socket then requests.
     private static func allow(
         _ ticket: UInt64, on socket: StoreSocket, from store: Store
-    ) throws -> FinishedListing {
+    ) throws -> FinishedKeyListing {
         let answer = ClientResponse(ticket: ticket, outcome: .readable)
         guard case .list(let request)? = socket.respond(with: [answer], from: store, at: .now).first
         else {
             throw Unexpected()
         }
-        return FinishedListing(request: request, json: request.json(from: store))
+        return FinishedKeyListing(request: request, json: request.json(from: store))
     }
 
     /// Waits for a response, and returns its HTTP status line.

@@ -191,7 +191,7 @@ struct FitnessTests {
         rig.take(failure(0))
         #expect(rig.orders.contains(.keepFullGracePeriod(false)))
         #expect(rig.state()?.command?.state == .failingCheck)
-        #expect(rig.server.leadResponse(at: rig.now) == .granted(Term(5)))
+        #expect(rig.server.permissionToLead(at: rig.now) == .granted(Term(5)))
     }
 
     @Test(

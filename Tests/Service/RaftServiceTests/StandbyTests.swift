@@ -62,7 +62,7 @@ struct StandbyTests {
         rig.take(.guardReport(.started(Term(5), process: 812)))
         #expect(rig.leadResponse == .granted(Term(5)))
         #expect(rig.state()?.command?.state == .running)
-        #expect(rig.server.leadResponse(at: rig.now + lease - .milliseconds(60)) == .fenced)
+        #expect(rig.server.permissionToLead(at: rig.now + lease - .milliseconds(60)) == .fenced)
     }
 
     @Test(
@@ -207,7 +207,7 @@ struct StandbyTests {
 }
 
 extension Rig {
-    fileprivate var leadResponse: LeadResponse { server.leadResponse(at: now) }
+    fileprivate var leadResponse: PermissionToLead { server.permissionToLead(at: now) }
 
     fileprivate mutating func askToLead(_ isAsking: Bool = true) {
         take(.asksToLead(isAsking, run: server.runNumber ?? 0))

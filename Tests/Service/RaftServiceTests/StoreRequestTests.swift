@@ -123,8 +123,8 @@ struct StoreRequestTests {
         var leader = peer()
         let request = StoreRequest.keys(withPrefix: "", hasValues: false)
         let empty = reply(.keys(StoreListing(revision: .zero, elements: [])))
-        func socket(_ ticket: UInt64, in term: UInt64 = 5) -> SocketListingRequest {
-            SocketListingRequest(request, in: Term(term), ticket: ticket, prefixWithSpaces: nil)
+        func socket(_ ticket: UInt64, in term: UInt64 = 5) -> HTTPKeyListingRequest {
+            HTTPKeyListingRequest(request, in: Term(term), ticket: ticket, prefixWithSpaces: nil)
         }
         func finish() throws {
             try #require(leader.jobs.count == 1, "one list at a time")

@@ -63,8 +63,8 @@ struct LeadTests {
 
     @Test(
         "POST /lead returns 409 once the standby's term as leader is over",
-        arguments: [LeadResponse.fenced, .granted(Term(4))])
-    mutating func fenced(answer: LeadResponse) {
+        arguments: [PermissionToLead.fenced, .granted(Term(4))])
+    mutating func fenced(answer: PermissionToLead) {
         grant()
         let number = rig.send("POST /lead")
         rig.service.respondToLeadRequests(with: answer, at: rig.now)

@@ -52,7 +52,7 @@ struct StoreHTTPRig {
         while !unanswered.isEmpty {
             let answers = unanswered.compactMap { answer(to: $0) }
             for case .list(let request) in service.handleResults(answers, from: store, at: now) {
-                let listing = FinishedListing(request: request, json: request.json(from: store))
+                let listing = FinishedKeyListing(request: request, json: request.json(from: store))
                 service.sendListings([listing], at: now)
             }
             unanswered = service.takeRequests(at: now)

@@ -125,7 +125,7 @@ extension SimulatedCluster {
         }
         let isOver = server.runNumber != socket.run
         peers[index].standbySocket?.service.respondToLeadRequests(
-            with: isOver ? .fenced : server.leadResponse(at: time), at: time)
+            with: isOver ? .fenced : server.permissionToLead(at: time), at: time)
         readLeadResponse(ofStandbyOf: index)
         if isOver || isDeposed == true { peers[index].standbySocket = nil }
     }

@@ -68,7 +68,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     let settingsFiles: SettingsFiles
     var log: LogWriter
     var storeDriver: StoreSocketDriver
-    var listingJobs = BackgroundJobs<ListingJob, ServiceInput> { $0.run() }
+    var listingJobs = BackgroundJobs<KeyListingJob, ServiceInput> { $0.run() }
     var settingsReader = SettingsReader()
     var networkWatch = NetworkInterfaceWatch()
     var serviceWatch = ServiceStartabilityWatch()

@@ -123,8 +123,8 @@ final class StoreSocket {
     ///
     /// If a response needs a listing of keys first, the result contains a request for that listing.
     func respond(
-        with answers: [ClientResponse], listings: [FinishedListing] = [], from store: Store,
-        lead: LeadResponse = .notYet, at now: Instant
+        with answers: [ClientResponse], listings: [FinishedKeyListing] = [], from store: Store,
+        lead: PermissionToLead = .notYet, at now: Instant
     ) -> [ServiceInput] {
         service.respondToLeadRequests(with: lead, at: now)
         service.sendListings(listings, at: now)

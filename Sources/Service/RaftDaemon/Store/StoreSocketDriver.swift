@@ -187,7 +187,7 @@ struct StoreSocketDriver {
         let now = Instant.now
         return socket.respond(
             with: actions.responses, listings: actions.listings, from: store,
-            lead: isRunOver ? .fenced : server.leadResponse(at: now), at: now)
+            lead: isRunOver ? .fenced : server.permissionToLead(at: now), at: now)
     }
 
     private mutating func closeSocket() {

@@ -58,7 +58,7 @@ struct CommandExitTracker: Hashable, Sendable {
     private var loggedFailure: StartFailure?
 
     /// What the peer does after its service has failed or could not be started.
-    enum Consequence: Hashable, Sendable {
+    enum FailureReaction: Hashable, Sendable {
         /// Keep leading, and start the service again after this backoff.
         case restart(after: Duration)
         /// Hand leadership over to another peer.
@@ -76,13 +76,13 @@ struct CommandExitTracker: Hashable, Sendable {
     mutating func recordEnd(
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
         _ step: inout ServiceStep
-    ) -> Consequence? {
+    ) -> FailureReaction? {
         let length = step.now - run.startOrderTime
         let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
         if isChecked { failures.resetIfHealthy(afterRunOf: uptime(of: run, at: step.now)) }
         lastCrashTime = nil
         let exitsBefore = exits
-        let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: step.now)
+        let next = run.isStopping ? nil : reaction(to: end, in: run.term, policy, at: step.now)
         failures.recordRun(lasting: length, hasFailed: exits > exitsBefore)
         wasLastRunStandby = run.isStandby
         if wasLastRunStandby { standbyExits += exits - exitsBefore }
@@ -122,9 +122,9 @@ struct CommandExitTracker: Hashable, Sendable {
     /// Decides how the peer reacts when the service ends without an order from `raftd`.
     ///
     /// Starts the backoff if one is needed.
-    private mutating func consequence(
-        of end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
-    ) -> Consequence? {
+    private mutating func reaction(
+        to end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
+    ) -> FailureReaction? {
         switch end.reason {
         case .itself, .check:
             exits += 1
@@ -148,7 +148,7 @@ struct CommandExitTracker: Hashable, Sendable {
     /// ordered the run to stop.
     mutating func recordStartFailure(
         _ failure: StartFailure, in term: Term, wasStopping: Bool, _ step: inout ServiceStep
-    ) -> Consequence? {
+    ) -> FailureReaction? {
         if failure != loggedFailure { step.log(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure
         let policy = settings.isStandby ? .restart : settings.exitPolicy
@@ -160,7 +160,7 @@ struct CommandExitTracker: Hashable, Sendable {
     private mutating func beginBackoff(
         _ policy: CommandSettings.ExitPolicy, after failure: Fitness.Failure, status: UInt32,
         at now: Instant
-    ) -> Consequence {
+    ) -> FailureReaction {
         failures.beginBackoff(
             after: failure, handsOver: policy == .resign || failure.reason == .start, at: now)
         return switch policy {

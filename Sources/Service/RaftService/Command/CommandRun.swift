@@ -112,7 +112,7 @@ struct CommandRun: Hashable, Sendable {
     /// It is `nil` if no problem is known.
     var problem: String? {
         if case .overdue(let reason) = stopState {
-            return "it was killed, but \(Self.describeLeftovers(reason))"
+            return "it was killed, but \(Self.describeSurvivingProcesses(reason))"
         }
         if let suspendedProcess {
             return
@@ -124,13 +124,13 @@ struct CommandRun: Hashable, Sendable {
     /// Returns a phrase saying that some processes of a killed service still exist.
     ///
     /// The reason is appended unless it is empty.
-    static func describeLeftovers(_ reason: String) -> String {
+    static func describeSurvivingProcesses(_ reason: String) -> String {
         "something of it is still there" + (reason.isEmpty ? "" : ": \(reason)")
     }
 
     /// Records that systemd is starting or restarting a unit, so that the service has to pass its
     /// health check again.
-    mutating func markActivating() {
+    mutating func markUnitActivating() {
         process = nil
         checkFailure = nil
         hasCurrentCheckPass = false

@@ -71,7 +71,9 @@ struct LastWillWriter: Hashable, Sendable {
     /// Sends the guard process a new last will if the previous one is out of date.
     ///
     /// The last will is empty if this peer does not lead.
-    mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ step: inout ServiceStep) {
+    mutating func updateLastWill<Machine>(
+        for peer: inout RaftServer<Machine>, _ step: inout ServiceStep
+    ) {
         guard peer.node.isLeader || writtenInputs.term != nil else { return }
         let inputs = currentInputs(of: peer, peer.node, at: step.now)
         guard inputs != writtenInputs else { return }
@@ -81,8 +83,9 @@ struct LastWillWriter: Hashable, Sendable {
             guard let address else { continue }
             messages.append(
                 LastWill.Message(
-                    to: Array("\(address)".utf8), after: delays(of: successor, inputs),
-                    alternatives: signVersions(for: successor, inputs, by: &peer, at: step.now)))
+                    to: Array("\(address)".utf8), after: sendDelays(for: successor, inputs),
+                    alternatives: signTakeoverOrders(
+                        for: successor, inputs, by: &peer, at: step.now)))
         }
         step.actions.guardOrders.append(.lastWill(LastWill(messages)))
     }
@@ -118,7 +121,7 @@ struct LastWillWriter: Hashable, Sendable {
     /// The second-best successor gets its order only when the best one has either won the election
     /// or missed its order. If both started an election at the same time, they would split the
     /// votes.
-    private func delays(of successor: NodeID, _ inputs: Inputs) -> [Duration] {
+    private func sendDelays(for successor: NodeID, _ inputs: Inputs) -> [Duration] {
         guard successor != inputs.successors.first else {
             return [.zero, .milliseconds(5), .milliseconds(15)]
         }
@@ -132,7 +135,7 @@ struct LastWillWriter: Hashable, Sendable {
     /// The best order says that no lease is in use. It is valid only when every earlier lease has
     /// expired, and no client can still rely on this leader's lease. The guard process checks by
     /// itself whether the service has ended.
-    private func signVersions<Machine>(
+    private func signTakeoverOrders<Machine>(
         for successor: NodeID, _ inputs: Inputs, by peer: inout RaftServer<Machine>,
         at now: Instant
     ) -> [LastWill.ConditionalDatagram] {

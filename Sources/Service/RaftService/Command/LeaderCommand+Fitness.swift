@@ -7,7 +7,7 @@ internal import RaftWire
 // peer runs under `--check-on all`.
 extension LeaderCommand {
     /// The state of the health check that runs on every peer under `--check-on all`.
-    struct MachineCheck: Hashable {
+    struct MachineHealthCheck: Hashable {
         /// The latest result of the check, or `nil` until the first check has finished.
         var result: HealthCheckResult?
         /// The last term in which the check passed.
@@ -49,10 +49,10 @@ extension LeaderCommand {
         guard work != .stuck else { return .unable(.stuck) }
         // A single failed check keeps a peer from getting the service, but is not enough to move a
         // running service away.
-        guard let machineCheck, case .failing(let count, _, _) = machineCheck.result,
+        guard let machineHealthCheck, case .failing(let count, _, _) = machineHealthCheck.result,
             run == nil || count >= failureLimit
         else { return nil }
-        return .unable(.check, since: machineCheck.lastPassingTerm)
+        return .unable(.check, since: machineHealthCheck.lastPassingTerm)
     }
 
     /// How many health checks must fail in a row before the service is moved.
@@ -62,34 +62,36 @@ extension LeaderCommand {
     ///
     /// The check runs on every peer that may lead. A witness (a peer with priority 0) runs it only
     /// while it is the leader.
-    mutating func startOrStopMachineCheck<Machine>(
+    mutating func startOrStopMachineHealthCheck<Machine>(
         on peer: RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         guard settings.checkScope == .all, guardState == .ready else { return }
-        if machineCheck?.result == .passing {
-            machineCheck?.lastPassingTerm = peer.node.durable.term
+        if machineHealthCheck?.result == .passing {
+            machineHealthCheck?.lastPassingTerm = peer.node.durable.term
         }
         let isWanted = !peer.isWitness || peer.node.isLeader
-        guard isWanted != (machineCheck != nil) else { return }
-        machineCheck = isWanted ? MachineCheck() : nil
+        guard isWanted != (machineHealthCheck != nil) else { return }
+        machineHealthCheck = isWanted ? MachineHealthCheck() : nil
         step.actions.guardOrders.append(.checkMachine(isWanted))
     }
 
     /// Records and logs a result of the health check that runs under `--check-on all`.
-    mutating func handleMachineCheckResult(_ result: HealthCheckResult, _ step: inout ServiceStep) {
-        machineCheck?.result = result
+    mutating func handleMachineHealthResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
+    {
+        machineHealthCheck?.result = result
         applyCheckResult(result, at: step.now)
         // The checked server may be down for days, and its failures must not fill the log.
         if case .failing(let count, _, _) = result, count > failureLimit { return }
-        step.log(.commandChecked(settings.name, result))
+        step.log(.healthCheckFinished(settings.name, result))
     }
 
     /// Adds the result of the `--check-on all` health check to a report, if the service is not
     /// running on this peer.
-    func addMachineCheck(to report: inout CommandReport) {
-        guard let machineCheck, run == nil else { return }
-        report.isUnchecked = machineCheck.result == nil
-        report.reason = machineCheck.result?.failure.map { "its check \($0)" } ?? report.reason
+    func addMachineHealth(to report: inout CommandReport) {
+        guard let machineHealthCheck, run == nil else { return }
+        report.isUnchecked = machineHealthCheck.result == nil
+        report.reason =
+            machineHealthCheck.result?.failure.map { "its check \($0)" } ?? report.reason
     }
 }
 

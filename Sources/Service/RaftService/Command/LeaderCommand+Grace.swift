@@ -11,7 +11,7 @@ extension LeaderCommand {
     /// the grace period on the next leader too, the server would never finish loading anywhere. So
     /// the grace period lasts its full time whenever the service has failed on this peer or on a
     /// follower.
-    mutating func updateGracePolicy(_ node: RaftNode, _ step: inout ServiceStep) {
+    mutating func updateHealthCheckGracePolicy(_ node: RaftNode, _ step: inout ServiceStep) {
         guard settings.plan.check != nil, settings.checkScope == .leader, guardState == .ready
         else {
             return
@@ -22,8 +22,8 @@ extension LeaderCommand {
             settings.exitPolicy == .exit && node.isLeader && node.cause == .leadershipTransfer
         let keepsGrace =
             exitTracker.failures.last != nil || node.hasFailingFollower || mayHaveMissedFailure
-        guard keepsGrace != doesGuardKeepGrace else { return }
-        doesGuardKeepGrace = keepsGrace
+        guard keepsGrace != isFullGracePeriodOrdered else { return }
+        isFullGracePeriodOrdered = keepsGrace
         step.actions.guardOrders.append(.keepFullGracePeriod(keepsGrace))
     }
 }

@@ -56,7 +56,7 @@ extension LeaderCommand {
     /// That peer may be a former leader that has woken from a freeze. Before it learned of the
     /// later term, its guard may have announced the addresses, or its kernel may have answered a
     /// client that looked them up.
-    mutating func announceIfPeerReturned<Machine>(
+    mutating func announceAddressesIfPeerReturned<Machine>(
         to peer: RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         guard holdsAddress, peer.node.isLeader else {

@@ -10,9 +10,9 @@ extension LeaderCommand {
     /// Returns `nil` if the peer does not have to react.
     mutating func handleGuardReport(_ report: GuardReport, _ step: inout ServiceStep)
         -> CommandExitTracker
-        .Consequence?
+        .FailureReaction?
     {
-        undoPromotionIfTooLate(after: report)
+        undoPromotionIfStandbyEnded(after: report)
         switch report {
         case .ready:
             if case .cannotStart = guardState { exitTracker.failures.cancelBackoff() }
@@ -21,7 +21,7 @@ extension LeaderCommand {
             return finishRunAfterGuardExit(&step)
         case .activating(run?.term):
             if run?.isStopping == false { enterRunStage(.starting, at: step.now) }
-            run?.markActivating()
+            run?.markUnitActivating()
         case .crashed(run?.term, let end):
             if let run { exitTracker.countCrash(end, in: run, &step) }
         case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &step)
@@ -43,10 +43,10 @@ extension LeaderCommand {
         case .cannotEnd(let process, let number):
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             unkillableProcess = "process \(process) cannot be ended: \(reason)"
-            step.log(.commandCannotEnd(settings.name, process, reason))
+            step.log(.processCannotBeKilled(settings.name, process, reason))
         case .checked where isPaused: break
         case .checked(let result) where settings.checkScope == .all:
-            handleMachineCheckResult(result, &step)
+            handleMachineHealthResult(result, &step)
         case .checked(let result): handleCheckResult(result, &step)
         case .cleanupFailed(let failure): recordCleanupFailure(LogLine.describe(failure), &step)
         case .cleanupRetryEnded(let hasSucceeded):
@@ -59,11 +59,12 @@ extension LeaderCommand {
     ///
     /// If a clean-up is configured, the run counts as ended only when the next guard is ready,
     /// because that guard runs the clean-up first.
-    mutating func handleGuardExit(_ step: inout ServiceStep) -> CommandExitTracker.Consequence? {
+    mutating func handleGuardExit(_ step: inout ServiceStep) -> CommandExitTracker.FailureReaction?
+    {
         guardState = .starting
-        machineCheck = nil
+        machineHealthCheck = nil
         isGuardPaused = false
-        doesGuardKeepGrace = false
+        isFullGracePeriodOrdered = false
         failedCleanup?.endAttempt(at: step.now)
         step.log(.guardLost(running: run == nil ? nil : settings.name))
         updateAddressStatus(isHeld: false, &step)
@@ -80,7 +81,7 @@ extension LeaderCommand {
     /// for its clean-up.
     mutating func handleGuardStartFailure(_ reason: String, _ step: inout ServiceStep)
         -> CommandExitTracker
-        .Consequence?
+        .FailureReaction?
     {
         guardState = .cannotStart(.unguarded(reason))
         if settings.plan.hasCleanup, run != nil {
@@ -93,16 +94,16 @@ extension LeaderCommand {
     ///
     /// `problem` says why the socket cannot be created, and is `nil` if the socket has been
     /// restored.
-    mutating func updateSocketStatus(problem: String?, _ step: inout ServiceStep) {
+    mutating func updateStoreSocketStatus(problem: String?, _ step: inout ServiceStep) {
         socketProblem = problem
-        step.log(problem.map { .socketFailed($0) } ?? .socketRestored)
+        step.log(problem.map { .storeSocketFailed($0) } ?? .socketRestored)
     }
 
     /// Ends the current run, if there is one, after its guard process has died.
     ///
     /// The service is not at fault, so it is restarted regardless of the exit policy.
     private mutating func finishRunAfterGuardExit(_ step: inout ServiceStep) -> CommandExitTracker
-        .Consequence?
+        .FailureReaction?
     {
         finishRun(CommandEnd(.signal(9), because: .itself), .restart, &step)
     }
@@ -116,7 +117,7 @@ extension LeaderCommand {
         case .starting:
             enterRunStage(.running(isFailingCheck: false), at: step.now)
             unkillableProcess = nil
-            if let result = machineCheck?.result { applyCheckResult(result, at: step.now) }
+            if let result = machineHealthCheck?.result { applyCheckResult(result, at: step.now) }
         case .running:
             // A unit may replace its main process, as nginx does in an upgrade.
             self.run?.process = process == 0 ? nil : process
@@ -140,7 +141,7 @@ extension LeaderCommand {
         guard let run, run.suspendedProcess != process else { return }
         self.run?.suspendedProcess = process
         step.log(
-            process.map { .commandStopped(settings.name, $0) } ?? .commandResumed(settings.name))
+            process.map { .commandSuspended(settings.name, $0) } ?? .commandResumed(settings.name))
     }
 
     /// Records and logs a result of the running service's health check.
@@ -154,7 +155,7 @@ extension LeaderCommand {
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
             run?.hasFailedCheck = true
         }
-        step.log(.commandChecked(settings.name, result))
+        step.log(.healthCheckFinished(settings.name, result))
     }
 
     /// Marks the running service as healthy or failing, according to the result of a health check.
@@ -176,7 +177,7 @@ extension LeaderCommand {
         _ failure: StartFailure, in term: Term, _ step: inout ServiceStep
     )
         -> CommandExitTracker
-        .Consequence?
+        .FailureReaction?
     {
         let wasStopping = run?.isStopping == true
         enterPhase(wasStopping ? .idle : .cannotStart(failure), at: step.now)
@@ -188,9 +189,9 @@ extension LeaderCommand {
     /// A standby that ends is always restarted.
     private mutating func finishRun(
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ step: inout ServiceStep
-    ) -> CommandExitTracker.Consequence? {
+    ) -> CommandExitTracker.FailureReaction? {
         guard let run else { return nil }
-        if isLeaseInterruption(end, at: step.now) { interruptions.record(run) }
+        if wasEndedByLeaseExpiry(end, at: step.now) { interruptions.record(run) }
         let next = exitTracker.recordEnd(run, end, run.isStandby ? .restart : policy, &step)
         enterPhase(next == nil ? .idle : .backingOff, at: step.now)
         return next
@@ -201,7 +202,7 @@ extension LeaderCommand {
     /// A run that had not started its work does not count. Usually the guard process reports the
     /// expiry itself. But after the machine was frozen, `raftd` may stop or kill the service before
     /// the guard wakes up. Such an end counts too if it comes at the end of the lease.
-    func isLeaseInterruption(_ end: CommandEnd, at now: Instant) -> Bool {
+    func wasEndedByLeaseExpiry(_ end: CommandEnd, at now: Instant) -> Bool {
         guard let run, !run.isStandby else { return false }
         let hadStarted = run.isLeaseConfirmed || end.exit != nil
         guard hadStarted else { return false }

@@ -5,7 +5,7 @@ internal import RaftWire
 
 /// The response to a service that asks for permission to act as the leader, with `POST /lead` or
 /// `raftctl lead`.
-package enum LeadResponse: Hashable, Sendable {
+package enum PermissionToLead: Hashable, Sendable {
     /// The service has no confirmed lease yet, so its request keeps waiting.
     case notYet
     /// The service may act as the leader in this term, because the guard process enforces the
@@ -69,7 +69,7 @@ extension LeaderCommand {
         _ run: CommandRun, _ node: RaftNode, _ step: inout ServiceStep
     ) {
         let term = node.durable.term
-        guard run.isReadyToLead, let lease = leaseForStart(of: node, at: step.now),
+        guard run.isReadyToLead, let lease = remainingLeaseIfEnoughToStart(of: node, at: step.now),
             failedCleanup?.hasFinishedAttempt(for: .serviceStart(term)) != false
         else { return }
         self.run?.term = term
@@ -85,14 +85,15 @@ extension LeaderCommand {
             step.now >= run.startOrderTime + Self.slowWarmUpThreshold
         else { return }
         self.run?.hasLoggedSlowWarmUp = true
-        step.log(.standbySlow(settings.name, Self.slowWarmUpThreshold))
+        step.log(.standbyWarmUpIsSlow(settings.name, Self.slowWarmUpThreshold))
     }
 
     /// Records that a standby has sent or withdrawn its request to lead.
     ///
     /// `number` identifies the standby's run.
-    mutating func updateLeadRequest(isPending: Bool, run number: UInt64, _ step: inout ServiceStep)
-    {
+    mutating func updateRequestToLead(
+        isPending: Bool, run number: UInt64, _ step: inout ServiceStep
+    ) {
         guard let run, run.number == number else { return }
         guard run.isStandby else {
             // The request was withdrawn after the lease went to the guard. The service would hold
@@ -112,7 +113,7 @@ extension LeaderCommand {
     ///
     /// The guard process had not yet read the order to promote it, so the report carries term zero.
     /// It would not match a run that has the new term.
-    mutating func undoPromotionIfTooLate(after report: GuardReport) {
+    mutating func undoPromotionIfStandbyEnded(after report: GuardReport) {
         guard run?.isLeaseConfirmed == false else { return }
         switch report {
         case .ended(.zero, _), .lingers(.zero, _): run?.term = .zero
@@ -121,7 +122,7 @@ extension LeaderCommand {
     }
 
     /// Returns the response that the service gets if it asks to lead at this time.
-    func leadResponse(at now: Instant) -> LeadResponse {
+    func permissionToLead(at now: Instant) -> PermissionToLead {
         guard let run, run.state != .stopping, !run.hasFailedCheck else { return .fenced }
         // Without `--standby`, the guard starts the service only under a lease, so there is no
         // confirmation to wait for.
@@ -132,7 +133,7 @@ extension LeaderCommand {
     /// Returns how soon the service could start working if this peer became the leader.
     func readiness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness.Readiness {
         guard settings.checkScope == .leader else {
-            return isPaused || machineCheck?.result == .passing ? .ready : .warming
+            return isPaused || machineHealthCheck?.result == .passing ? .ready : .warming
         }
         guard settings.isStandby else { return .cold }
         guard let run, !peer.avoidsLeadership(at: now) else { return .warming }
@@ -195,7 +196,7 @@ extension ServiceServer {
     package var runNumber: UInt64? { command?.run?.number }
 
     /// Returns the response that the service gets if it asks to lead at this time.
-    package func leadResponse(at now: Instant) -> LeadResponse {
-        command?.leadResponse(at: now) ?? .fenced
+    package func permissionToLead(at now: Instant) -> PermissionToLead {
+        command?.permissionToLead(at: now) ?? .fenced
     }
 }

@@ -11,7 +11,7 @@ internal import RaftServer
 /// or dies. This type does no I/O. `ServiceServer` calls it in every step, and it appends orders
 /// for the guard to the step's actions:
 ///
-/// - `followLease` orders the start when the lease begins, passes on every extension, and orders
+/// - `syncServiceWithLease` orders the start when the lease begins, passes on every extension, and orders
 ///   the stop when leadership is lost. With `--standby`, `manageStandby` starts the service ahead
 ///   of time.
 /// - `handleGuardReport` processes what the guard reports back.
@@ -30,14 +30,14 @@ internal import RaftServer
 /// 3. `finishRun` passes that end to `CommandExitTracker.recordEnd`, which records a failure in
 ///    term 5, starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
 ///    would return `.restart`, and the service would start again on peer 1 after the backoff.
-/// 4. `ServiceServer.applyConsequence` calls `RaftServer.resign()`. Then
+/// 4. `ServiceServer.applyFailureReaction` calls `RaftServer.resign()`. Then
 ///    `ServiceServer.syncPeerAndCommand` tells the peer that `work` has ended, and that its
 ///    `fitness` now includes the failure.
 /// 5. The `RaftServer` transfers leadership to the fittest follower that ranks above peer 1, say
-///    peer 2. Once peer 2 holds the lease of term 6, its own `followLease` starts the service. If
+///    peer 2. Once peer 2 holds the lease of term 6, its own `syncServiceWithLease` starts the service. If
 ///    no follower qualifies, peer 1 keeps leading and restarts the service after the backoff.
 ///
-/// With `--check-on all`, the guard only reports the results, and `handleMachineCheckResult`
+/// With `--check-on all`, the guard only reports the results, and `handleMachineHealthResult`
 /// receives them. Enough failures lower this peer's `fitness`, the `RaftServer` plans a hand-over
 /// if a follower is fitter, and `syncPeerAndCommand` orders the stop.
 struct LeaderCommand: Hashable, Sendable {
@@ -47,7 +47,7 @@ struct LeaderCommand: Hashable, Sendable {
     private(set) var phaseStartTime: Instant
     var guardState = GuardState.starting
     var exitTracker: CommandExitTracker
-    var interruptions = LeaseInterruptions()
+    var interruptions = LeaseExpiryTracker()
     /// When this peer last checked whether to start the service.
     ///
     /// `deadline(of:)` ignores a start that was already due at that time. Otherwise the event loop
@@ -76,7 +76,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// The state of the health check that every peer runs under `--check-on all`.
     ///
     /// It is `nil` unless the guard process has been ordered to run that check.
-    var machineCheck: MachineCheck?
+    var machineHealthCheck: MachineHealthCheck?
     /// Since when a floating address has been present on this machine, or `nil` if none is present.
     ///
     /// The time is reset whenever the guard process adds or removes the addresses.
@@ -93,7 +93,7 @@ struct LeaderCommand: Hashable, Sendable {
     var isGuardPaused = false
     /// Whether the current guard process has been ordered to let the health check's grace period
     /// last its full time.
-    var doesGuardKeepGrace = false
+    var isFullGracePeriodOrdered = false
     /// The earliest time at which a missing store socket may make this peer resign again.
     private var nextSocketResignation = Instant.zero
 
@@ -207,7 +207,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// work.
     ///
     /// Returns `nil` if the lease is too short or this peer has none.
-    func leaseForStart(of node: RaftNode, at now: Instant) -> Duration? {
+    func remainingLeaseIfEnoughToStart(of node: RaftNode, at now: Instant) -> Duration? {
         node.lease(at: now).flatMap {
             $0 >= settings.plan.noticeBeforeEnd + Self.minimumRunTime ? $0 : nil
         }
@@ -221,9 +221,9 @@ extension LeaderCommand {
     /// The service starts only if `isWanted` is true. Each extension of the lease is sent to the
     /// guard process. The result says what the peer should do if the service cannot be started, and
     /// is `nil` otherwise.
-    mutating func followLease(
+    mutating func syncServiceWithLease(
         of node: RaftNode, isWanted: Bool, _ step: inout ServiceStep
-    ) -> CommandExitTracker.Consequence? {
+    ) -> CommandExitTracker.FailureReaction? {
         lastStartCheck = step.now
         guard let run else {
             let consequence = isWanted ? startIfPossible(node, &step) : nil
@@ -258,9 +258,9 @@ extension LeaderCommand {
     /// The result is `nil` otherwise.
     private mutating func startIfPossible(
         _ node: RaftNode, _ step: inout ServiceStep
-    ) -> CommandExitTracker.Consequence? {
+    ) -> CommandExitTracker.FailureReaction? {
         guard step.now >= exitTracker.failures.backoffEnd,
-            let lease = leaseForStart(of: node, at: step.now)
+            let lease = remainingLeaseIfEnoughToStart(of: node, at: step.now)
         else { return nil }
         switch guardState {
         case .starting: return nil
@@ -304,7 +304,7 @@ extension LeaderCommand {
             }
             run?.checkFailure = nil
             run?.hasCurrentCheckPass = false
-            machineCheck?.result = nil
+            machineHealthCheck?.result = nil
         }
         guard guardState == .ready, isPaused != isGuardPaused else { return }
         isGuardPaused = isPaused
@@ -315,8 +315,8 @@ extension LeaderCommand {
     ///
     /// Returns `nil` if the socket works, if no service runs under a lease, or if this peer has
     /// recently resigned for the same reason.
-    mutating func resignIfSocketIsMissing(_ step: inout ServiceStep) -> CommandExitTracker
-        .Consequence?
+    mutating func resignIfStoreSocketIsMissing(_ step: inout ServiceStep) -> CommandExitTracker
+        .FailureReaction?
     {
         guard socketProblem != nil, let run, !run.isStandby, step.now >= nextSocketResignation
         else {
@@ -337,7 +337,7 @@ extension LeaderCommand {
                 &step)
         }
         if failedCleanup?.markStuckIfOverdue(at: step.now) == true {
-            step.log(.commandLingers("the clean-up", ""))
+            step.log(.commandSurvivedKill("the clean-up", ""))
         }
     }
 
@@ -345,7 +345,7 @@ extension LeaderCommand {
     mutating func markStuck(because reason: String, _ step: inout ServiceStep) {
         guard !isStuck else { return }
         run?.markStuck(because: reason)
-        step.log(.commandLingers(settings.name, reason))
+        step.log(.commandSurvivedKill(settings.name, reason))
     }
 }
 
@@ -393,8 +393,8 @@ extension LeaderCommand {
         if settings.plan.service == .units, !node.isLeader, let run, now >= run.leaseUntil {
             report.failing = .stuck
         }
-        addInspection(to: &report)
-        addMachineCheck(to: &report)
+        addInspectionFindings(to: &report)
+        addMachineHealth(to: &report)
         addAddresses(to: &report, at: now)
         return report
     }

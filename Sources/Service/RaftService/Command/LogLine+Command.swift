@@ -30,20 +30,20 @@ extension LogLine {
             "\(name) asks to lead, \(duration.milliseconds) ms after its start")
     }
 
-    static func standbySlow(_ name: String, _ duration: Duration) -> LogLine {
+    static func standbyWarmUpIsSlow(_ name: String, _ duration: Duration) -> LogLine {
         LogLine(
             .warning, "standbySlow", [.text("command", name), .duration("warming", duration)],
             "\(name) has not asked to lead within \(duration.milliseconds / 1_000) s; with --standby, "
                 + "it must run raftctl lead or send POST /lead")
     }
 
-    static func commandMissing(_ name: String, _ problem: String) -> LogLine {
+    static func commandStartBlocked(_ name: String, _ problem: String) -> LogLine {
         LogLine(
             .warning, "commandMissing", [.text("command", name), .detail(problem)],
             "will not be able to start \(name) if this peer leads: \(problem)")
     }
 
-    static func commandFound(_ name: String) -> LogLine {
+    static func commandStartUnblocked(_ name: String) -> LogLine {
         LogLine(
             .info, "commandFound", [.text("command", name)],
             "will be able to start \(name) again if this peer leads")
@@ -55,21 +55,23 @@ extension LogLine {
             "cannot start \(name): \(failure); retrying, at most every 10 s")
     }
 
-    static func commandCannotEnd(_ name: String, _ process: UInt32, _ reason: String) -> LogLine {
+    static func processCannotBeKilled(_ name: String, _ process: UInt32, _ reason: String)
+        -> LogLine
+    {
         LogLine(
             .error, "commandCannotEnd", [.text("command", name), .number("pid", UInt64(process))],
             "cannot end process \(process) of \(name): \(reason)")
     }
 
-    static func commandLingers(_ name: String, _ reason: String) -> LogLine {
+    static func commandSurvivedKill(_ name: String, _ reason: String) -> LogLine {
         LogLine(
             .error, "commandLingers",
             [.text("command", name)] + (reason.isEmpty ? [] : [.detail(reason)]),
-            "\(name) was killed, but \(CommandRun.describeLeftovers(reason)); hands over, and starts nothing "
+            "\(name) was killed, but \(CommandRun.describeSurvivingProcesses(reason)); hands over, and starts nothing "
                 + "here until that is gone")
     }
 
-    static func commandStopped(_ name: String, _ process: UInt32) -> LogLine {
+    static func commandSuspended(_ name: String, _ process: UInt32) -> LogLine {
         LogLine(
             .warning, "commandStopped", [.text("command", name), .number("pid", UInt64(process))],
             "a signal has stopped process \(process) of \(name); to let it continue, type "
@@ -81,7 +83,8 @@ extension LogLine {
     }
 
     static func commandEnded(
-        _ settings: CommandSettings, _ end: CommandEnd, then next: CommandExitTracker.Consequence?
+        _ settings: CommandSettings, _ end: CommandEnd,
+        then next: CommandExitTracker.FailureReaction?
     ) -> LogLine {
         let consequence =
             switch next {
@@ -100,11 +103,11 @@ extension LogLine {
     }
 
     /// Returns the phrase for the log that says how many health checks have failed in a row.
-    private static func describe(failures count: UInt32) -> String {
+    private static func describeConsecutiveFailures(_ count: UInt32) -> String {
         count == 0 ? "which does not count during --check-grace" : "\(count) times in a row"
     }
 
-    static func commandChecked(_ name: String, _ result: HealthCheckResult) -> LogLine {
+    static func healthCheckFinished(_ name: String, _ result: HealthCheckResult) -> LogLine {
         switch result {
         case .passing:
             LogLine(
@@ -114,7 +117,7 @@ extension LogLine {
                 .warning, "commandUnhealthy",
                 [.text("command", name), .number("failures", UInt64(count))]
                     + (output.isEmpty ? [] : [.text("output", output)]),
-                "the check of \(name) \(describe(failure)), \(describe(failures: count))"
+                "the check of \(name) \(describe(failure)), \(describeConsecutiveFailures(count))"
                     + (output.isEmpty ? "" : ": \(output)"))
         }
     }
@@ -164,7 +167,7 @@ extension LogLine {
         LogLine(.info, "cleanupSucceeded", [], "the clean-up was repeated, and has succeeded")
     }
 
-    static func guardFailed(_ reason: String) -> LogLine {
+    static func guardStartFailed(_ reason: String) -> LogLine {
         LogLine(
             .error, "guardFailed", [.detail(reason)],
             "cannot start another guard of the command: \(reason); retrying every second")
@@ -191,7 +194,7 @@ extension HealthCheckResult {
 extension LogLine {
     /// Returns a log line saying that the service cannot use the store, because its socket cannot
     /// be created.
-    static func socketFailed(_ reason: String) -> LogLine {
+    static func storeSocketFailed(_ reason: String) -> LogLine {
         LogLine(
             .error, "socketFailed", [.detail(reason)],
             "the command cannot use the store: \(reason)")

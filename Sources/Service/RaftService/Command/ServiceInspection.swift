@@ -57,9 +57,9 @@ extension LeaderCommand {
         inspection = new
         guard hasChanged else { return }
         if let blocker = new.startBlocker {
-            return step.log(.commandMissing(settings.name, blocker))
+            return step.log(.commandStartBlocked(settings.name, blocker))
         }
-        step.log(.commandFound(settings.name))
+        step.log(.commandStartUnblocked(settings.name))
         // The blocker was the cause of the failed start, so this peer is fit to run the service
         // again.
         if case .cannotStart(.refused) = phase {
@@ -69,7 +69,7 @@ extension LeaderCommand {
     }
 
     /// Adds the findings of the last inspection to a report for clients.
-    func addInspection(to report: inout CommandReport) {
+    func addInspectionFindings(to report: inout CommandReport) {
         report.lacksGate = inspection.lacksGate
         report.ungatedUnit = inspection.ungatedUnit?.truncated(toBytes: 64)
         report.hasOutdatedGate = inspection.hasOutdatedGate

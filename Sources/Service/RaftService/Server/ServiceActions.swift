@@ -17,10 +17,10 @@ package struct ServiceActions: DeferrableActions {
     /// The results of reads and changes for clients of the store's Unix socket.
     package internal(set) var responses: [ClientResponse] = []
     /// The finished key listings, in JSON, for clients of the store's Unix socket.
-    package internal(set) var listings: [FinishedListing] = []
+    package internal(set) var listings: [FinishedKeyListing] = []
 
     /// A key listing to produce on another thread, or `nil` if none has to be started.
-    package internal(set) var listingJob: ListingJob?
+    package internal(set) var listingJob: KeyListingJob?
     /// The instructions to start or kill the `--on-change` hook.
     package internal(set) var hook: [HookAction] = []
 

@@ -38,12 +38,12 @@ package enum ServiceInput: Hashable, Sendable {
     /// A client of the store's socket wants a list of keys.
     ///
     /// The leader has already allowed this read. The result appears in ``ServiceActions/listings``.
-    case list(SocketListingRequest)
+    case list(HTTPKeyListingRequest)
 
     /// A client of the store's socket has disconnected, and no longer needs its key listing.
-    case withdrawn(SocketListingRequest)
+    case withdrawn(HTTPKeyListingRequest)
 
-    /// The running ``ListingJob`` has finished, and has produced this encoded key listing.
+    /// The running ``KeyListingJob`` has finished, and has produced this encoded key listing.
     case listed([UInt8])
 
     case guardReport(GuardReport)

@@ -34,7 +34,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// The scheduler of the `--on-change` hook, or `nil` if no hook is configured.
     var notifier: LeaderChangeNotifier?
     /// The progress of the shutdown, or `nil` if `raftd` is not shutting down.
-    var shutdown: Shutdown?
+    var shutdown: ShutdownProgress?
     var systemState = SystemState.running
 
     /// The time at which a slow boot of this machine no longer keeps the peer from taking over
@@ -107,18 +107,19 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,
             peer.canHandOver(at: step.now)
         {
-            applyConsequence(command?.resignIfSocketIsMissing(&step), &step)
+            applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
         }
         peer.planStep(&step.peer)
         shutdown?.wait?.queryLeaderIfDue(of: &peer, &step)
         syncPeerAndCommand(&step)
-        command?.startOrStopMachineCheck(on: peer, &step)
-        command?.announceIfPeerReturned(to: peer, &step)
-        command?.updateGracePolicy(peer.node, &step)
+        command?.startOrStopMachineHealthCheck(on: peer, &step)
+        command?.announceAddressesIfPeerReturned(to: peer, &step)
+        command?.updateHealthCheckGracePolicy(peer.node, &step)
         if command?.manageStandby(on: peer, &step) != true {
             command?.abandonLeaseIfReplaced(on: &peer, &step)
-            applyConsequence(
-                command?.followLease(of: peer.node, isWanted: peer.wantsWork, &step), &step)
+            applyFailureReaction(
+                command?.syncServiceWithLease(of: peer.node, isWanted: peer.wantsWork, &step), &step
+            )
         }
         syncPeerAndCommand(&step)
     }
@@ -131,7 +132,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         advanceShutdown(&step)
         storeHandler.deliverResults(from: &peer, &step)
         if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
-        lastWillWriter.update(for: &peer, &step)
+        lastWillWriter.updateLastWill(for: &peer, &step)
         return step.peer.end(adding: step.actions)
     }
 
@@ -158,22 +159,22 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             step.actions.responses.append(
                 ClientResponse(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
         case .asksToLead(let isAsking, let run):
-            command?.updateLeadRequest(isPending: isAsking, run: run, &step)
+            command?.updateRequestToLead(isPending: isAsking, run: run, &step)
         case .list(let request): storeHandler.waitingClients.enqueueListing(.socket(request))
         case .withdrawn(let request): storeHandler.waitingClients.cancelListing(.socket(request))
         case .listed(let listing): storeHandler.deliverListing(listing, from: &peer, &step)
         case .guardReport(let report):
             recordInHistory(report, at: step.now)
-            applyConsequence(command?.handleGuardReport(report, &step), &step)
+            applyFailureReaction(command?.handleGuardReport(report, &step), &step)
         case .guardGone:
             recordEndInHistory(.failed, at: step.now)
             if command == nil { step.log(.guardLost(running: nil)) }
-            applyConsequence(command?.handleGuardExit(&step), &step)
+            applyFailureReaction(command?.handleGuardExit(&step), &step)
         case .guardFailed(let reason):
-            step.log(.guardFailed(reason))
-            applyConsequence(command?.handleGuardStartFailure(reason, &step), &step)
-        case .socketFailed(let reason): command?.updateSocketStatus(problem: reason, &step)
-        case .socketRestored: command?.updateSocketStatus(problem: nil, &step)
+            step.log(.guardStartFailed(reason))
+            applyFailureReaction(command?.handleGuardStartFailure(reason, &step), &step)
+        case .socketFailed(let reason): command?.updateStoreSocketStatus(problem: reason, &step)
+        case .socketRestored: command?.updateStoreSocketStatus(problem: nil, &step)
         case .networkChanged(let problem): command?.updateNetworkStatus(problem: problem, &step)
         case .addressChanged(let isPresent):
             command?.addressPresentSince = isPresent ? step.now : nil
@@ -221,8 +222,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// Makes the peer resign or exit if a failure of the service calls for that.
     ///
     /// Does nothing if the peer is already handing over or stopping.
-    private mutating func applyConsequence(
-        _ consequence: CommandExitTracker.Consequence?, _ step: inout ServiceStep
+    private mutating func applyFailureReaction(
+        _ consequence: CommandExitTracker.FailureReaction?, _ step: inout ServiceStep
     ) {
         guard peer.wantsWork else { return }
         switch consequence {
@@ -245,7 +246,7 @@ extension ServiceServer {
             recordEndInHistory(.failed, at: now)
         }
         guard case .ended(command?.run?.term, let end) = report else { return }
-        let isLeaseInterruption = command?.isLeaseInterruption(end, at: now) == true
+        let isLeaseInterruption = command?.wasEndedByLeaseExpiry(end, at: now) == true
         switch isLeaseInterruption ? .lease : end.reason {
         case .itself, .check, .address: recordEndInHistory(.failed, at: now)
         case .lease: recordEndInHistory(.lease, at: now)
@@ -282,7 +283,7 @@ extension ServiceServer {
     func state(at now: Instant) -> StateReport {
         var report = peer.state(at: now)
         report.command = command?.report(on: peer, at: now)
-        report.store = peer.stateMachine?.store?.report(in: peer.node)
+        report.store = peer.stateMachine?.store?.makeStoreReport(for: peer.node)
         return report
     }
 

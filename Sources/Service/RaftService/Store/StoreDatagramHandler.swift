@@ -144,12 +144,12 @@ struct StoreDatagramHandler: Hashable, Sendable {
     ///
     /// The reply carries the first piece of the response, or is `busy` if there is no space for a
     /// long response. Returns `nil` if the request has been forgotten.
-    mutating func complete(
+    mutating func completeRequest(
         with bytes: [UInt8], ticket: UInt64, at now: Instant
     ) -> (client: ReplyRecipient, report: StoreReply)? {
         // The outcome of a change fits into one piece, so its client always learns it.
         guard bytes.count <= Limits.pieceBytes || makeRoom(for: bytes.count, at: now) else {
-            return fail(ticket, with: .busy)
+            return failRequest(ticket, with: .busy)
         }
         guard let index = index(ofTicket: ticket) else { return nil }
         requests[index].state = .answered(bytes)
@@ -159,7 +159,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// Marks a request as failed, and returns the error reply to send to its client.
     ///
     /// Returns `nil` if the request has been forgotten.
-    mutating func fail(
+    mutating func failRequest(
         _ ticket: UInt64, with report: StoreReply
     ) -> (client: ReplyRecipient, report: StoreReply)? {
         guard let index = index(ofTicket: ticket) else { return nil }

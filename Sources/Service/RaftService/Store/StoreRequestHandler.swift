@@ -17,7 +17,7 @@ extension Store: StoreProvider {
     /// Returns the size and revision of the store and of the Raft log, for `raftctl state`.
     ///
     /// Returns `nil` while the log is empty.
-    func report(in node: RaftNode) -> StoreReport? {
+    func makeStoreReport(for node: RaftNode) -> StoreReport? {
         guard node.log.last > .zero else { return nil }
         return StoreReport(
             revision: revision, keys: UInt64(entries.count), bytes: UInt64(size),
@@ -34,7 +34,7 @@ extension Store: StoreProvider {
 /// reassembles. Both kinds of client wait in `WaitingClients` until the peer has a result for them.
 ///
 /// `ServiceServer` calls `deliverResults` at the end of every step. Listing the keys of a large
-/// store is slow, so that work goes to another thread as a `ListingJob`.
+/// store is slow, so that work goes to another thread as a `KeyListingJob`.
 struct StoreRequestHandler: Hashable, Sendable {
     var waitingClients = WaitingClients()
     var datagramHandler = StoreDatagramHandler()
@@ -104,7 +104,7 @@ struct StoreRequestHandler: Hashable, Sendable {
             case .datagram(let ticket, _): handler.request(withTicket: ticket) != nil
             }
         }
-        step.actions.listingJob = listing.map { ListingJob(listing: $0, store: store) }
+        step.actions.listingJob = listing.map { KeyListingJob(listing: $0, store: store) }
     }
 
     /// Delivers a finished key listing to the client that requested it.
@@ -113,9 +113,11 @@ struct StoreRequestHandler: Hashable, Sendable {
     ) {
         switch waitingClients.endListing() {
         case .socket(let request):
-            step.actions.listings.append(FinishedListing(request: request, json: listing))
+            step.actions.listings.append(FinishedKeyListing(request: request, json: listing))
         case .datagram(let ticket, _):
-            guard let reply = datagramHandler.complete(with: listing, ticket: ticket, at: step.now)
+            guard
+                let reply = datagramHandler.completeRequest(
+                    with: listing, ticket: ticket, at: step.now)
             else { return }
             peer.reply(reply.report, to: reply.client, &step.peer)
         case nil: break
@@ -132,22 +134,22 @@ struct StoreRequestHandler: Hashable, Sendable {
         switch outcome {
         case .applied(_, let response):
             let answer = StoreOutcome(response).map { StoreResponse.outcome($0) } ?? .notUnderstood
-            return datagramHandler.complete(with: answer.encoded, ticket: ticket, at: now)
+            return datagramHandler.completeRequest(with: answer.encoded, ticket: ticket, at: now)
         case .readable:
             guard let request = datagramHandler.request(withTicket: ticket), let store else {
-                return datagramHandler.fail(ticket, with: .noStore)
+                return datagramHandler.failRequest(ticket, with: .noStore)
             }
             guard case .keys = request else {
-                return datagramHandler.complete(
+                return datagramHandler.completeRequest(
                     with: store.response(to: request).encoded, ticket: ticket, at: now)
             }
             waitingClients.enqueueListing(.datagram(ticket: ticket, request))
             return nil
         case .refused(.notLeader(let leader)):
-            return datagramHandler.fail(ticket, with: .notLeader(leader))
+            return datagramHandler.failRequest(ticket, with: .notLeader(leader))
         case .refused(.transferUnderWay), .refused(.tooLong), .busy:
-            return datagramHandler.fail(ticket, with: .busy)
-        case .unknown: return datagramHandler.fail(ticket, with: .undecided)
+            return datagramHandler.failRequest(ticket, with: .busy)
+        case .unknown: return datagramHandler.failRequest(ticket, with: .undecided)
         }
     }
 

@@ -28,12 +28,12 @@ struct WaitingClients: Hashable, Sendable {
     private var operations: [UInt64: PendingOperation] = [:]
     private var lastTicket: UInt64 = 0
 
-    private var queuedListings: [ListingRequest] = []
+    private var queuedListings: [KeyListingRequest] = []
 
     /// The key listing that is being produced, or `nil` if there is none.
     ///
     /// Only one is produced at a time, because each holds a copy of the store.
-    private var activeListing: ListingRequest?
+    private var activeListing: KeyListingRequest?
 
     /// The number of changes to the store with each outcome, for the metrics.
     ///
@@ -70,10 +70,10 @@ struct WaitingClients: Hashable, Sendable {
     ///
     /// The listing is made from a later state of the store. That state is committed too, so the
     /// listing is still linearizable.
-    mutating func enqueueListing(_ listing: ListingRequest) { queuedListings.append(listing) }
+    mutating func enqueueListing(_ listing: KeyListingRequest) { queuedListings.append(listing) }
 
     /// Removes a queued request for a key listing, because its client has disconnected.
-    mutating func cancelListing(_ listing: ListingRequest) {
+    mutating func cancelListing(_ listing: KeyListingRequest) {
         queuedListings.removeAll { $0 == listing }
     }
 
@@ -83,7 +83,7 @@ struct WaitingClients: Hashable, Sendable {
     /// Takes the next request for a key listing from the queue, marks it as active, and returns it.
     ///
     /// Requests whose clients are no longer waiting are skipped.
-    mutating func beginListing(isAwaited: (ListingRequest) -> Bool) -> ListingRequest? {
+    mutating func beginListing(isAwaited: (KeyListingRequest) -> Bool) -> KeyListingRequest? {
         while canBeginListing, case let next = queuedListings.removeFirst() {
             if isAwaited(next) { activeListing = next }
         }
@@ -91,7 +91,7 @@ struct WaitingClients: Hashable, Sendable {
     }
 
     /// Clears the active key listing, and returns its request.
-    mutating func endListing() -> ListingRequest? { activeListing.take() }
+    mutating func endListing() -> KeyListingRequest? { activeListing.take() }
 }
 
 /// The outcome of a change to the store, as a label for the metrics.

@@ -4,13 +4,13 @@ package import RaftStore
 
 /// A client's request for a list of the store's keys, which arrived through the Unix socket or in
 /// datagrams.
-enum ListingRequest: Hashable, Sendable {
-    case socket(SocketListingRequest)
+enum KeyListingRequest: Hashable, Sendable {
+    case socket(HTTPKeyListingRequest)
     case datagram(ticket: UInt64, StoreRequest)
 }
 
 /// A request for a list of the store's keys from a client of the Unix socket.
-package struct SocketListingRequest: Hashable, Sendable {
+package struct HTTPKeyListingRequest: Hashable, Sendable {
     /// The term in which the client's service runs, or zero if the client is a standby without a
     /// lease.
     let term: Term
@@ -57,8 +57,8 @@ package struct SocketListingRequest: Hashable, Sendable {
 
 /// The work of listing a store's keys, which runs on another thread because it is slow for a large
 /// store.
-package struct ListingJob: Hashable, Sendable {
-    let listing: ListingRequest
+package struct KeyListingJob: Hashable, Sendable {
+    let listing: KeyListingRequest
     let store: Store
 
     /// Produces the listing in the client's format, and returns the input that delivers it to the
@@ -72,7 +72,7 @@ package struct ListingJob: Hashable, Sendable {
 }
 
 /// A finished list of keys in JSON, together with the request that it answers.
-package struct FinishedListing: Hashable, Sendable {
-    package let request: SocketListingRequest
+package struct FinishedKeyListing: Hashable, Sendable {
+    package let request: HTTPKeyListingRequest
     package let json: [UInt8]
 }

@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftServer
 
 /// The progress of an orderly shutdown of `raftd`.
-struct Shutdown: Hashable, Sendable {
+struct ShutdownProgress: Hashable, Sendable {
     /// The status with which `raftd` will exit.
     let status: Int32
     var stage = Stage.handingOver
@@ -11,7 +11,7 @@ struct Shutdown: Hashable, Sendable {
     /// The delay that keeps this follower running until the leader has stopped its service.
     ///
     /// It applies during the `finalTasks` stage, and is `nil` if this peer is not waiting.
-    var wait: ShutdownWait?
+    var wait: FollowerShutdownDelay?
 
     /// The stages of a shutdown, in the order in which `raftd` goes through them.
     enum Stage: Hashable {
@@ -54,7 +54,7 @@ extension ServiceServer {
 
     /// Begins an orderly shutdown, at the end of which `raftd` exits with the given status.
     mutating func beginShutdown(status: Int32, _ step: inout ServiceStep) {
-        shutdown = Shutdown(status: status)
+        shutdown = ShutdownProgress(status: status)
         step.actions.notifications.append(.stopping)
         if let plan = command?.settings.plan, plan.service == .units {
             step.actions.notifications.append(.extendTimeout(plan.plannedGrace))
@@ -77,7 +77,7 @@ extension ServiceServer {
                 notifier?.enqueue(
                     LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
             } else if systemState == .stopping {
-                shutdown?.wait = ShutdownWait(
+                shutdown?.wait = FollowerShutdownDelay(
                     in: term, longestStop: command?.longestStop, at: step.now)
             }
         }

@@ -5,9 +5,9 @@ internal import RaftWire
 ///
 /// `raftctl` uses these records to suggest a longer election timeout, which would have kept the
 /// service running.
-struct LeaseInterruptions: Hashable, Sendable {
+struct LeaseExpiryTracker: Hashable, Sendable {
     /// One run of the service that was stopped because its lease expired.
-    private struct Interruption: Hashable {
+    private struct ServiceInterruption: Hashable {
         let term: Term
         let leaseUntil: Instant
         /// How long the peer was out of contact with a majority.
@@ -18,7 +18,7 @@ struct LeaseInterruptions: Hashable, Sendable {
 
     /// The number of interruptions since `raftd` started.
     private(set) var total: UInt64 = 0
-    private var records: [Interruption] = []
+    private var records: [ServiceInterruption] = []
 
     /// The maximum number of interruptions that are kept for reports to clients.
     private static let capacity = 1_000
@@ -30,7 +30,7 @@ struct LeaseInterruptions: Hashable, Sendable {
     mutating func record(_ run: CommandRun) {
         total += 1
         if records.count == Self.capacity { records.removeFirst() }
-        records.append(Interruption(term: run.term, leaseUntil: run.leaseUntil))
+        records.append(ServiceInterruption(term: run.term, leaseUntil: run.leaseUntil))
     }
 
     /// Records how long this peer was cut off from a majority, once that outage is over.

@@ -8,7 +8,7 @@ internal import RaftServer
 /// Suppose that a UPS shuts down peers 1, 2 and 3, and that the database on leader 1 needs a minute
 /// to save its data. If peers 2 and 3 exited at once, peer 1 would lose its lease and kill the
 /// database. So they keep running until peer 1 no longer reports that it is stopping the service.
-struct ShutdownWait: Hashable, Sendable {
+struct FollowerShutdownDelay: Hashable, Sendable {
     /// The time at which the wait ends, regardless of what the leader reports.
     private let limit: Instant
     private var term: Term
