@@ -9,7 +9,7 @@ enum DistanceCommand {
     static let trial = Flag(
         "--trial", .required("NAME,..."),
         "the trials to run (default kill,silence,first-start); choose from "
-            + Trial.allCases.map(\.description).joined(separator: ", "))
+            + LeadershipTrial.allCases.map(\.description).joined(separator: ", "))
     static let roundTrip = Flag(
         "--round-trip", .required("MS,..."),
         "the round-trip time between peers (default 0.1,1,10,20,50,100,200)")
@@ -33,7 +33,7 @@ enum DistanceCommand {
     /// time, and returns whether every run ended with a leader.
     static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
         let sizes = try arguments.list(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
-        let trials = try arguments.list(trial, Trial.init(rawValue:))
+        let trials = try arguments.list(trial, LeadershipTrial.init(rawValue:))
         let roundTrips = try arguments.list(roundTrip, parseMicroseconds)
         let flush = try arguments.microseconds(flush, upTo: .seconds(1))
         let cost = try arguments.microseconds(datagramCost, upTo: .milliseconds(100))
@@ -67,7 +67,7 @@ enum DistanceCommand {
 
     /// Formats one row of the table of results, with times in milliseconds.
     private static func tableRow(
-        for study: TrialMeasurements, _ trial: Trial, peers: Int, roundTrip: Int64
+        for study: TrialMeasurements, _ trial: LeadershipTrial, peers: Int, roundTrip: Int64
     ) -> String {
         let singleElectionPermille =
             study.elections.count { $0 <= 1 } * 1_000 / study.elections.count

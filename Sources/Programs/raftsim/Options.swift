@@ -124,11 +124,11 @@ extension Options {
         simulation.settings.storeClients = clients ?? simulation.settings.storeClients
         simulation.settings.keepsWholeTrace = showsTrace
         simulation.settings.recordsDatagrams = pagePath != nil || svgPath != nil
-        if let timeout { simulation.settings.useTimeout(timeout) }
+        if let timeout { simulation.settings.useElectionTimeout(timeout) }
         if let burst { simulation.settings.proposeInBursts(of: burst) }
-        for kind in requiredFaults { simulation.settings.require(kind) }
+        for kind in requiredFaults { simulation.settings.requireFault(kind) }
         if hasStandbys { simulation.settings.useStandbys() }
-        if hasResources { simulation.settings.useResources() }
+        if hasResources { simulation.settings.useFloatingAddress() }
         simulation.settings.recordsMembers = !isFixed
         simulation.checksVerdict = checksVerdict
         for kind in disabledFaults { simulation.settings.mix[kind] = 0 }

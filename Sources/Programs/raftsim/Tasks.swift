@@ -30,7 +30,7 @@ extension Options {
     ///
     /// The result is `true` if the seed has no violation.
     func shrink(_ seed: UInt64) -> Bool {
-        let simplest = simulation(of: seed).shrunk { simpler in
+        let simplest = simulation(of: seed).shrunkToSimplestFailure { simpler in
             let faultySeconds = Double(simpler.faultyMilliseconds) / 1_000
             StandardStream.error.write("still fails: \(faultySeconds) s, \(simpler.settings.mix)\n")
         }

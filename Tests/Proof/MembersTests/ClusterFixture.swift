@@ -98,7 +98,7 @@ final class ClusterFixture {
         cluster.pendingPackets = []
         packets.forEach(dispatch)
         if scheduledActions[0].time <= cluster.now { return scheduledActions.removeFirst().run() }
-        cluster.advance(orReach: min(end, scheduledActions[0].time))
+        cluster.runNextAction(orAdvanceTo: min(end, scheduledActions[0].time))
     }
 
     private func dispatch(_ packet: InFlightPacket) {
@@ -140,7 +140,7 @@ final class ClusterFixture {
     /// Adds a machine, and makes the host name of the peer `id` resolve to the new machine.
     func moveName(of id: Int, to host: Int, with file: File) -> Host {
         let index = cluster.addMachine(id, at: host, with: clusterFile(file))
-        cluster.network.addresses.names[SimulatedAddresses.name(file[id] ?? id)] = index
+        cluster.network.addresses.names[SimulatedAddresses.hostName(file[id] ?? id)] = index
         machines.append(Host(index, on: self))
         return machines[index]
     }
@@ -203,7 +203,9 @@ final class ClusterFixture {
 
     private func keepProposing() {
         if isWriting { propose() }
-        after(.milliseconds(1 + cluster.generators.clients.below(200))) { self.keepProposing() }
+        after(.milliseconds(1 + cluster.generators.clients.number(below: 200))) {
+            self.keepProposing()
+        }
     }
 
     /// Proposes a command to every leader.

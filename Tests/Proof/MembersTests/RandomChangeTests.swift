@@ -25,10 +25,10 @@ struct RandomChangeTests {
             settings.keepsWholeTrace = true
             settings.mix[.drift] = 8
             settings.clientInterval = 20_000
-            var run = MembersOperator(settings)
+            var run = MembershipChangeOperator(settings)
             run.healAndSettle()
             let three = run.targetFile
-            for file in [three.putting(4, on: 4).putting(5, on: 5), three] {
+            for file in [three.placingPeer(4, onHost: 4).placingPeer(5, onHost: 5), three] {
                 run.performChange(.ids, injectsFaults: true) {
                     $0.cluster.areClientsIdle = false
                     $0.rollOut(file)

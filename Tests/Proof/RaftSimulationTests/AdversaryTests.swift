@@ -32,7 +32,7 @@ struct AdversaryTests {
     func attacks() {
         var adversary = Adversary()
         var generator = SeededGenerator(seed: 5)
-        let nothing = adversary.makeAttack(addresses, using: &generator)
+        let nothing = adversary.makeAttackPacket(addresses, using: &generator)
         #expect(nothing == nil, "the attacker has captured nothing yet")
         for packet in capturedPackets { adversary.captured.add(packet) }
         let known = Dictionary(
@@ -42,7 +42,9 @@ struct AdversaryTests {
         var misdirected = 0
         var changed = 0
         for _ in 0..<900 {
-            guard let packet = adversary.makeAttack(addresses, using: &generator) else { continue }
+            guard let packet = adversary.makeAttackPacket(addresses, using: &generator) else {
+                continue
+            }
             let isSame = known[packet.bytes].map { $0 == (packet.sender, packet.receiver) }
             #expect((packet.envelope != nil) == (isSame == true))
             switch isSame {
@@ -69,7 +71,7 @@ struct AdversaryTests {
         adversary.captured.add(misaddressed)
         adversary.captured.add(capturedPackets[5])
         let forwarded = (0..<900).compactMap { _ in
-            adversary.makeAttack(addresses, using: &generator)
+            adversary.makeAttackPacket(addresses, using: &generator)
         }
         .filter { $0.bytes == misaddressed.bytes && $0.sender == 0 && $0.receiver == 1 }
         #expect(!forwarded.isEmpty)

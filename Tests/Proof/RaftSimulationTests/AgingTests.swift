@@ -12,7 +12,7 @@ struct AgingTests {
         settings.proposalsPerSecond = 1
         settings.leastLogBytes = 0
         settings.mix[.fullDisk] = FaultMix.greatestStrength
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.cluster.run(for: .seconds(60))
         #expect(run.cluster.violations == [])
         #expect(run.cluster.statistics.faults[.fullDisk] >= 3)
@@ -46,7 +46,7 @@ struct AgingTests {
     {
         var settings = Settings(peers: 3, seed: 1)
         settings.timing = Timing(electionTimeout: .seconds(3) ... .milliseconds(4_500))
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.cluster.run(for: .seconds(5))
         let leader = try #require(run.cluster.leader)
         for index in 0..<3 where index != leader {

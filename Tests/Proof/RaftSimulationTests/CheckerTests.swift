@@ -30,11 +30,11 @@ struct CheckerTests {
         let now = peer.clock.instant(at: cluster.now)
         var checker = PriorityChecker([0, 1])
         let lease = "it has a lease although it was elected as a witness or a drained peer"
-        #expect(checker.checkRole(of: leader, 0, at: now) == [lease])
-        #expect(checker.checkRole(of: leader, 1, at: now) == [])
+        #expect(checker.checkWitnessOrDrainedPeer(of: leader, 0, at: now) == [lease])
+        #expect(checker.checkWitnessOrDrainedPeer(of: leader, 1, at: now) == [])
         checker.isDrained[1] = true
         #expect(
-            checker.checkRole(of: leader, 1, at: now) == [],
+            checker.checkWitnessOrDrainedPeer(of: leader, 1, at: now) == [],
             "the leader was elected before the drain")
         var candidate = leader
         candidate.role = .candidate(
@@ -43,9 +43,9 @@ struct CheckerTests {
                     at: .zero, cause: .firstStart, suspectedLeader: nil, of: leader.id),
                 electionDeadline: .zero, transfer: nil, leaseFreeFrom: .zero, roundTrip: .zero))
         let campaigns = "it stands for election although it is drained or a witness"
-        #expect(checker.checkRole(of: candidate, 1, at: now) == [campaigns])
+        #expect(checker.checkWitnessOrDrainedPeer(of: candidate, 1, at: now) == [campaigns])
         checker.isDrained[1] = false
-        #expect(checker.checkRole(of: candidate, 1, at: now) == [])
+        #expect(checker.checkWitnessOrDrainedPeer(of: candidate, 1, at: now) == [])
     }
 
     @Test(
@@ -54,16 +54,17 @@ struct CheckerTests {
     func givingWay() throws {
         let leader = try settled().leader.node
         var checker = PriorityChecker([1, 2, 1])
-        _ = checker.checkRole(of: leader, 0, at: .zero)
+        _ = checker.checkWitnessOrDrainedPeer(of: leader, 0, at: .zero)
         func record(_ other: UInt64) -> LogLine {
             LogLine(.info, "givesWay", [.reason("priority"), .otherPeer(NodeID(other))], "")
         }
         #expect(
-            checker.checkLogLine(record(2), of: NodeID(1), 0, at: instant(29_999))
+            checker.checkPriorityHandOver(record(2), of: NodeID(1), 0, at: instant(29_999))
                 == ["it yields to a peer before it has led for long enough"])
-        #expect(checker.checkLogLine(record(2), of: NodeID(1), 0, at: instant(30_000)) == [])
         #expect(
-            checker.checkLogLine(record(3), of: NodeID(1), 0, at: instant(30_000))
+            checker.checkPriorityHandOver(record(2), of: NodeID(1), 0, at: instant(30_000)) == [])
+        #expect(
+            checker.checkPriorityHandOver(record(3), of: NodeID(1), 0, at: instant(30_000))
                 == ["it yields to a peer whose priority is not higher"])
     }
 }
@@ -141,7 +142,7 @@ struct LeaseCheckerTests {
                 $0.isLeading && $0.node.lease(at: $0.clock.instant(at: cluster.now)) != nil
             }
         }
-        while holder() == nil { cluster.advance() }
+        while holder() == nil { cluster.runNextAction() }
         let new = try #require(holder())
         let began = cluster.now
         // The other lease ends a little later, before the new lease is observed.
@@ -198,26 +199,31 @@ struct AcceptedMessageCheckerTests {
     @Test("the checker reports a peer that accepts a message that no other peer sent to it")
     func forgedMessages() {
         var checker = AcceptedMessageChecker(hasKeys: false)
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1)) == [])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1)) == [],
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 1)) == [])
+        #expect(
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 1)) == [],
             "without keys, a replay is allowed")
         let forged = "it accepts a message that peer 2 did not send to it"
         #expect(
-            checker.checkReceived(events(sequence: 8), of: 0, in: 0, from: packet(serial: 2)) == [
-                forged
-            ])
+            checker.checkReceivedMessages(
+                events(sequence: 8), of: 0, in: 0, from: packet(serial: 2)) == [
+                    forged
+                ])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: packet(from: 2, serial: 3)) == [
-                forged
-            ])
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(from: 2, serial: 3))
+                == [
+                    forged
+                ])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: packet(from: -1, serial: 4))
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(from: -1, serial: 4))
                 == ["it acts on a stranger's datagram", forged])
-        #expect(checker.checkReceived([], of: 0, in: 0, from: packet(from: -1, serial: 5)) == [])
+        #expect(
+            checker.checkReceivedMessages([], of: 0, in: 0, from: packet(from: -1, serial: 5)) == []
+        )
         checker.recordStart(of: 1, in: 3, isStale: true)
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 6, of: 3))
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 6, of: 3))
                 == ["it accepts a message from peer 2, whose configuration differs"])
     }
 
@@ -226,19 +232,24 @@ struct AcceptedMessageCheckerTests {
     )
     func signed() {
         var checker = AcceptedMessageChecker(hasKeys: true)
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1)) == [])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 1))
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 1)) == [])
+        #expect(
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 1))
                 == ["it accepts a datagram twice"])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 1, from: packet(serial: 2))
+            checker.checkReceivedMessages(events(), of: 0, in: 1, from: packet(serial: 2))
                 == ["it accepts a datagram that was sent before it restarted"])
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 3, of: 2)) == [])
         #expect(
-            checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 4, of: 1))
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 3, of: 2))
+                == [])
+        #expect(
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 4, of: 1))
                 == ["it accepts a datagram from an earlier incarnation of peer 2 after a later one"]
         )
         checker.recordStart(of: 0, in: 1, isStale: false)
-        #expect(checker.checkReceived(events(), of: 0, in: 0, from: packet(serial: 5, of: 1)) == [])
+        #expect(
+            checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(serial: 5, of: 1))
+                == [])
     }
 }

@@ -27,15 +27,16 @@ struct CommandCheckerTests {
         let end = now + (try #require(leader.node.lease(at: now)))
         var checker = CommandChecker()
         func start(_ until: Instant) -> GuardOrder { .start(Term(2), leaseUntil: until) }
-        #expect(checker.checkOrder(start(end), of: leader.node, 0, at: now) == [])
+        #expect(checker.checkGuardOrder(start(end), of: leader.node, 0, at: now) == [])
         #expect(
-            checker.checkOrder(.extend(until: end + .microseconds(1)), of: leader.node, 0, at: now)
+            checker.checkGuardOrder(
+                .extend(until: end + .microseconds(1)), of: leader.node, 0, at: now)
                 == ["it promises its command a longer lease than it has"])
         #expect(checker.checkStart(of: 0, in: Term(2), at: now) == [])
         #expect(checker.checkHandOver(0) == ["it hands over while its command runs"])
         #expect(checker.checkEnd(of: 0, at: now) == [])
         #expect(checker.checkHandOver(0) == [])
-        #expect(checker.checkOrder(start(end), of: leader.node, 1, at: now) == [])
+        #expect(checker.checkGuardOrder(start(end), of: leader.node, 1, at: now) == [])
         #expect(
             checker.checkStart(of: 1, in: Term(2), at: now)
                 == ["its command gets term 2 after peer 1's got 2"])
@@ -46,7 +47,7 @@ struct CommandCheckerTests {
     func commands() {
         var checker = CommandChecker()
         func promise(_ order: GuardOrder, of peer: Int) {
-            _ = checker.checkOrder(order, of: node(term: 1), peer, at: .zero)
+            _ = checker.checkGuardOrder(order, of: node(term: 1), peer, at: .zero)
         }
         promise(.start(Term(1), leaseUntil: instant(20)), of: 0)
         #expect(checker.checkStart(of: 0, in: Term(1), at: instant(10)) == [])
@@ -74,7 +75,7 @@ struct CommandCheckerTests {
     func cleanup() {
         var checker = CommandChecker(hasCleanup: true)
         func start() -> [String] {
-            _ = checker.checkOrder(
+            _ = checker.checkGuardOrder(
                 .start(Term(1), leaseUntil: instant(20)), of: node(term: 1), 0, at: .zero)
             defer { _ = checker.checkEnd(of: 0, at: instant(5)) }
             return checker.checkStart(of: 0, in: Term(1), at: instant(1))
@@ -95,14 +96,14 @@ struct CommandCheckerTests {
         let end = GuardReport.ended(Term(1), CommandEnd(.status(1), because: .itself))
         let order = GuardOrder.start(Term(1), leaseUntil: .zero)
         var checker = CommandChecker()
-        _ = checker.checkOrder(order, of: leader, 0, at: instant(0))
+        _ = checker.checkGuardOrder(order, of: leader, 0, at: instant(0))
         let isOwn = checker.recordReport(end, of: 0, at: instant(10))
         #expect(isOwn)
         #expect(
-            checker.checkOrder(order, of: leader, 0, at: instant(109))
+            checker.checkGuardOrder(order, of: leader, 0, at: instant(109))
                 == ["it starts its command again 99 ms after its end"])
-        #expect(checker.checkOrder(order, of: leader, 0, at: instant(110)) == [])
-        _ = checker.checkOrder(.stop(by: .zero), of: leader, 0, at: instant(120))
+        #expect(checker.checkGuardOrder(order, of: leader, 0, at: instant(110)) == [])
+        _ = checker.checkGuardOrder(.stop(by: .zero), of: leader, 0, at: instant(120))
         let isOwnNow = checker.recordReport(end, of: 0, at: instant(121))
         #expect(!isOwnNow, "the command was asked to stop")
     }

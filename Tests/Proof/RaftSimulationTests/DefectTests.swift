@@ -14,7 +14,7 @@ struct DefectTests {
         settings.hasGuards = true
         settings.oldPeers = oldPeers
         settings.command = CommandSettings(name: "command", exitPolicy: .resign)
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         for index in 0..<2 {
             run.cluster.peers[index].defect = .exits(afterMicroseconds: 12_000_000)
         }

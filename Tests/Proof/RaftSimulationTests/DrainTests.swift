@@ -13,7 +13,7 @@ struct DrainTests {
         var settings = Settings(peers: 3, seed: 1)
         settings.hasGuards = true
         settings.command = CommandSettings(name: "command", exitPolicy: .resign)
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.startWithoutFaults()
         let leader = try #require(run.serviceHost)
         let term = run.cluster.highestTerm

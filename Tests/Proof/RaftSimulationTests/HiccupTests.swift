@@ -5,11 +5,11 @@ import Testing
 
 @Suite("A cluster with the timing that raftctl init installs")
 struct HiccupTests {
-    private func started(seed: UInt64) -> Operator {
-        var settings = Settings.installed(peers: 3, seed: seed)
-        settings.useResources()
+    private func started(seed: UInt64) -> SimulatedOperator {
+        var settings = Settings.typicalInstallation(peers: 3, seed: seed)
+        settings.useFloatingAddress()
         settings.storeClients = 0
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.startWithoutFaults()
         return run
     }
@@ -25,8 +25,8 @@ struct HiccupTests {
 
     @Test(
         "the service moves within a second of a crash, a transfer, or the lease expiry after a power loss",
-        arguments: [Trial.kill, .transfer, .silence])
-    func moves(trial: Trial) {
+        arguments: [LeadershipTrial.kill, .transfer, .silence])
+    func moves(trial: LeadershipTrial) {
         var run = started(seed: 0)
         run.verifyServiceMoves(after: trial)
         #expect(run.cluster.violations == [])

@@ -93,7 +93,7 @@ struct LeadershipTransferStories {
         cluster.kill(1)
         cluster.wipe(1)
         cluster.start(1)
-        for peer in [2, 3] { cluster.reportRefusal(to: peer, by: 1) }
+        for peer in [2, 3] { cluster.reportConnectionRefused(to: peer, by: 1) }
         cluster.run(for: .milliseconds(30))
         cluster.transfer(from: 2, to: 1)
         cluster.run(for: .seconds(1))

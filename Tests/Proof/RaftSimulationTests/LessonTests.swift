@@ -18,7 +18,7 @@ struct LessonTests {
         arguments: Lesson.all)
     func isChecked(_ lesson: Lesson) {
         for passage in lesson.passages {
-            let facts = passage.facts.joined(separator: "; ")
+            let facts = passage.assertionTexts.joined(separator: "; ")
             #expect(!facts.isEmpty, "\(passage.text)")
             for name in passage.text.matches(of: /[Pp]eer \d|term \d|token \d/).map(\.output) {
                 #expect(facts.contains(name.lowercased()), "\(passage.text) – \(facts)")
@@ -33,7 +33,9 @@ struct LessonTests {
         for passage in lesson.passages {
             let words = "\(passage.text) \(passage.details ?? "")"
             for figure in words.matches(of: /(?:\d+ and )?\d+ ms/).map(\.output) {
-                #expect(passage.facts.contains { $0.contains(" \(figure)") }, "\(figure): \(words)")
+                #expect(
+                    passage.assertionTexts.contains { $0.contains(" \(figure)") },
+                    "\(figure): \(words)")
             }
         }
     }
@@ -72,8 +74,8 @@ struct LessonTests {
 
     @Test(
         "the first lesson hides roles, timers and terms until the step that explains them",
-        arguments: [(Lesson.Topic.roles, "follower"), (.timers, "timer"), (.terms, "term")])
-    func drawsWhatIsTaught(_ topic: Lesson.Topic, _ word: String) throws {
+        arguments: [(Lesson.HideableTopic.roles, "follower"), (.timers, "timer"), (.terms, "term")])
+    func drawsWhatIsTaught(_ topic: Lesson.HideableTopic, _ word: String) throws {
         let passages = Lesson.all[0].passages
         let first = try #require(passages.firstIndex { $0.text.contains(word) })
         #expect(

@@ -10,12 +10,12 @@ struct OldStateTests {
     private func settled(
         _ peers: Int, seed: UInt64, isProbing: Bool = true, hasKeys: Bool = false,
         isFixed: Bool = false
-    ) -> Operator {
+    ) -> SimulatedOperator {
         var settings = Settings(peers: peers, seed: seed)
         settings.timing = Timing(isProbing: isProbing)
         settings.hasKeys = hasKeys
         settings.recordsMembers = !isFixed
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.cluster.reachSteadyState()
         return run
     }

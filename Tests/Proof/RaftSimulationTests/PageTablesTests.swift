@@ -29,7 +29,8 @@ struct PageTablesTests {
         let onlyLive: Set = [
             "reported", "unwatched", "unreachable", "joined", "unlisted", "removed",
         ]
-        #expect(known.isSubset(of: onlyLive.union(Recording.Cause.Kind.allCases.map(\.rawValue))))
+        #expect(
+            known.isSubset(of: onlyLive.union(Recording.Cause.EventKind.allCases.map(\.rawValue))))
     }
 
     @Test("the web page explains only refusal and step-down reasons that exist in the Swift code")

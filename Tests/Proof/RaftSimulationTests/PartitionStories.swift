@@ -155,7 +155,7 @@ struct PartitionStories {
         // The leader has measured the round trips and sent them in its second heartbeat.
         cluster.run(for: .milliseconds(150))
         cluster.kill(1)
-        for peer in 2...5 { cluster.reportRefusal(to: peer, by: 1) }
+        for peer in 2...5 { cluster.reportConnectionRefused(to: peer, by: 1) }
         cluster.run(for: .milliseconds(50))
         expect(
             &cluster,
@@ -182,8 +182,8 @@ struct PartitionStories {
     @Test("a forged connection refusal from the leader's port does not depose the leader")
     func forgedRefusal() {
         var cluster = fivePeers()
-        cluster.reportRefusal(to: 2, by: 1)
-        cluster.reportRefusal(to: 3, by: 1)
+        cluster.reportConnectionRefused(to: 2, by: 1)
+        cluster.reportConnectionRefused(to: 3, by: 1)
         cluster.run(for: .seconds(1))
         expect(
             &cluster,
@@ -209,7 +209,7 @@ struct PartitionStories {
         // The leader's answers do not reach the distant follower in time.
         cluster.cut(from: 1, to: 2)
         cluster.run(for: .milliseconds(40))
-        for peer in [2, 3] { cluster.reportRefusal(to: peer, by: 1) }
+        for peer in [2, 3] { cluster.reportConnectionRefused(to: peer, by: 1) }
         cluster.run(for: .milliseconds(150))
         cluster.heal()
         cluster.run(for: .seconds(1))

@@ -78,7 +78,7 @@ struct RecordingTests {
     func linkFaults() throws {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
         simulation.settings.pace = 8
-        simulation.settings.require(.flapping)
+        simulation.settings.requireFault(.flapping)
         simulation.settings.recordsDatagrams = true
         let cluster = simulation.run()
         let json = try #require(cluster.recording).json

@@ -76,10 +76,10 @@ struct StoreClientTests {
             AppliedCommand(position: position, command: request.encoded, response: response)
         }
         let fenced = store.apply(request.encoded, at: position)
-        #expect(checker.checkApplied([applied(fenced)], by: store) == [])
+        #expect(checker.checkAppliedCommands([applied(fenced)], by: store) == [])
         let done = StoreOutcome.done(LogIndex(9)).encoded
         #expect(
-            checker.checkApplied([applied(done)], by: store) == [
+            checker.checkAppliedCommands([applied(done)], by: store) == [
                 "a change of term 3 takes effect at \(position), in a later term"
             ])
     }

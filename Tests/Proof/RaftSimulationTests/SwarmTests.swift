@@ -29,7 +29,7 @@ struct SwarmTests {
             name: "command", exitPolicy: policies[Int(seed) % policies.count],
             plan: GuardPlan(hasCleanup: true, grace: .milliseconds(200)))
         for kind in [FaultKind.commandEnd, .partition, .guardCrash, .guardPause, .signal, .crash] {
-            simulation.settings.require(kind)
+            simulation.settings.requireFault(kind)
         }
         #expect(simulation.run().violations == [])
     }
@@ -100,7 +100,7 @@ struct SwarmTests {
         "each of 100 seeds gives a different mix of faults, and together they include every kind of fault"
     )
     func mixes() {
-        let mixes = Set((UInt64(0)..<100).map { Settings.swarm(peers: 3, seed: $0).mix })
+        let mixes = Set((UInt64(0)..<100).map { Settings.swarmTest(peers: 3, seed: $0).mix })
         #expect(mixes.count == 100)
         for kind in FaultKind.allCases {
             #expect(mixes.contains { $0[kind] > 0 }, "\(kind) never strikes")
@@ -111,7 +111,7 @@ struct SwarmTests {
     func commits() {
         var settings = Settings(peers: 5, seed: 1)
         settings.proposalsPerSecond = 50
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.cluster.run(for: .seconds(20))
         #expect(run.cluster.violations == [])
         #expect(run.cluster.checker.clusters[0].entries.committedEntries.count > 700)

@@ -28,14 +28,14 @@ struct ToolTests {
     @Test("shrinking leaves a run without violations unchanged")
     func shrinksNothing() {
         let simulation = Simulation(peers: 3, seed: 1, seconds: 1)
-        #expect(simulation.shrunk() == simulation)
+        #expect(simulation.shrunkToSimplestFailure() == simulation)
     }
 
     @Test("shrinking reduces a failing run to a short run without unnecessary faults")
     func shrinks() {
         var hasty = Simulation(peers: 3, seed: 1, seconds: 8)
         hasty.settings.timing = Timing(heartbeatInterval: .milliseconds(50))
-        let shrunk = hasty.shrunk()
+        let shrunk = hasty.shrunkToSimplestFailure()
         #expect(
             shrunk.run().violations.first?.text
                 == "it sends peer 2 more than ten heartbeats within a second")
@@ -57,7 +57,7 @@ struct ToolTests {
         leaderless.settings = Settings(peers: 3, seed: 1)
         leaderless.settings.priorities = [0, 0, 0]
         for kind in [FaultKind.priority, .loss] { leaderless.settings.mix[kind] = 1 }
-        let shrunk = leaderless.shrunk()
+        let shrunk = leaderless.shrunkToSimplestFailure()
         #expect(shrunk.settings.mix.enabledKinds == [.priority])
         #expect(!shrunk.run().violations.isEmpty)
     }
@@ -69,7 +69,7 @@ struct ToolTests {
         for seed in UInt64(0)..<2 {
             var simulation = Simulation(peers: 3, seed: seed, seconds: 4)
             let kinds = [FaultKind.adversary, .guardCrash, .staleConfiguration]
-            for kind in kinds { simulation.settings.require(kind) }
+            for kind in kinds { simulation.settings.requireFault(kind) }
             #expect(simulation.settings.hasKeys)
             #expect(simulation.settings.hasGuards)
             let faults = simulation.run().statistics.faults
@@ -83,7 +83,7 @@ struct ToolTests {
     func adversaryWithoutOldPeers() {
         var settings = Settings(peers: 3, seed: 1)
         settings.oldPeers = 2
-        settings.require(.adversary)
+        settings.requireFault(.adversary)
         #expect(settings.hasKeys)
         #expect(settings.oldPeers == 0)
     }

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Measuring the time without a leader in simulated trials", .long)
 struct TrialTests {
-    private func study(_ trial: Trial, peers: Int) -> TrialMeasurements {
+    private func study(_ trial: LeadershipTrial, peers: Int) -> TrialMeasurements {
         TrialMeasurements(trial, peers: peers, roundTrip: 1_000, runs: 20)
     }
 

@@ -19,7 +19,7 @@ extension SimulatedNetwork {
     ) -> [[TrueTime]] {
         var counts = Counts<FaultKind>()
         return (0..<count).map { _ in
-            arrivals(from: 0, to: 1, isReply: isReply, at: now, &counts)
+            randomArrivalTimes(from: 0, to: 1, isReply: isReply, at: now, &counts)
         }
     }
 }
@@ -160,10 +160,10 @@ struct MachineTests {
             RequestVote(term: Term(1), candidate: NodeID(1), lastLog: .zero))
         let order = Message.timeoutNow(TimeoutNow(term: Term(1), leader: NodeID(1), lease: nil))
         let messages = [reply, request, order]
-        let before = messages.map { peer.hasSaved(before: $0, to: NodeID(2)) }
+        let before = messages.map { peer.hasSavedStateRequired(by: $0, to: NodeID(2)) }
         #expect(before == [true, true, true])
         peer.disk = SimulatedDisk()
-        let after = messages.map { peer.hasSaved(before: $0, to: NodeID(2)) }
+        let after = messages.map { peer.hasSavedStateRequired(by: $0, to: NodeID(2)) }
         #expect(after == [false, true, false])
     }
 
@@ -192,7 +192,7 @@ struct MachineTests {
     func queue() {
         var queue = EventQueue<Int>()
         var generator = SeededGenerator(seed: 3)
-        let times = (0..<200).map { _ in generator.below(20) }
+        let times = (0..<200).map { _ in generator.number(below: 20) }
         for (number, time) in times.enumerated() {
             queue.schedule(number, at: TrueTime(microseconds: Int64(time)))
         }
@@ -252,7 +252,7 @@ struct ProcessTests {
         var settings = Settings(peers: 3, seed: 1)
         settings.mix[.priority] = 1
         settings.priorities = [0, 0, 0]
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.healMajorityAndVerifyLiveness()
         let text = run.cluster.violations.first?.text
         #expect(text?.contains(" are healed but have no stable leader with a lease ") == true)

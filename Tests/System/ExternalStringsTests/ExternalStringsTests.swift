@@ -118,9 +118,9 @@ private let pinnedStrings: [Strings] = [
             "adversary", "check", "priority", "reload", "hook", "drain", "stale-configuration",
             "vouch", "full-disk", "timing-change",
         ]),
-    Strings(Lesson.Topic.self, ["roles", "timers", "terms"]),
+    Strings(Lesson.HideableTopic.self, ["roles", "timers", "terms"]),
     Strings(
-        Recording.Cause.Kind.self,
+        Recording.Cause.EventKind.self,
         [
             "datagram", "clock", "transfer", "proposal", "told", "beginning", "timeout", "started",
             "killed", "lostPower", "paused", "resumed", "wiped", "diskFailed", "linkFault",
@@ -129,7 +129,7 @@ private let pinnedStrings: [Strings] = [
             "members", "healing", "trial",
         ]),
     Strings(
-        RunStatistics.Count.self,
+        RunStatistics.CountedEvent.self,
         [
             "runs", "simulated milliseconds", "steps", "steps with several inputs",
             "datagrams sent", "datagrams lost", "connections refused", "commands proposed",
@@ -140,7 +140,7 @@ private let pinnedStrings: [Strings] = [
             "other verdicts", "losses survived after a good verdict",
         ]),
     Strings(
-        Trial.self,
+        LeadershipTrial.self,
         [
             "first-start", "kill", "silence", "restart", "restart-all", "transfer",
             "transfer-after-death", "higher-term", "forged-refusals", "restart-beside-deaf",

@@ -29,7 +29,7 @@ struct AcceptedMessageChecker: Sendable {
     init(hasKeys: Bool) { self.hasKeys = hasKeys }
 
     /// Checks that the messages that a node received from a packet match what was really sent.
-    mutating func checkReceived(
+    mutating func checkReceivedMessages(
         _ events: [Event], of index: Int, in incarnation: Int, from packet: InFlightPacket
     )
         -> [String]
@@ -42,14 +42,14 @@ struct AcceptedMessageChecker: Sendable {
         for case .received(let message, let sender, let sequence) in events {
             let received = Envelope(
                 to: machines[index]?.id ?? NodeID(at: index), sequence: sequence,
-                message: message.unmerged(matching: packet.envelope?.message))
+                message: message.undoingMerge(toMatch: packet.envelope?.message))
             let actualSender = packet.senderID ?? NodeID(at: packet.sender)
             guard sender == actualSender, received == packet.envelope else {
                 violations.append("it accepts a message that peer \(sender) did not send to it")
                 continue
             }
-            if isStale(index, in: incarnation)
-                != isStale(packet.sender, in: packet.senderIncarnation)
+            if hasStaleClusterFile(index, in: incarnation)
+                != hasStaleClusterFile(packet.sender, in: packet.senderIncarnation)
             {
                 violations.append(
                     "it accepts a message from peer \(sender), whose configuration differs")
@@ -61,7 +61,7 @@ struct AcceptedMessageChecker: Sendable {
         return violations
     }
 
-    private func isStale(_ index: Int, in incarnation: Int) -> Bool {
+    private func hasStaleClusterFile(_ index: Int, in incarnation: Int) -> Bool {
         staleIncarnations[index]?.contains(incarnation) == true
     }
 
@@ -91,7 +91,9 @@ struct AcceptedMessageChecker: Sendable {
     }
 
     /// Records a machine's peer id, and whether the machine accepts only signed datagrams.
-    mutating func register(_ id: NodeID, _ keys: SimulatedClusterFile.KeyPolicy, of index: Int) {
+    mutating func registerMachine(
+        _ id: NodeID, _ keys: SimulatedClusterFile.KeyPolicy, of index: Int
+    ) {
         machines[index] = (id, keys == .required || keys == .foreign)
     }
 
@@ -108,7 +110,7 @@ extension Message {
     ///
     /// A follower can merge several requests into one. The result contains only the entries after
     /// `sent.previous`. If this message does not contain that entry, it is returned unchanged.
-    fileprivate func unmerged(matching sent: Message?) -> Message {
+    fileprivate func undoingMerge(toMatch sent: Message?) -> Message {
         guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
             let offset = joined.entries.firstIndex(where: { $0.position == sent.previous })
         else { return self }

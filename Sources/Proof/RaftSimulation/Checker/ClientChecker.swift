@@ -31,7 +31,9 @@ struct ClientChecker: Sendable {
 
     /// Checks the commands that a peer has applied, and its responses to clients, against
     /// everything seen before.
-    mutating func check(_ actions: ServiceActions, by ledger: Ledger) -> [String] {
+    mutating func checkCommandsAndResponses(_ actions: ServiceActions, by ledger: Ledger)
+        -> [String]
+    {
         var violations: [String] = []
         for command in actions.peer.applied {
             let index = command.position.index

@@ -70,17 +70,19 @@ struct CommandChecker: Sendable {
     init(hasCleanup: Bool = false) { self.hasCleanup = hasCleanup }
 
     /// Checks that a peer does not promise its guard process a longer lease than the peer holds.
-    mutating func checkOrder(_ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant)
+    mutating func checkGuardOrder(
+        _ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant
+    )
         -> [String]
     {
         let until: Instant
         switch order {
-        case .standBy: return checkStartOrder(of: index, at: now)
+        case .standBy: return checkRestartDelay(of: index, at: now)
         case .start(_, let leaseUntil), .lead(_, let leaseUntil):
             until = leaseUntil
             promisedLeaseEnds[index] = until
             if until > now { exemptPeers.remove(index) }
-            let violations = checkStartOrder(of: index, at: now)
+            let violations = checkRestartDelay(of: index, at: now)
             guard violations.isEmpty else { return violations }
         case .extend(let leaseUntil):
             until = leaseUntil
@@ -105,7 +107,7 @@ struct CommandChecker: Sendable {
     /// Checks that the service's command is not restarted too soon after an unexpected exit.
     ///
     /// This method also counts the start order.
-    private mutating func checkStartOrder(of index: Int, at now: Instant) -> [String] {
+    private mutating func checkRestartDelay(of index: Int, at now: Instant) -> [String] {
         stopRequested.remove(index)
         startOrders += 1
         guard let end = unexpectedExitTimes[index], now < end + Self.minimumRestartDelay else {
@@ -181,7 +183,7 @@ struct CommandChecker: Sendable {
 
     /// Requires the fencing tokens of a recovered service to be higher than those of the service
     /// that it replaces.
-    mutating func inheritToken(of earlier: Int, in service: Int) {
+    mutating func inheritFencingToken(of earlier: Int, in service: Int) {
         tokens[service] = tokens[earlier]
     }
 
@@ -230,7 +232,7 @@ extension CommandChecker {
     ///
     /// This is for a peer whose daemon and guard process are both unable to release them. The
     /// result contains a violation if the address or the unit has already outlived the lease.
-    mutating func exemptResources(of index: Int, at now: Instant) -> [String] {
+    mutating func exemptAddressAndUnit(of index: Int, at now: Instant) -> [String] {
         exemptPeers.insert(index)
         return checkAddressRelease(of: index, at: now) + checkUnitEnd(of: index, at: now)
     }

@@ -36,7 +36,9 @@ struct DrainChecker: Sendable {
 
     /// Checks that a ready successor exists if this step's log shows a drained or leaving leader
     /// giving way.
-    mutating func check(_ node: RaftNode, _ log: [LogLine], of index: Int, at now: Instant)
+    mutating func checkSuccessorIsReady(
+        _ node: RaftNode, _ log: [LogLine], of index: Int, at now: Instant
+    )
         -> [String]
     {
         guard node.isLeader else { return [] }

@@ -82,11 +82,11 @@ struct HealthChecker: Sendable {
             check = nil
             hasFailed = false
         case .spawned(.check, _) where run != nil: check = (now, false, false)
-        case .spawnFailed(.check, _): recordFailure(at: now, plan)
+        case .spawnFailed(.check, _): recordFailedCheck(at: now, plan)
         case .taskEnded(.check, let end, _):
             defer { check = nil }
             guard check?.isKilled != true else { break }
-            if end == .status(0) { recordPass() } else { recordFailure(at: now, plan) }
+            if end == .status(0) { recordPassedCheck() } else { recordFailedCheck(at: now, plan) }
             return checkTimeout(at: now, plan)
         case .guardStarted:
             isPaused = false
@@ -114,7 +114,7 @@ struct HealthChecker: Sendable {
         switch action {
         case .kill(.check):
             defer { check?.isKilled = true }
-            recordFailure(at: now, plan)
+            recordFailedCheck(at: now, plan)
             return checkTimeout(at: now, plan)
         case .terminateMain, .terminateAll, .killAll, .unit(.shutGate):
             defer {
@@ -148,12 +148,12 @@ struct HealthChecker: Sendable {
         }
     }
 
-    private mutating func recordPass() {
+    private mutating func recordPassedCheck() {
         run?.failures = 0
         if grace.hasStartedCheck { grace.hasPassed = true }
     }
 
-    private mutating func recordFailure(at now: Instant, _ plan: HealthCheckPlan) {
+    private mutating func recordFailedCheck(at now: Instant, _ plan: HealthCheckPlan) {
         guard let (since, failures) = run, !isPaused else { return }
         guard now >= since + plan.grace || grace.hasEndedEarly else { return }
         run?.failures += 1

@@ -50,7 +50,7 @@ struct LeaseChecker: Sendable {
 
     /// Records that a peer now leads this service, and forgets any lease that the peer had in
     /// another service.
-    mutating func assign(_ index: Int, to service: Int) {
+    mutating func assignPeer(_ index: Int, toService service: Int) {
         if services[index] != service {
             services[index] = service
             ends[index] = .zero

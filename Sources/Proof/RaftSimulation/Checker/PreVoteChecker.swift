@@ -46,13 +46,14 @@ struct PreVoteChecker: Sendable {
     ///
     /// Do not call this method for an election that is part of a leadership transfer.
     func checkElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
-        func grants(_ voter: NodeID) -> Bool {
+        func hasGrantedPreVote(_ voter: NodeID) -> Bool {
             if voter == candidate { return true }
             guard let grantedTerm = granted[candidate]?[voter] else { return false }
             return grantedTerm >= term
         }
-        let voters = membership.members.count(where: grants)
-        let hasQuorum = hasChangingMembers ? membership.isQuorum(where: grants) : voters >= quorum
+        let voters = membership.members.count(where: hasGrantedPreVote)
+        let hasQuorum =
+            hasChangingMembers ? membership.isQuorum(where: hasGrantedPreVote) : voters >= quorum
         guard !hasQuorum else { return [] }
         return ["its election in term \(term) begins with \(voters) pre-votes, its own included"]
     }

@@ -52,7 +52,9 @@ struct PriorityChecker: Sendable {
     }
 
     /// Checks that a witness or a drained peer neither starts a needless election nor gets a lease.
-    mutating func checkRole(of node: RaftNode, _ index: Int, at now: Instant) -> [String] {
+    mutating func checkWitnessOrDrainedPeer(of node: RaftNode, _ index: Int, at now: Instant)
+        -> [String]
+    {
         let term = node.durable.term
         let isBoundByDrain = isDrained[index] && reclaimedTerms[index] != term
         let isReluctant = isBoundByDrain || priority(of: node.id, at: index) == 0
@@ -76,7 +78,9 @@ struct PriorityChecker: Sendable {
     /// early.
     ///
     /// Log lines that report anything else are ignored.
-    func checkLogLine(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
+    func checkPriorityHandOver(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant)
+        -> [String]
+    {
         guard Self.isPriorityHandOver(line) else { return [] }
         let own = priority(of: id, at: index)
         let isHigher = line.fields.contains { field in

@@ -14,12 +14,14 @@ extension SimulationChecker {
     private static let bootstrapHoldOff: Int64 = 2_900_000
 
     /// Returns the index in `clusters` of the cluster that a machine belongs to.
-    func clusterIndex(of index: Int) -> Int { machines[index].clusterIndex }
+    func clusterIndex(ofMachine index: Int) -> Int { machines[index].clusterIndex }
 
     /// Returns the index of the service to which a machine's cluster belongs.
     ///
     /// A service is a cluster together with its lossless recoveries (see `TrackedCluster`).
-    func service(of index: Int) -> Int { clusters[clusterIndex(of: index)].service }
+    func serviceIndex(ofMachine index: Int) -> Int {
+        clusters[clusterIndex(ofMachine: index)].service
+    }
 
     /// Returns the index of a cluster, followed by the indices of the clusters from which it was
     /// recovered, latest first.
@@ -40,7 +42,7 @@ extension SimulationChecker {
     ///
     /// This happens when the machine enters its first term without a membership record. It joins
     /// the latest unfinished bootstrap with the same peer ids, or else begins a new cluster.
-    mutating func recordFirstTerm(
+    mutating func recordBootstrapAttempt(
         of index: Int, _ node: RaftNode, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses,
         at now: TrueTime
     ) {
@@ -88,7 +90,7 @@ extension SimulationChecker {
             peers[other].disk.record != nil && peers[other].isRunning
                 && machines[other].runningSince <= own.startTime
                 && !own.unreachableMachines.contains(other)
-                && clusterIndex(of: other) != own.clusterIndex
+                && clusterIndex(ofMachine: other) != own.clusterIndex
         }
         return member.map { "peer \(peers[$0].id) of its file has another one, and is in reach" }
     }
@@ -107,7 +109,7 @@ extension SimulationChecker {
         var violations: [String] = []
         if clusterIndicesByID[record.clusterID] == nil, let parent = record.ancestors.last {
             var recovered = TrackedCluster(
-                service: service(of: index), parent: clusterIndicesByID[parent])
+                service: serviceIndex(ofMachine: index), parent: clusterIndicesByID[parent])
             recovered.isLossless = record.phase == .regrouping
             clusterIndicesByID[record.clusterID] = clusters.count
             clusters.append(recovered)
@@ -160,7 +162,7 @@ extension SimulationChecker {
     mutating func checkNewLeader(_ node: RaftNode, _ index: Int, _ file: SimulatedClusterFile)
         -> [String]
     {
-        let own = clusterIndex(of: index)
+        let own = clusterIndex(ofMachine: index)
         var violations = clusters[own].elections.recordLeader(
             NodeID(at: index), in: node.durable.term)
         violations += clusters[own].entries.checkLeaderCompleteness(of: node)
@@ -174,7 +176,7 @@ extension SimulationChecker {
             }
         }
         latestService = clusters[own].service
-        leases.assign(index, to: latestService)
+        leases.assignPeer(index, toService: latestService)
         commands.services[index] = latestService
         return violations
     }
@@ -198,7 +200,9 @@ extension SimulationChecker {
             return clusters[parent].entries.checkLeaderCompleteness(of: leader)
         }
         clusters[own].service = own
-        if !isAlreadyContinued { commands.inheritToken(of: clusters[parent].service, in: own) }
+        if !isAlreadyContinued {
+            commands.inheritFencingToken(of: clusters[parent].service, in: own)
+        }
         return clusters[own].claimsNoLoss
             ? ["it says that nothing is lost, but other members have gone on without it"] : []
     }
@@ -211,8 +215,8 @@ extension SimulationChecker {
     /// Only the last such entry is checked. `old` is the last position that the disk's log had
     /// before the write. The copy may be on any disk, including a removed disk, or in a log that
     /// was set aside.
-    func checkLastCopySurvives(
-        afterEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
+    func checkCommittedEntrySurvives(
+        previousLogEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
     ) -> [String] {
         for cluster in clusters {
             guard let parent = cluster.parent, let (term, inherited) = cluster.firstLeader,

@@ -44,8 +44,10 @@ extension SimulationChecker {
             violations += checkNewLeader(node, index, peers[index].file)
         }
         if settings.changesMachines { priorities.membership = node.membership }
-        violations += priorities.checkRole(of: node, index, at: instant) + step.proposalViolations
-        violations += clusters[clusterIndex(of: index)].entries.checkApplied(
+        violations +=
+            priorities.checkWitnessOrDrainedPeer(of: node, index, at: instant)
+            + step.proposalViolations
+        violations += clusters[clusterIndex(ofMachine: index)].entries.checkApplied(
             promises.committed, by: index, node, after: promises.snapshot?.last)
         return invariants.broken + violations
     }
@@ -71,12 +73,12 @@ extension SimulationChecker {
         violations += hooks[index].checkStep(inputs, output.actions)
         if settings.changesMachines { priorities.membership = node.membership }
         violations += output.log.flatMap {
-            priorities.checkLogLine($0, of: node.id, index, at: instant)
+            priorities.checkPriorityHandOver($0, of: node.id, index, at: instant)
         }
-        violations += drains.check(node, output.log, of: index, at: instant)
+        violations += drains.checkSuccessorIsReady(node, output.log, of: index, at: instant)
         for record in output.log where record.level == .warning && record.event == "recovered" {
             if record.message.contains("nothing is lost") {
-                clusters[clusterIndex(of: index)].claimsNoLoss = true
+                clusters[clusterIndex(ofMachine: index)].claimsNoLoss = true
             }
         }
         for record in output.log where record.level == .error {
@@ -107,7 +109,7 @@ extension SimulationChecker {
     {
         let state = peers[index].disk.state
         let node = peers[index].node
-        let own = clusterIndex(of: index)
+        let own = clusterIndex(ofMachine: index)
         let voter = NodeID(at: index)
         var violations =
             state.vote == node.id && state.term == node.durable.term
@@ -117,7 +119,8 @@ extension SimulationChecker {
             return violations
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
-            guard let follower = followerIndex(of: other, for: index, node, peers) else { continue }
+            guard let follower = machineIndex(ofFollower: other, leaderIndex: index, node, peers)
+            else { continue }
             violations += clusters[own].entries.checkMatchIndex(
                 match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
         }
@@ -129,15 +132,16 @@ extension SimulationChecker {
     /// Several machines can have the same id, so the follower is identified by its disk id in the
     /// leader's membership record. The result is `nil` if that disk is unknown, or is not in any
     /// machine of the leader's cluster.
-    private func followerIndex(
-        of id: NodeID, for index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
+    private func machineIndex(
+        ofFollower id: NodeID, leaderIndex index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
     ) -> Int? {
         guard settings.changesMachines else { return id.index }
         guard let record = peers[index].disk.record, record.stamp == machines[index].recordStamp,
             !leader.membership.vacancies.contains(id), let disk = record[id]?.disk
         else { return nil }
         return peers.indices.first {
-            peers[$0].disk.id == disk && clusterIndex(of: $0) == clusterIndex(of: index)
+            peers[$0].disk.id == disk
+                && clusterIndex(ofMachine: $0) == clusterIndex(ofMachine: index)
         }
     }
 
@@ -153,11 +157,11 @@ extension SimulationChecker {
     mutating func checkOutgoingMessage(
         _ envelope: Envelope, from index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
-        let isSaved = peers[index].hasSaved(before: envelope.message, to: envelope.to)
+        let isSaved = peers[index].hasSavedStateRequired(by: envelope.message, to: envelope.to)
         var violations = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
         switch envelope.message {
         case .requestVoteReply(let reply) where envelope.message.grantsVote:
-            violations += clusters[clusterIndex(of: index)].elections.recordVote(
+            violations += clusters[clusterIndex(ofMachine: index)].elections.recordVote(
                 for: envelope.to, by: NodeID(at: index), in: reply.term)
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
             violations += heartbeats.checkHeartbeat(from: index, to: envelope.to.index, at: now)
@@ -180,7 +184,7 @@ extension SimulationChecker {
     mutating func recordCrash(of index: Int, _ peer: SimulatedPeer) {
         let node = peer.node
         guard node.durable.vote == node.id, peer.disk.state.term < node.durable.term else { return }
-        clusters[clusterIndex(of: index)].elections.recordCrashBeforeSavingOwnVote(
+        clusters[clusterIndex(ofMachine: index)].elections.recordCrashBeforeSavingOwnVote(
             of: NodeID(at: index), in: node.durable.term)
     }
 
@@ -191,18 +195,18 @@ extension SimulationChecker {
     {
         let known = clusterIndex(ofDiskAt: index, peer.disk)
         let own = known ?? 0
-        machines[index] = TrackedProcess(
+        machines[index] = TrackedDaemon(
             clusterIndex: own, clusterID: peer.disk.record?.clusterID,
             recordStamp: peer.disk.record?.stamp,
             bootstrappedCluster: peer.disk.record == nil ? known : nil, startTime: now,
             runningSince: now)
         clusters[own].entries.recordStart(of: index, after: peer.disk.readable.log.base.index)
         // Peers that keep a membership record accept a cluster file with different ids.
-        let usual = settings.file(of: index)
+        let usual = settings.clusterFile(of: index)
         let hasWrongPeers = !settings.recordsMembers && peer.file.hosts != usual.hosts
         let isStale = peer.file.timing != usual.timing || hasWrongPeers
         acceptedMessages.recordStart(of: index, in: peer.incarnation, isStale: isStale)
-        acceptedMessages.register(peer.id, peer.file.keys, of: index)
+        acceptedMessages.registerMachine(peer.id, peer.file.keys, of: index)
         nodes[index] = peer.node
         leases.recordNoLease(index, at: now)
         commands.recordDaemonStart(of: index)
@@ -277,7 +281,7 @@ extension NodeStep {
             let isThere = new.log[position.index]?.command == command
             return isThere ? [] : ["it says that it took a command, and took another"]
         case .refused(let refusal)
-        where refusal.isTrue(of: new, command) && new.log.last == old.log.last:
+        where refusal.isJustified(for: new, command) && new.log.last == old.log.last:
             return []
         case .appended, .refused, nil:
             return ["it says of a command what is not so: \(output.proposal, default: "nothing")"]
@@ -287,7 +291,7 @@ extension NodeStep {
 
 extension ProposalRefusal {
     /// Returns whether the stated reason for refusing the command really applies to this node.
-    fileprivate func isTrue(of node: RaftNode, _ command: [UInt8]) -> Bool {
+    fileprivate func isJustified(for node: RaftNode, _ command: [UInt8]) -> Bool {
         switch self {
         case .notLeader(let leader): !node.isLeader && leader == node.leader
         case .transferUnderWay(let peer):

@@ -29,7 +29,7 @@ struct SimulationChecker: Sendable {
     var clusterIndicesByID: [UInt64: Int] = [:]
 
     /// What the checker knows about the daemon on each machine, by machine index.
-    var machines: [TrackedProcess] = []
+    var machines: [TrackedDaemon] = []
 
     /// The index of the service that most recently elected a leader.
     ///
@@ -66,8 +66,8 @@ struct SimulationChecker: Sendable {
 
     /// Starts tracking one more machine.
     mutating func add(_ peer: SimulatedPeer) {
-        acceptedMessages.register(peer.id, peer.file.keys, of: machines.count)
-        machines.append(TrackedProcess())
+        acceptedMessages.registerMachine(peer.id, peer.file.keys, of: machines.count)
+        machines.append(TrackedDaemon())
         leases.addPeer()
         // A health check that runs on every machine does not stop the command. The
         // `SimulatedOperator` checks the time of the resulting hand-over instead.
@@ -106,14 +106,15 @@ struct SimulationChecker: Sendable {
     )
         -> [String]
     {
-        let service = service(of: index)
+        let service = serviceIndex(ofMachine: index)
         switch stateMachine {
-        case .ledger(let ledger): return clusters[service].clients.check(actions, by: ledger)
+        case .ledger(let ledger):
+            return clusters[service].clients.checkCommandsAndResponses(actions, by: ledger)
         case .store(let store):
             // A peer that has moved here from another cluster keeps its old store until it receives
             // a snapshot.
             guard clusters.count == 1 || !actions.peer.applied.isEmpty else { return [] }
-            return clusters[service].store.checkApplied(actions.peer.applied, by: store)
+            return clusters[service].store.checkAppliedCommands(actions.peer.applied, by: store)
         case nil: return ["it has lost its state machine"]
         }
     }

@@ -9,7 +9,7 @@ internal import RaftSafetyChecker
 /// A write that carries a term as its fencing token must not take effect in a later term.
 struct StoreChecker: Sendable {
     /// The result of a store operation, as its client sees it.
-    enum Outcome: Hashable {
+    enum OperationOutcome: Hashable {
         /// The client has read this value and revision.
         case found(SimulatedClient.KeyState)
         /// The write took effect with this revision, which is `nil` if the client did not receive
@@ -41,7 +41,7 @@ struct StoreChecker: Sendable {
     /// Adds a finished operation to the history of its key, and checks that no revision has two
     /// different values.
     mutating func checkOutcome(
-        _ outcome: Outcome, of operation: SimulatedClient.Operation, at now: TrueTime
+        _ outcome: OperationOutcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {
         let start = operation.start.microseconds
         let end = now.microseconds
@@ -51,11 +51,11 @@ struct StoreChecker: Sendable {
         switch outcome {
         case .found(let known):
             histories[operation.key, default: []].append(.read(known.value, from: start, to: end))
-            return checkValue(known.value, at: known.revision)
+            return checkRevisionHasOneValue(known.value, at: known.revision)
         case .done(let revision):
             histories[operation.key, default: []].append(
                 .write(written, if: condition, from: start, to: end))
-            return revision.map { checkValue(written, at: $0) } ?? []
+            return revision.map { checkRevisionHasOneValue(written, at: $0) } ?? []
         case .conflict(let found): conflicts.append((operation, found, end))
         case .unknown where operation.effect != .none:
             histories[operation.key, default: []].append(
@@ -65,7 +65,9 @@ struct StoreChecker: Sendable {
         return []
     }
 
-    private mutating func checkValue(_ value: String?, at revision: LogIndex) -> [String] {
+    private mutating func checkRevisionHasOneValue(_ value: String?, at revision: LogIndex)
+        -> [String]
+    {
         guard let value else { return [] }
         let other = values.updateValue(value, forKey: revision) ?? value
         return other == value ? [] : ["revision \(revision) has two different values"]
@@ -73,7 +75,7 @@ struct StoreChecker: Sendable {
 
     /// Checks that a peer has applied no write with an outdated fencing token, and that its store
     /// matches the other peers' stores.
-    mutating func checkApplied(_ applied: [AppliedCommand], by store: Store) -> [String] {
+    mutating func checkAppliedCommands(_ applied: [AppliedCommand], by store: Store) -> [String] {
         var violations: [String] = []
         for command in applied {
             guard let request = StoreTransaction(command.command), !request.changes.isEmpty,

@@ -71,7 +71,7 @@ struct TrackedCluster: Sendable {
 ///
 /// This includes the cluster that the process belongs to, and which other machines it has heard
 /// from or failed to reach.
-struct TrackedProcess: Sendable {
+struct TrackedDaemon: Sendable {
     /// The index in `SimulationChecker.clusters` of the cluster that the process belongs to.
     var clusterIndex = 0
 

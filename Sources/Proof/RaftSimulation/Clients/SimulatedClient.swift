@@ -91,7 +91,7 @@ struct SimulatedClient: Sendable {
     {
         let key = generator.pick(Self.keys(of: service))
         let lastSeen = lastSeen[key]
-        return switch generator.below(16) {
+        return switch generator.number(below: 16) {
         case 0..<6: Operation(key: key)
         case 6..<9: Operation(key: key, effect: randomWrite(number, &generator))
         case 9..<13:
@@ -111,7 +111,7 @@ struct SimulatedClient: Sendable {
     private func randomWrite(_ number: Int, _ generator: inout SeededGenerator)
         -> KeyOperation.Effect
     {
-        let paddingLength = generator.oneIn(32) ? generator.below(4_000) : 0
+        let paddingLength = generator.oneIn(32) ? generator.number(below: 4_000) : 0
         return .value("\(number)" + String(repeating: ".", count: paddingLength))
     }
 }

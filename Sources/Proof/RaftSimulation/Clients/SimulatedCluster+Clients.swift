@@ -15,7 +15,7 @@ extension SimulatedCluster {
     /// Schedules a client's next operation, which is occasionally delayed by up to several seconds.
     private mutating func scheduleNextOperation(of client: Int) {
         let isFrozen = generators.clients.oneIn(64)
-        let delay = generators.clients.longTailed(
+        let delay = generators.clients.longTailedNumber(
             from: isFrozen ? 500_000 : settings.clientInterval, doublings: 4)
         schedule(after: delay) { $0.startRandomOperation(of: client) }
     }
@@ -30,7 +30,7 @@ extension SimulatedCluster {
         let operation = clients[client].randomOperation(
             statistics[.operations], in: checker.latestService, using: &generators.clients)
         if clients[client].isService, clients[client].leadership == nil {
-            clients[client].leadership = randomLeadership()
+            clients[client].leadership = pickRandomLeader()
             guard clients[client].leadership != nil else {
                 return scheduleNextOperation(of: client)
             }
@@ -49,16 +49,16 @@ extension SimulatedCluster {
         clients[client].operation?.start = now
         clients[client].operation?.service = checker.latestService
         guard let leadership = clients[client].leadership else {
-            return startExchange(of: client, in: nil)
+            return startDatagramExchange(of: client, in: nil)
         }
         guard !sendOverSocket(from: client, to: leadership) else { return }
         clients[client].leadership = nil
-        startExchange(of: client, in: leadership.term)
+        startDatagramExchange(of: client, in: leadership.term)
     }
 
     /// Returns a random peer that considers itself the leader, together with its term, or `nil` if
     /// there is no such peer.
-    private mutating func randomLeadership() -> LeaderIndexAndTerm? {
+    private mutating func pickRandomLeader() -> LeaderIndexAndTerm? {
         let leaders = peers.indices.compactMap { index in
             peers[index].storeService?.term.map { LeaderIndexAndTerm(peer: index, term: $0) }
         }
@@ -70,7 +70,7 @@ extension SimulatedCluster {
     mutating func checkStoreHistory() {
         for client in clients.indices { finishOperation(.unknown, of: client) }
         if violations.isEmpty {
-            report(checker.clusters.flatMap { $0.store.checkLinearizability() })
+            reportViolations(checker.clusters.flatMap { $0.store.checkLinearizability() })
         }
     }
 
@@ -81,7 +81,7 @@ extension SimulatedCluster {
     /// different service than the key (see `TrackedCluster`), its reply says nothing about the key,
     /// and the outcome counts as unknown.
     mutating func finishOperation(
-        _ outcome: StoreChecker.Outcome, of client: Int, by index: Int? = nil
+        _ outcome: StoreChecker.OperationOutcome, of client: Int, by index: Int? = nil
     ) {
         guard let operation = clients[client].operation else { return }
         let service = index.map { checker.commands.services[$0] ?? 0 } ?? operation.service
@@ -96,7 +96,7 @@ extension SimulatedCluster {
         case (.unknown, _): statistics[.unansweredOperations] += 1
         default: break
         }
-        report(
+        reportViolations(
             checker.clusters[operation.service].store.checkOutcome(outcome, of: operation, at: now))
         scheduleNextOperation(of: client)
     }

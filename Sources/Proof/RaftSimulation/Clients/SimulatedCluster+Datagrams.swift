@@ -26,30 +26,30 @@ extension SimulatedCluster {
     /// peer first.
     ///
     /// If `term` is not `nil`, a change carries that term as its fencing token.
-    mutating func startExchange(of client: Int, in term: Term?) {
+    mutating func startDatagramExchange(of client: Int, in term: Term?) {
         guard let operation = clients[client].operation else { return }
         let machines = machines(of: file)
         if machines != clients[client].machines { clients[client].leader = nil }
         clients[client].machines = machines
         let guessedLeader =
-            generators.clients.oneIn(4) ? generators.clients.below(machines.count) : nil
+            generators.clients.oneIn(4) ? generators.clients.number(below: machines.count) : nil
         clients[client].signer = RequestSigner(
             to: machines.map { peers[$0].id }, of: SimulationCodec.clusterName,
             keyRing(of: 0, for: file),
             using: &generators.clients)
         clients[client].exchange = StoreExchange(
-            operation.exchangeOperation(in: term), of: machines.count,
+            operation.raftctlOperation(in: term), of: machines.count,
             leader: guessedLeader ?? clients[client].leader,
             timeout: storeClientTimeout, at: Instant(now), using: &generators.clients)
         clients[client].wakeTime = .never
-        advanceExchange(of: client)
+        advanceDatagramExchange(of: client)
     }
 
     /// Sends the requests that are due in a client's exchange, and then finishes the operation or
     /// schedules the client's next wake-up.
     ///
     /// `replier` is the machine whose reply has just arrived, if any.
-    private mutating func advanceExchange(of client: Int, after replier: Int? = nil) {
+    private mutating func advanceDatagramExchange(of client: Int, after replier: Int? = nil) {
         let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
         for request in requests {
             let plain = SimulationCodec.bytes(
@@ -71,11 +71,11 @@ extension SimulatedCluster {
     private mutating func wake(client: Int) {
         guard clients[client].wakeTime == now else { return }
         clients[client].wakeTime = .never
-        advanceExchange(of: client)
+        advanceDatagramExchange(of: client)
     }
 
     private mutating func outcome(of end: Result<StoreResponse, StoreExchange.Failure>)
-        -> StoreChecker.Outcome
+        -> StoreChecker.OperationOutcome
     {
         switch end {
         case .success(.value(let entry)):
@@ -89,7 +89,7 @@ extension SimulatedCluster {
         case .success(.outcome(.forgotten)): return .unknown
         case .failure(.noAnswer(let isUndecided)): return isUndecided ? .unknown : .refused
         case .success(.position), .success(.unchanged), .success(.keys), .success(.notUnderstood):
-            report("raftctl gets the answer to a different question: \(end)")
+            reportViolation("raftctl gets the answer to a different question: \(end)")
             return .unknown
         }
     }
@@ -102,10 +102,10 @@ extension SimulatedCluster {
     private mutating func drawClientArrivalTimes() -> [TrueTime] {
         let time = now + generators.clients.number(in: settings.latency)
         guard isFaulty else { return [time] }
-        switch generators.clients.below(32) {
+        switch generators.clients.number(below: 32) {
         case 0, 1: return []
-        case 2: return [time, time + generators.clients.longTailed(from: 100, doublings: 14)]
-        case 3: return [time + generators.clients.longTailed(from: 100, doublings: 14)]
+        case 2: return [time, time + generators.clients.longTailedNumber(from: 100, doublings: 14)]
+        case 3: return [time + generators.clients.longTailedNumber(from: 100, doublings: 14)]
         default: return [time]
         }
     }
@@ -136,7 +136,7 @@ extension SimulatedCluster {
                 return
             }
             clients[client].exchange?.handle(.unreachable(.refused, position), at: Instant(now))
-            advanceExchange(of: client)
+            advanceDatagramExchange(of: client)
         }
     }
 
@@ -159,7 +159,7 @@ extension SimulatedCluster {
             guard let (reply, sequence) = SimulationCodec.reply(in: bytes) else { return }
             clients[client].exchange?.handle(
                 .reply(reply, from: position, sequence: sequence), at: Instant(now))
-            advanceExchange(of: client, after: index)
+            advanceDatagramExchange(of: client, after: index)
         case .challenged(let answer): send(answer, from: client, to: index)
         case .unsigned, .dropped, nil: break
         }
@@ -175,7 +175,7 @@ extension Instant {
 extension SimulatedClient.Operation {
     /// Returns the request that `raftctl` would make for this operation, with `term` as the fencing
     /// token of a change.
-    fileprivate func exchangeOperation(in term: Term?) -> StoreExchange.Operation {
+    fileprivate func raftctlOperation(in term: Term?) -> StoreExchange.Operation {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch effect {
         case .none: .read(.value(key, unless: nil))

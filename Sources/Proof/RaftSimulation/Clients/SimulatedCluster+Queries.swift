@@ -43,9 +43,9 @@ extension SimulatedCluster {
     /// Sometimes simulates `raftctl vouch` for a newly started peer.
     ///
     /// That command assures the peer that it has never run before, and may therefore vote.
-    mutating func vouchAtRandom(for index: Int) {
+    mutating func maybeVouch(for index: Int) {
         let strength = settings.mix[.vouch]
-        guard strength > 0, generators.faults.below(FaultMix.greatestStrength) < strength,
+        guard strength > 0, generators.faults.number(below: FaultMix.greatestStrength) < strength,
             peers[index].isRunning
         else { return }
         statistics.faults[.vouch] += 1
@@ -89,7 +89,8 @@ extension SimulatedCluster {
     private mutating func randomPadding() -> [UInt8] {
         let longest = settings.longestCommand - 4
         guard longest > 0, generators.faults.oneIn(4) else { return [] }
-        let count = generators.faults.oneIn(2) ? longest : generators.faults.below(longest + 1)
+        let count =
+            generators.faults.oneIn(2) ? longest : generators.faults.number(below: longest + 1)
         return Array(repeating: 0x61, count: count)
     }
 }

@@ -20,7 +20,7 @@ extension SimulatedCluster {
         clients[client].connection = connection
         // Occasionally, a client hangs up without waiting for the response.
         if generators.clients.oneIn(32) {
-            let delay = generators.clients.longTailed(from: 50, doublings: 14)
+            let delay = generators.clients.longTailedNumber(from: 50, doublings: 14)
             schedule(after: delay) { $0.hangUp(client, connection) }
         }
         deliver(operation.httpRequest, on: connection, of: client, to: leadership)
@@ -99,7 +99,8 @@ extension SimulatedCluster {
                 clients[client].operation != nil
             else { continue }
             guard let outcome = ReceivedResponse(response)?.outcome else {
-                report("a client of the socket gets a reply that it does not understand", by: index)
+                reportViolation(
+                    "a client of the socket gets a reply that it does not understand", by: index)
                 continue
             }
             finishOperation(outcome, of: client, by: index)
@@ -139,7 +140,7 @@ extension ReceivedResponse {
     /// The outcome that this HTTP response reports to a store client.
     ///
     /// This is `nil` if the store never uses the response's status code.
-    fileprivate var outcome: StoreChecker.Outcome? {
+    fileprivate var outcome: StoreChecker.OperationOutcome? {
         let revision = tag.flatMap { UInt64($0) }.map { LogIndex($0) }
         return switch status {
         case 200: .found(.init(body, at: revision ?? .zero))

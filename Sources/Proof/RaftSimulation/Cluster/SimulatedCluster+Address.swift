@@ -13,7 +13,7 @@ struct SimulatedFloatingAddress: Sendable {
 extension SimulatedCluster {
     /// Adds or renews the floating address on a machine, and returns the result for the guard
     /// process.
-    mutating func holdAddress(at index: Int) -> GuardInput {
+    mutating func addOrRenewFloatingAddress(at index: Int) -> GuardInput {
         if isInjecting(.commandEnd), generators.processes.oneIn(32) {
             return .addressRefused("no network")
         }
@@ -24,7 +24,7 @@ extension SimulatedCluster {
         let lateness = generators.processes.number(in: 0...1_000_000)
         assignAddress(to: index, for: lifetime + lateness)
         if isNew { record(.custom(.command, "adds the floating address"), at: index) }
-        report(checker.commands.checkAddressHeld(of: index, at: clock(index)), by: index)
+        reportViolations(checker.commands.checkAddressHeld(of: index, at: clock(index)), by: index)
         return .addressHeld(isNew: isNew)
     }
 
@@ -41,7 +41,7 @@ extension SimulatedCluster {
     /// that address.
     ///
     /// On a real network, this happens when the machine announces the address or answers a client.
-    mutating func claimAddress(at index: Int) {
+    mutating func directClientsToAddressHolder(at index: Int) {
         guard peers[index].address != nil, neighbourCache != index else { return }
         neighbourCache = index
         record(.custom(.command, "draws the clients of the floating address"), at: index)
@@ -51,7 +51,7 @@ extension SimulatedCluster {
     /// address.
     ///
     /// A network manager does this when it reloads.
-    mutating func loseNetwork(at index: Int, until end: TrueTime) {
+    mutating func takeAddressNetworkDown(at index: Int, until end: TrueTime) {
         peers[index].offlineUntil = end
         removeAddress(at: index)
         handle(.networkChanged(problem: "no network"), at: index)
@@ -61,6 +61,7 @@ extension SimulatedCluster {
     mutating func removeAddress(at index: Int) {
         guard peers[index].address.take() != nil else { return }
         record(.custom(.command, "no longer has the floating address"), at: index)
-        report(checker.commands.checkAddressRelease(of: index, at: clock(index)), by: index)
+        reportViolations(
+            checker.commands.checkAddressRelease(of: index, at: clock(index)), by: index)
     }
 }

@@ -25,12 +25,12 @@ extension SimulatedCluster {
         record(
             term == .zero ? .custom(.command, "'s standby starts") : .commandStarted(term),
             at: index)
-        report(
+        reportViolations(
             checker.checkCommandStart(of: index, peers[index], in: term, at: clock(index)),
             by: index
         )
         if guardPlan.holdsAddress, term != .zero, peers[index].address == nil {
-            report("its command starts without the floating address", by: index)
+            reportViolation("its command starts without the floating address", by: index)
         }
         peers[index].command = newCommand(of: index)
         if case .exits(let runTime) = peers[index].defect {
@@ -38,7 +38,7 @@ extension SimulatedCluster {
         }
         if isInjecting(.commandEnd), generators.processes.oneIn(4) {
             scheduleCommandEnd(
-                of: index, after: generators.processes.longTailed(from: 1_000, doublings: 11))
+                of: index, after: generators.processes.longTailedNumber(from: 1_000, doublings: 11))
         }
         return .spawned(.command, process: UInt32(lastProcessNumber))
     }
@@ -54,10 +54,11 @@ extension SimulatedCluster {
             terminationDelay: 1_000,
             killDelay: 200)
         if isInjecting(.check), guardPlan.check != nil {
-            command.failingChecks = generators.processes.below(2) * generators.processes.below(9)
+            command.failingChecks =
+                generators.processes.number(below: 2) * generators.processes.number(below: 9)
         }
         guard isInjecting(.commandEnd) else { return command }
-        command.terminationDelay = generators.processes.longTailed(from: 50, doublings: 13)
+        command.terminationDelay = generators.processes.longTailedNumber(from: 50, doublings: 13)
         if generators.processes.oneIn(4) { command.terminationDelay = nil }
         // Two out of three main processes have a child that they do not wait for.
         let delay = lastProcessNumber % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
@@ -66,7 +67,7 @@ extension SimulatedCluster {
         }
         command.killDelay = generators.processes.number(in: 10...1_000)
         if generators.processes.oneIn(8) {
-            command.killDelay = generators.processes.longTailed(from: 5_000, doublings: 13)
+            command.killDelay = generators.processes.longTailedNumber(from: 5_000, doublings: 13)
         }
         return command
     }
@@ -80,13 +81,13 @@ extension SimulatedCluster {
 
     /// Sends the stop signal to the command's main process and, unless `mainProcessOnly` is true,
     /// to its descendants.
-    mutating func terminateCommand(of index: Int, isMainAlone: Bool) {
+    mutating func terminateCommand(of index: Int, mainProcessOnly: Bool) {
         guard let command = peers[index].command else { return }
         if let delay = command.terminationDelay, !command.hasMainProcessEnded {
             peers[index].command?.end = .signal(15)
             schedule(after: delay) { $0.endMainProcess(index, command.processNumber) }
         }
-        if let delay = command.descendants?.terminationDelay, !isMainAlone {
+        if let delay = command.descendants?.terminationDelay, !mainProcessOnly {
             schedule(after: delay) { $0.endDescendants(index, command.processNumber) }
         }
     }
@@ -95,7 +96,7 @@ extension SimulatedCluster {
     ///
     /// The guard's first attempt can miss descendants that have left the command's process group,
     /// because searching for them would take too long.
-    mutating func killVisibleProcesses(of index: Int) {
+    mutating func killProcessesVisibleToGuard(of index: Int) {
         guard let command = peers[index].command, command.descendants != nil, !command.wasKilled,
             command.processNumber.isMultiple(of: 2)
         else { return killCommand(of: index) }
@@ -127,7 +128,7 @@ extension SimulatedCluster {
         if !isKilled { statistics.faults[.commandEnd] += 1 }
         if isKilled { peers[index].command?.descendants = nil }
         endMainProcess(index, processNumber)
-        if command.hasMainProcessEnded { finishCommand(of: index) }
+        if command.hasMainProcessEnded { removeCommandAndNotifyGuard(of: index) }
     }
 
     /// Ends the command's main process and notifies the guard.
@@ -140,7 +141,7 @@ extension SimulatedCluster {
         peers[index].command?.hasMainProcessEnded = true
         let isLeavingOthers = command.end == .status(0) && command.descendants != nil
         send(.taskEnded(.command, command.end, leavingOthers: isLeavingOthers), toGuardOf: index)
-        if command.descendants == nil { finishCommand(of: index) }
+        if command.descendants == nil { removeCommandAndNotifyGuard(of: index) }
     }
 
     /// Ends the descendants of the command's main process.
@@ -149,10 +150,10 @@ extension SimulatedCluster {
             return
         }
         peers[index].command?.descendants = nil
-        if command.hasMainProcessEnded { finishCommand(of: index) }
+        if command.hasMainProcessEnded { removeCommandAndNotifyGuard(of: index) }
     }
 
-    private mutating func finishCommand(of index: Int) {
+    private mutating func removeCommandAndNotifyGuard(of index: Int) {
         removeCommand(of: index)
         notifyGuardIfDescendantsGone(index)
     }
@@ -171,16 +172,17 @@ extension SimulatedCluster {
     /// In that state no process could stop the service in time, so an overrun is not a violation.
     /// The exemption covers the command, the floating address and the systemd unit.
     mutating func exemptCommandIfUnsupervised(of index: Int) {
-        exemptResourcesIfUnsupervised(of: index)
+        exemptAddressAndUnitIfUnsupervised(of: index)
         guard peers[index].command != nil, isUnsupervised(index) else { return }
         checkCommandEnd(of: index)
     }
 
     /// Exempts a machine's floating address and systemd unit from the lease checks if neither the
     /// daemon nor its guard is running.
-    mutating func exemptResourcesIfUnsupervised(of index: Int) {
+    mutating func exemptAddressAndUnitIfUnsupervised(of index: Int) {
         guard isUnsupervised(index) else { return }
-        report(checker.commands.exemptResources(of: index, at: clock(index)), by: index)
+        reportViolations(
+            checker.commands.exemptAddressAndUnit(of: index, at: clock(index)), by: index)
     }
 
     /// Returns whether the daemon and the guard process of a machine are both dead or suspended.
@@ -191,6 +193,6 @@ extension SimulatedCluster {
     }
 
     private mutating func checkCommandEnd(of index: Int) {
-        report(checker.commands.checkEnd(of: index, at: clock(index)), by: index)
+        reportViolations(checker.commands.checkEnd(of: index, at: clock(index)), by: index)
     }
 }

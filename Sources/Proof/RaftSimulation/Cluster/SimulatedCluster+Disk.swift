@@ -14,7 +14,8 @@ extension SimulatedCluster {
             return crashMidStep(of: index)
         }
         guard
-            let duration = peers[index].nextFlush.take() ?? drawFlushDuration(of: change, at: index)
+            let duration = peers[index].nextFlush.take()
+                ?? randomFlushDuration(of: change, at: index)
         else {
             peers[index].disk.write(change, randomWriteExtent())
             return failDisk(of: index)
@@ -58,12 +59,13 @@ extension SimulatedCluster {
     /// next change, and the check for outdated cluster files relies on it.
     mutating func write(_ memory: ClusterMemory, at index: Int) {
         let isSameSet = memory.members == peers[index].disk.memory.members
-        if isSameSet, drawDiskFault(.failingDisk, inTenThousand: 8) { return }
-        guard peers[index].unwrittenMemory != nil || drawDiskFault(.slowDisk, inTenThousand: 100)
+        if isSameSet, rollForDiskFault(.failingDisk, inTenThousand: 8) { return }
+        guard peers[index].unwrittenMemory != nil || rollForDiskFault(.slowDisk, inTenThousand: 100)
         else { return peers[index].disk.memory = memory }
         peers[index].unwrittenMemory = memory
         schedule(
-            inIncarnationOf: index, after: generators.disks.longTailed(from: 500, doublings: 12)
+            inIncarnationOf: index,
+            after: generators.disks.longTailedNumber(from: 500, doublings: 12)
         ) {
             if let memory = $0.peers[index].unwrittenMemory.take() {
                 $0.peers[index].disk.memory = memory
@@ -76,28 +78,29 @@ extension SimulatedCluster {
     /// Snapshots and retried writes are rare, so they get extra faults of their own. Otherwise,
     /// hardly any of them would find the disk full, or still be in progress when the next change
     /// arrives.
-    private mutating func drawFlushDuration(of change: DurableChange, at index: Int) -> Int64? {
+    private mutating func randomFlushDuration(of change: DurableChange, at index: Int) -> Int64? {
         let flush =
             settings.flushDuration
             + (change.changesStateRecord ? settings.extraVoteFlushDuration : 0)
             + remainingDiskStall(of: index)
-        if drawDiskFault(.failingDisk, inTenThousand: 8) { return nil }
-        if drawDiskFault(.fullDisk, inTenThousand: 2) {
-            peers[index].fullUntil = now + generators.disks.longTailed(from: 1_000, doublings: 14)
+        if rollForDiskFault(.failingDisk, inTenThousand: 8) { return nil }
+        if rollForDiskFault(.fullDisk, inTenThousand: 2) {
+            peers[index].fullUntil =
+                now + generators.disks.longTailedNumber(from: 1_000, doublings: 14)
         }
         // A refused snapshot holds up the log entries for seconds, so no further snapshot is
         // refused for a while afterwards.
         if change.snapshot != nil, now >= peers[index].fullUntil + 8_000_000,
-            drawDiskFault(.fullDisk, inTenThousand: 50)
+            rollForDiskFault(.fullDisk, inTenThousand: 50)
         {
             peers[index].fullUntil = now
-            peers[index].refusedSnapshots = 1 + generators.disks.below(2)
+            peers[index].refusedSnapshots = 1 + generators.disks.number(below: 2)
         }
         if isFaulty, peers[index].isRepeatingWrite, generators.disks.oneIn(2) {
-            return flush + generators.disks.longTailed(from: 100_000, doublings: 3)
+            return flush + generators.disks.longTailedNumber(from: 100_000, doublings: 3)
         }
-        guard drawDiskFault(.slowDisk, inTenThousand: 100) else { return flush }
-        return flush + generators.disks.longTailed(from: 500, doublings: 12)
+        guard rollForDiskFault(.slowDisk, inTenThousand: 100) else { return flush }
+        return flush + generators.disks.longTailedNumber(from: 500, doublings: 12)
     }
 
     /// Returns for how many more microseconds a scripted test blocks the writes to a peer's disk.
@@ -106,7 +109,7 @@ extension SimulatedCluster {
     /// Decides at random whether a disk fault occurs now, and counts the fault if it does.
     ///
     /// The probability is `rate` in 10,000, multiplied by the strength of the fault in this run.
-    private mutating func drawDiskFault(_ kind: FaultKind, inTenThousand rate: Int) -> Bool {
+    private mutating func rollForDiskFault(_ kind: FaultKind, inTenThousand rate: Int) -> Bool {
         guard isFaulty, generators.disks.happens(inTenThousand: settings.mix[kind] * rate)
         else { return false }
         statistics.faults[kind] += 1
@@ -125,8 +128,9 @@ extension SimulatedCluster {
                 state: nil, snapshot: change.snapshot,
                 log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
             let before = peers[index].disk.log.applying(cut)
-            let cluster = checker.clusterIndex(of: index)
-            report(checker.clusters[cluster].entries.checkWrite(log, to: before), by: index)
+            let cluster = checker.clusterIndex(ofMachine: index)
+            reportViolations(
+                checker.clusters[cluster].entries.checkWrite(log, to: before), by: index)
         }
         let end = peers[index].disk.log.last
         let overwritesEntries = change.log.map { $0.start <= end.index } == true
@@ -134,7 +138,9 @@ extension SimulatedCluster {
         let mayErase = removesEntries && !peers[index].disk.isLogDamaged
         peers[index].disk.write(change)
         if mayErase {
-            report(checker.checkLastCopySurvives(afterEnd: end, peers, removedDisks), by: index)
+            reportViolations(
+                checker.checkCommittedEntrySurvives(previousLogEnd: end, peers, removedDisks),
+                by: index)
         }
     }
 }

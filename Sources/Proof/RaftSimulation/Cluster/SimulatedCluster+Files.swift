@@ -45,8 +45,8 @@ extension SimulatedCluster {
         handle(randomReloadResult(), at: index)
         guard peers[index].hasKeys, peers[index].isRunning else { return }
         if generators.processes.oneIn(8) { return handle(.keysRefused("no keys"), at: index) }
-        keyFiles.load(by: index)
-        handle(.keysRead(keyFiles.ring(of: index)), at: index)
+        keyFiles.recordKeysLoaded(by: index)
+        handle(.keysRead(keyFiles.keyRing(of: index)), at: index)
     }
 
     /// Makes a peer reload its cluster file and key file, both of which are valid this time.
@@ -54,12 +54,12 @@ extension SimulatedCluster {
         guard peers[index].isRunning else { return }
         handle(.configurationRead(ConfigurationChange()), at: index)
         guard peers[index].hasKeys else { return }
-        keyFiles.load(by: index)
-        handle(.keysRead(keyFiles.ring(of: index)), at: index)
+        keyFiles.recordKeysLoaded(by: index)
+        handle(.keysRead(keyFiles.keyRing(of: index)), at: index)
     }
 
     private mutating func randomReloadResult() -> ServerInput {
-        switch generators.processes.below(4) {
+        switch generators.processes.number(below: 4) {
         case 0: .configurationRefused("not JSON")
         case 1: .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))
         case 2: .configurationRead(.init(logLevel: generators.processes.pick(LogLevel.allCases)))

@@ -12,7 +12,7 @@ extension SimulatedCluster {
     /// Returns a random delay between one process writing to a channel and another process reading
     /// from it, in microseconds.
     private mutating func channelDelay() -> Int64 {
-        generators.processes.longTailed(from: 10, doublings: 5)
+        generators.processes.longTailedNumber(from: 10, doublings: 5)
     }
 
     /// Starts a guard process on a machine, unless the run has no guards.
@@ -82,7 +82,8 @@ extension SimulatedCluster {
             let instant = clock(index)
             let input = inputs.removeFirst()
             let actions = peers[index].guardProcess?.logic.handle(input, at: instant) ?? []
-            report(checker.health[index].checkStep(input, actions, at: instant), by: index)
+            reportViolations(
+                checker.health[index].checkStep(input, actions, at: instant), by: index)
             for action in actions { inputs += perform(action, byGuardOf: index) }
         }
     }
@@ -92,20 +93,20 @@ extension SimulatedCluster {
         case .spawn(let task, let term): return [spawn(task, in: term, at: index)]
         case .spawnStandby(let number):
             let outcome = spawn(.command, in: .zero, at: index)
-            if case .spawned = outcome { beginStandby(number, at: index) }
+            if case .spawned = outcome { makeCommandStandby(number, at: index) }
             return [outcome]
-        case .terminateMain: terminateCommand(of: index, isMainAlone: true)
-        case .terminateAll: terminateCommand(of: index, isMainAlone: false)
+        case .terminateMain: terminateCommand(of: index, mainProcessOnly: true)
+        case .terminateAll: terminateCommand(of: index, mainProcessOnly: false)
         case .findSuspendedProcess:
             let frozen = peers[index].command.flatMap {
                 $0.standby?.isFrozen == true ? $0.processNumber : nil
             }
             return [.suspensionChecked(suspendedProcess: frozen.map { UInt32($0) })]
-        case .killAll: killVisibleProcesses(of: index)
+        case .killAll: killProcessesVisibleToGuard(of: index)
         case .kill(let task):
             if peers[index].guardProcess?.shellProcess?.task == task { killShellProcess(of: index) }
-        case .holdAddress: return [holdAddress(at: index)]
-        case .announceAddress: claimAddress(at: index)
+        case .holdAddress: return [addOrRenewFloatingAddress(at: index)]
+        case .announceAddress: directClientsToAddressHolder(at: index)
         case .releaseAddress: removeAddress(at: index)
         case .unit(let action): return perform(action, at: index, byGuard: true).map { .unit($0) }
         case .report(let report):
@@ -129,7 +130,8 @@ extension SimulatedCluster {
         if case .timeoutNow(let order)? = envelope?.message {
             statistics[.wills] += 1
             record(.lastWillSent(to: peers[receiver].node.id), at: index)
-            report(checker.checkLastWill(order, of: index, peers[index], at: now), by: index)
+            reportViolations(
+                checker.checkLastWill(order, of: index, peers[index], at: now), by: index)
         }
         transmit(
             bytes, envelope, from: index, to: receiver, inIncarnation: guardProcess.peerIncarnation)
@@ -140,7 +142,7 @@ extension SimulatedCluster {
     /// The guard's daemon is notified. If a new daemon was waiting for the exit, it starts now.
     private mutating func handleGuardExit(of index: Int) {
         peers[index].guardProcess = nil
-        exemptResourcesIfUnsupervised(of: index)
+        exemptAddressAndUnitIfUnsupervised(of: index)
         send(.guardLost, toSupervisorOf: index)
         if peers[index].awaitsGuard { start(index) }
     }

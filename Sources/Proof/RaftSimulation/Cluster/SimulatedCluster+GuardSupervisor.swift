@@ -11,11 +11,13 @@ extension SimulatedCluster {
     mutating func sendGuardOrders(_ orders: [GuardOrder], at index: Int) {
         for order in orders {
             let node = peers[index].node
-            report(checker.commands.checkOrder(order, of: node, index, at: clock(index)), by: index)
+            reportViolations(
+                checker.commands.checkGuardOrder(order, of: node, index, at: clock(index)),
+                by: index)
             if case .standBy(let run) = order {
                 peers[index].standbySocket = (run, StoreHTTPHandler(standby: run))
             }
-            supervise(.order(order), at: index)
+            stepGuardSupervisor(.order(order), at: index)
         }
     }
 
@@ -25,13 +27,13 @@ extension SimulatedCluster {
         while peers[index].isRunning || peers[index].process == .exiting,
             let (_, event) = peers[index].guardEvents.popNext(dueBy: now)
         {
-            supervise(event, at: index)
+            stepGuardSupervisor(event, at: index)
         }
     }
 
     /// Passes an input to a daemon's `GuardSupervisor`, performs the resulting actions, and then
     /// notifies the server.
-    mutating func supervise(_ input: GuardSupervisor.Input, at index: Int) {
+    mutating func stepGuardSupervisor(_ input: GuardSupervisor.Input, at index: Int) {
         guard settings.hasGuards else { return }
         var updates: [ServiceInput] = []
         var inputs = [input]
@@ -46,7 +48,7 @@ extension SimulatedCluster {
                 case .start(let term): startGuard(of: index, cleaningUpAfter: term)
                 case .sendOrder(let order): send(.order(order), toGuardOf: index)
                 case .killCommand: tryToKillCommand(of: index)
-                case .killGuard: endGuard(of: index)
+                case .killGuard: removeGuardAndKillCommand(of: index)
                 case .killLeftovers:
                     if peers[index].command == nil { inputs.append(.leftoversGone) }
                 case .releaseAddress: removeAddress(at: index)
@@ -80,7 +82,7 @@ extension SimulatedCluster {
     /// Removes a dead or stalled guard process, and kills the service's command.
     ///
     /// In reality, the daemon inherits the guard's children and kills them.
-    private mutating func endGuard(of index: Int) {
+    private mutating func removeGuardAndKillCommand(of index: Int) {
         peers[index].guardProcess = nil
         peers[index].guardEvents = EventQueue()
         killCommand(of: index)
@@ -118,6 +120,6 @@ extension SimulatedCluster {
     mutating func beginExit(_ index: Int) {
         peers[index].process = .exiting
         guard settings.hasGuards else { return restart(index) }
-        supervise(.shutDown(leaseUntil: peers[index].server.serviceLeaseEnd), at: index)
+        stepGuardSupervisor(.shutDown(leaseUntil: peers[index].server.serviceLeaseEnd), at: index)
     }
 }

@@ -19,51 +19,52 @@ extension SimulatedCluster {
         }
         checker.hooks[index].waiveTimeLimit()
         scheduleHookEnd(
-            of: index, after: generators.processes.longTailed(from: 5_000, doublings: 13))
+            of: index, after: generators.processes.longTailedNumber(from: 5_000, doublings: 13))
     }
 
     /// Starts the leader-change hook.
     ///
     /// A fault can make the hook fail to start, run slowly, or hang.
     private mutating func startHook(at index: Int) {
-        report(checker.hooks[index].checkStart(at: clock(index)), by: index)
+        reportViolations(checker.hooks[index].checkStart(at: clock(index)), by: index)
         lastProcessNumber += 1
         peers[index].hook = lastProcessNumber
         let strength = isFaulty ? settings.mix[.hook] : 0
-        guard generators.processes.below(2 * FaultMix.greatestStrength) < strength else {
+        guard generators.processes.number(below: 2 * FaultMix.greatestStrength) < strength else {
             return scheduleHookEnd(
-                of: index, after: generators.processes.longTailed(from: 500, doublings: 8))
+                of: index, after: generators.processes.longTailedNumber(from: 500, doublings: 8))
         }
         statistics.faults[.hook] += 1
-        switch generators.processes.below(3) {
-        case 0: finishHook(of: index, with: .hookFailed("no such file"))
+        switch generators.processes.number(below: 3) {
+        case 0: removeHookAndNotifyServer(of: index, with: .hookFailed("no such file"))
         case 1:
             scheduleHookEnd(
-                of: index, after: generators.processes.longTailed(from: 10_000, doublings: 10))
+                of: index, after: generators.processes.longTailedNumber(from: 10_000, doublings: 10)
+            )
         case _: break
         }
     }
 
     private mutating func scheduleHookEnd(of index: Int, after delay: Int64) {
         guard let processNumber = peers[index].hook else { return }
-        schedule(inIncarnationOf: index, after: delay) { $0.endHook(index, processNumber) }
+        schedule(inIncarnationOf: index, after: delay) { $0.handleHookExit(index, processNumber) }
     }
 
     /// Ends a hook's process and notifies the daemon.
     ///
     /// If the daemon is not running, it could not notice, so the end is postponed by a millisecond.
-    private mutating func endHook(_ index: Int, _ processNumber: Int) {
+    private mutating func handleHookExit(_ index: Int, _ processNumber: Int) {
         guard peers[index].hook == processNumber else { return }
         guard peers[index].isRunning else {
             checker.hooks[index].waiveTimeLimit()
             return scheduleHookEnd(of: index, after: 1_000)
         }
-        finishHook(of: index, with: .hookEnded)
+        removeHookAndNotifyServer(of: index, with: .hookEnded)
     }
 
-    private mutating func finishHook(of index: Int, with input: ServiceInput) {
+    private mutating func removeHookAndNotifyServer(of index: Int, with input: ServiceInput) {
         peers[index].hook = nil
-        report(checker.hooks[index].checkEnd(at: clock(index)), by: index)
+        reportViolations(checker.hooks[index].checkEnd(at: clock(index)), by: index)
         handle(input, at: index)
     }
 }

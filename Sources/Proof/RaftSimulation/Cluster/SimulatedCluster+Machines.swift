@@ -14,8 +14,10 @@ extension SimulatedCluster {
     mutating func addInitialMachine() {
         let index = peers.count
         let initialMembers = 0..<settings.peers - settings.newcomers
-        var file = settings.file(of: index)
-        if initialMembers.contains(index) { file = file.keeping(initialMembers.map { $0 + 1 }) }
+        var file = settings.clusterFile(of: index)
+        if initialMembers.contains(index) {
+            file = file.keepingOnlyPeers(initialMembers.map { $0 + 1 })
+        }
         appendPeer(NodeID(at: index), with: file)
         guard settings.startsLate || !initialMembers.contains(index) else { return }
         peers[index].process = .down(isHostUp: true)
@@ -23,7 +25,7 @@ extension SimulatedCluster {
         guard settings.startsLate else { return }
         guard generators.faults.oneIn(4) else { return scheduleRestart(of: index) }
         scheduleRestart(
-            of: index, after: generators.faults.longTailed(from: 1_000_000, doublings: 5))
+            of: index, after: generators.faults.longTailedNumber(from: 1_000_000, doublings: 5))
     }
 
     /// Adds a machine that is powered off and has an empty disk, and returns its index.
@@ -83,7 +85,7 @@ extension SimulatedCluster {
         peers[index].guardProcess = nil
         peers[index].awaitsGuard = false
         removeCommand(of: index)
-        clearResources(at: index)
+        removeAddressAndStopUnit(at: index)
         peers[index].process = .down(isHostUp: false)
         peers[index].incarnation += 1
     }
@@ -123,7 +125,7 @@ extension SimulatedCluster {
     func keyRing(of index: Int, for file: SimulatedClusterFile) -> KeyRing? {
         switch file.keys {
         case .none: nil
-        case .optional, .required: keyFiles.ring(of: index)
+        case .optional, .required: keyFiles.keyRing(of: index)
         case .foreign: SimulatedKeyFiles.foreignRing
         }
     }

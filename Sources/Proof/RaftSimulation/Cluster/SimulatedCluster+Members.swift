@@ -30,9 +30,9 @@ extension SimulatedCluster {
 
     /// Saves a membership record in the background, unless the disk is full or the daemon dies
     /// first.
-    mutating func write(record bytes: [UInt8], settingLogAside: Bool, at index: Int) {
+    mutating func saveMembershipRecord(_ bytes: [UInt8], backingUpLog: Bool, at index: Int) {
         let isSlow = isInjecting(.slowDisk) && generators.disks.oneIn(8)
-        let delay = isSlow ? generators.disks.longTailed(from: 500, doublings: 12) : 0
+        let delay = isSlow ? generators.disks.longTailedNumber(from: 500, doublings: 12) : 0
         schedule(
             inIncarnationOf: index,
             after: settings.flushDuration + delay + remainingDiskStall(of: index)
@@ -40,7 +40,7 @@ extension SimulatedCluster {
             guard cluster.now >= cluster.peers[index].fullUntil,
                 !cluster.peers[index].refusesRecords, let record = MembershipRecord(bytes: bytes)
             else { return cluster.handle(.recordSaved(failure: "the disk is full"), at: index) }
-            if settingLogAside { cluster.peers[index].disk.backUpLog() }
+            if backingUpLog { cluster.peers[index].disk.backUpLog() }
             cluster.peers[index].disk.record = record
             if cluster.settings.changesMachines, cluster.peers[index].disk.state.isEmpty {
                 cluster.faultOpportunities.append(.firstRecord(of: index))
@@ -52,7 +52,7 @@ extension SimulatedCluster {
 
     /// Returns the membership record that a peer currently uses, whether or not the peer has saved
     /// it.
-    mutating func recordInUse(at index: Int) -> MembershipRecord? {
+    mutating func currentMembershipRecord(at index: Int) -> MembershipRecord? {
         withPeer(at: index) { $0.loop.server.peer.node.record }
     }
 
@@ -100,7 +100,7 @@ extension SimulatedCluster {
     ///
     /// The running peers reload the cluster file that lists all peers, and the other peers are
     /// started.
-    mutating func addNewcomers() {
+    mutating func addNewPeersToCluster() {
         for index in peers.indices {
             if peers[index].isUp { install(file, at: index) } else { start(index) }
         }

@@ -10,7 +10,7 @@ extension SimulatedCluster {
     /// a client bypasses that network.
     mutating func send(_ datagram: OutgoingDatagram, from index: Int) {
         statistics[.datagrams] += 1
-        if settings.datagramCost > 0 { chargeDatagramCost(index) }
+        if settings.datagramCost > 0 { keepHostBusyForDatagram(index) }
         guard let receiver = network.addresses.peer(at: datagram.destination) else {
             if !routeToStoreClient(datagram, from: index) {
                 recordClientReply(datagram.bytes, from: index)
@@ -96,8 +96,8 @@ extension SimulatedCluster {
         let isReply = packet.envelope?.message.isElectionReply == true
         if isInjecting(.staleReply), isReply { network.replies[receiver].add(packet) }
         var times: [TrueTime] = []
-        if let departure = network.departure(of: bytes.count, from: sender, at: now) {
-            times = network.arrivals(
+        if let departure = network.scheduleDeparture(ofBytes: bytes.count, from: sender, at: now) {
+            times = network.randomArrivalTimes(
                 from: sender, to: receiver, isReply: isReply, at: departure + delay,
                 &statistics.faults)
         }
@@ -140,12 +140,12 @@ extension SimulatedCluster {
     /// Queues an arriving packet at its host, which processes datagrams one at a time.
     private mutating func enqueueAtHost(_ packet: InFlightPacket) {
         guard settings.datagramCost > 0 else { return deliverToInbox(packet) }
-        chargeDatagramCost(packet.receiver)
+        keepHostBusyForDatagram(packet.receiver)
         schedule(at: peers[packet.receiver].busyUntil) { $0.deliverToInbox(packet) }
     }
 
     /// Keeps a host busy for the time that it needs to send or receive one more datagram.
-    private mutating func chargeDatagramCost(_ index: Int) {
+    private mutating func keepHostBusyForDatagram(_ index: Int) {
         peers[index].busyUntil = max(now, peers[index].busyUntil) + settings.datagramCost
     }
 
@@ -159,7 +159,7 @@ extension SimulatedCluster {
         where !generators.faults.oneIn(3) {
             statistics.faults[.staleReply] += 1
             scheduleArrival(
-                of: packet, at: now + generators.faults.longTailed(from: 100, doublings: 12))
+                of: packet, at: now + generators.faults.longTailedNumber(from: 100, doublings: 12))
         }
     }
 
@@ -172,18 +172,20 @@ extension SimulatedCluster {
             peers[receiver].inbox.append(packet)
             notifyOfInput(receiver)
         case .down(let isHostUp):
-            if isHostUp, peers[receiver].guardProcess?.holdsSocket != true { refuse(packet) }
+            if isHostUp, peers[receiver].guardProcess?.holdsSocket != true {
+                sendConnectionRefused(packet)
+            }
         }
     }
 
     /// Returns a "connection refused" error to the sender of a packet.
     ///
     /// The refusal travels over the network, so it can be lost too.
-    private mutating func refuse(_ packet: InFlightPacket) {
+    private mutating func sendConnectionRefused(_ packet: InFlightPacket) {
         guard case .datagram = packet.input, packet.sender >= 0 else { return }
         let host = packet.receiver
         let sender = packet.sender
-        let times = network.arrivals(
+        let times = network.randomArrivalTimes(
             from: host, to: sender, isReply: false, at: now, &statistics.faults)
         guard times.count == 1 else { return }
         statistics[.refusals] += 1
@@ -196,7 +198,7 @@ extension SimulatedCluster {
 
     /// Starts resolving the host name of another peer, which takes a random time.
     mutating func startLookup(of id: NodeID, _ name: String, at index: Int) {
-        let delay = generators.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
+        let delay = generators.processes.longTailedNumber(from: 100, doublings: isFaulty ? 12 : 1)
         if isFaulty, let other = network.addresses.names[name] {
             markUnreachable(between: index, and: other)
         }

@@ -35,14 +35,14 @@ extension SimulatedCluster {
         peers[index].wakeTime = .never
         switch peers[index].process {
         case .running: fireTimers(index)
-        case .exiting: supervise(.clockAdvanced, at: index)
+        case .exiting: stepGuardSupervisor(.clockAdvanced, at: index)
         case .suspended, .down: break
         }
     }
 
     /// Lets a daemon's guard supervisor and event loop act on any deadlines that have passed.
     private mutating func fireTimers(_ index: Int) {
-        supervise(.clockAdvanced, at: index)
+        stepGuardSupervisor(.clockAdvanced, at: index)
         runEventLoop(at: index)
     }
 
@@ -106,7 +106,7 @@ extension SimulatedCluster {
         case .host:
             peers[index].guardProcess = nil
             removeCommand(of: index)
-            clearResources(at: index)
+            removeAddressAndStopUnit(at: index)
         }
     }
 
@@ -125,7 +125,7 @@ extension SimulatedCluster {
     /// Schedules the start of a dead daemon after `delay` microseconds, or after a random delay if
     /// `delay` is `nil`.
     mutating func scheduleRestart(of index: Int, after delay: Int64? = nil) {
-        let delay = delay ?? generators.faults.longTailed(from: 2_000, doublings: 10)
+        let delay = delay ?? generators.faults.longTailedNumber(from: 2_000, doublings: 10)
         schedule(inIncarnationOf: index, after: delay) { $0.start(index) }
     }
 
@@ -133,7 +133,7 @@ extension SimulatedCluster {
     private mutating func resetClockAfterPowerLoss(_ index: Int) {
         guard settings.hasSkewedClocks, isHostDown(index) else { return }
         peers[index].clock = SimulatedClock(
-            reading: readingAtBoot(of: peers[index].clock), at: now,
+            reading: clockReadingAfterBoot(of: peers[index].clock), at: now,
             partsPerMillion: randomDrift())
     }
 
@@ -141,9 +141,9 @@ extension SimulatedCluster {
     ///
     /// The new reading is close to the reading at the previous boot (as with an uptime clock),
     /// slightly before the current reading, or arbitrary.
-    private mutating func readingAtBoot(of clock: SimulatedClock) -> Int64 {
-        let difference = generators.faults.longTailed(from: 1_000, doublings: 14)
-        switch generators.faults.below(3) {
+    private mutating func clockReadingAfterBoot(of clock: SimulatedClock) -> Int64 {
+        let difference = generators.faults.longTailedNumber(from: 1_000, doublings: 14)
+        switch generators.faults.number(below: 3) {
         case 0: return max(1, clock.firstReading - min(difference, 20_000))
         case 1: return max(1, Int64(clock.instant(at: now).microseconds) - difference)
         default: return randomClockReading()
@@ -161,7 +161,7 @@ extension SimulatedCluster {
         peers[index].awaitsGuard = peer.guardProcess != nil
         guard peer.guardProcess == nil else { return }
         peers[index].hasStarted = true
-        keyFiles.load(by: index)
+        keyFiles.recordKeysLoaded(by: index)
         let earlierTiming = peer.node.timing
         peers[index].loop = EventLoop(
             newServer(peer.id, at: index, peer.clock, peer.disk, peer.file))
@@ -173,10 +173,10 @@ extension SimulatedCluster {
         if peer.disk.promiseDuration == nil, peers[index].node.timing != earlierTiming {
             checker.leases.endLease(of: index, at: now)
         }
-        report(checker.checkDaemonStart(of: index, peers[index], at: now), by: index)
+        reportViolations(checker.checkDaemonStart(of: index, peers[index], at: now), by: index)
         record(.started(isEmpty: peer.disk.state.isEmpty), at: index)
         runStartup(of: index)
-        if !peer.hasStarted { vouchAtRandom(for: index) }
+        if !peer.hasStarted { maybeVouch(for: index) }
         deliverStaleReplies(to: index)
     }
 
@@ -186,7 +186,7 @@ extension SimulatedCluster {
         let plan = settings.guardPlan(at: peers[index].fileAtStart.timing)
         peers[index].supervisor = GuardSupervisor(plan, at: clock(index))
         peers[index].guardEvents = EventQueue()
-        clearResources(at: index)
+        removeAddressAndStopUnit(at: index)
         startGuard(of: index)
         let problem = cleanUpAtStart(of: index)
         peers[index].loop.add(.started(StartupInfo(at: network.addresses[index])))
@@ -222,7 +222,7 @@ extension SimulatedCluster {
         schedule(inIncarnationOf: index, after: delay + shutdownTime) { cluster in
             guard cluster.peers[index].stallCount == stallCount, cluster.peers[index].isRunning
             else { return }
-            cluster.report("\(cluster.trace.peerName(index)) does not stop when asked to")
+            cluster.reportViolation("\(cluster.trace.peerName(index)) does not stop when asked to")
         }
     }
 }

@@ -13,10 +13,11 @@ extension SimulatedCluster {
             case .hangsCheck: .hanging
             case nil, .lacksProgram, .exits:
                 randomFault(
-                    if: failuresInEight > 0 && generators.processes.below(8) < failuresInEight)
+                    if: failuresInEight > 0
+                        && generators.processes.number(below: 8) < failuresInEight)
             }
         if fault != nil { statistics.faults[.check] += 1 }
-        let duration = generators.processes.longTailed(
+        let duration = generators.processes.longTailedNumber(
             from: 200, doublings: fault == .slowness ? 14 : 4)
         return startShellProcess(.check, fault, at: index, taking: duration)
     }
@@ -27,12 +28,12 @@ extension SimulatedCluster {
             command.peerIncarnation == peers[index].guardProcess?.peerIncarnation,
             !command.isStandingBy
         {
-            report(["its clean-up starts beside its command"], by: index)
+            reportViolations(["its clean-up starts beside its command"], by: index)
         }
         // A cleanup that has failed once is likely to fail again.
         let odds = peers[index].guardProcess?.logic.isRetryingCleanup == true ? 2 : 8
         let fault = randomFault(if: isInjecting(.commandEnd) && generators.processes.oneIn(odds))
-        let duration = generators.processes.longTailed(
+        let duration = generators.processes.longTailedNumber(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)
         return startShellProcess(.cleanup, fault, at: index, taking: duration)
     }
@@ -100,7 +101,7 @@ extension SimulatedCluster {
         peers[index].guardProcess?.shellProcess?.end = .signal(9)
         let delay =
             isInjecting(.check) && generators.processes.oneIn(8)
-            ? generators.processes.longTailed(from: 5_000, doublings: 12)
+            ? generators.processes.longTailedNumber(from: 5_000, doublings: 12)
             : generators.processes.number(in: 10...1_000)
         scheduleShellProcessEnd(of: index, after: delay)
     }

@@ -34,14 +34,14 @@ struct SimulatedStandby: Sendable {
 // write to the store.
 extension SimulatedCluster {
     /// Makes the command that was just started behave as a standby.
-    mutating func beginStandby(_ number: UInt64, at index: Int) {
+    mutating func makeCommandStandby(_ number: UInt64, at index: Int) {
         peers[index].command?.standby = SimulatedStandby(number: number)
         scheduleStandbyAction(at: index)
     }
 
     private mutating func scheduleStandbyAction(at index: Int) {
         guard let processNumber = peers[index].command?.processNumber else { return }
-        let delay = generators.processes.longTailed(from: 1_000, doublings: isFaulty ? 10 : 7)
+        let delay = generators.processes.longTailedNumber(from: 1_000, doublings: isFaulty ? 10 : 7)
         schedule(after: delay) { $0.performStandbyAction(index, processNumber) }
     }
 
@@ -56,7 +56,7 @@ extension SimulatedCluster {
         else { return }
         scheduleStandbyAction(at: index)
         let healedAction = peers[index].keepsStandbyWarming ? 0 : 7
-        let action = isFaulty ? generators.processes.below(8) : healedAction
+        let action = isFaulty ? generators.processes.number(below: 8) : healedAction
         peers[index].command?.standby?.isFrozen = action == 1
         guard peers[index].isRunning, peers[index].standbySocket?.run == standby.number else {
             return
@@ -105,7 +105,7 @@ extension SimulatedCluster {
             let namedTerm = StoreTransaction(bytes)?.term
             let expectedTerm = token ?? peers[index].command?.standby?.leasedTerm
             if namedTerm == nil || namedTerm != expectedTerm {
-                report("a change of its standby gets through without its token", by: index)
+                reportViolation("a change of its standby gets through without its token", by: index)
             }
             // No other client has this ticket.
             if !clients.isEmpty { peers[index].loop.add([.command(bytes, ticket: .max)]) }
@@ -116,7 +116,7 @@ extension SimulatedCluster {
     /// Answers a standby's pending request for the leadership, as the daemon does.
     ///
     /// The standby's socket is closed once its run or its leadership is over.
-    mutating func serveStandby(at index: Int) {
+    mutating func answerStandbyLeadRequest(at index: Int) {
         guard let socket = peers[index].standbySocket else { return }
         let server = peers[index].server
         let time = clock(index)
@@ -126,13 +126,13 @@ extension SimulatedCluster {
         let isOver = server.runNumber != socket.run
         peers[index].standbySocket?.service.respondToLeadRequests(
             with: isOver ? .fenced : server.permissionToLead(at: time), at: time)
-        readLeadResponse(ofStandbyOf: index)
+        readLeadershipResponse(ofStandbyOf: index)
         if isOver || isDeposed == true { peers[index].standbySocket = nil }
     }
 
     /// Lets a standby read the response to its request for the leadership, and checks the fencing
     /// token in that response.
-    private mutating func readLeadResponse(ofStandbyOf index: Int) {
+    private mutating func readLeadershipResponse(ofStandbyOf index: Int) {
         guard let standby = peers[index].command?.standby, let connection = standby.leadRequest,
             let socket = peers[index].standbySocket, socket.run == standby.number,
             let response = ReceivedResponse(Array(socket.service.server.output(of: connection)))
@@ -142,7 +142,7 @@ extension SimulatedCluster {
         guard response.status == 200 else { return }
         let text = String(decoding: response.body, as: UTF8.self)
         guard let term = standby.leasedTerm, text == "{\"term\":\(term)}\n" else {
-            return report(
+            return reportViolation(
                 "its standby gets a token without the guard holding that lease", by: index)
         }
         peers[index].command?.standby?.token = term
@@ -156,9 +156,11 @@ extension SimulatedCluster {
         peers[index].command?.standby?.leasedTerm = term
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
-            report("its standby gets a lease beside a clean-up, which is not gone", by: index)
+            reportViolation(
+                "its standby gets a lease beside a clean-up, which is not gone", by: index)
         }
-        report(checker.commands.checkStart(of: index, in: term, at: clock(index)), by: index)
+        reportViolations(
+            checker.commands.checkStart(of: index, in: term, at: clock(index)), by: index)
     }
 }
 

@@ -58,7 +58,7 @@ extension SimulatedCluster {
 
     private mutating func nextEffect(at index: Int) -> EventLoop<SimulatedServer>.Effect? {
         if !checker.leases.hasLease(index, at: now), withPeer(at: index, { $0.node.isLeader }) {
-            report(checker.checkLease(of: index, peers, at: now), by: index)
+            reportViolations(checker.checkLease(of: index, peers, at: now), by: index)
         }
         var stepGenerator = generators.steps
         let effect = peers[index].loop.next(at: clock(index), using: &stepGenerator)
@@ -79,7 +79,7 @@ extension SimulatedCluster {
     private mutating func processStep(
         _ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int
     ) {
-        let record = recordInUse(at: index)
+        let record = currentMembershipRecord(at: index)
         for (position, input) in inputs.enumerated() {
             let isPacket = peers[index].packetsBeingRead.first.map { .peer($0.input) } == input
             let packet = isPacket ? peers[index].packetsBeingRead.removeFirst() : nil
@@ -90,7 +90,7 @@ extension SimulatedCluster {
                 inputs.count == 1
                 ? output.steps
                 : output.steps.filter { min($0.inputIndex, inputs.count - 1) == position }
-            trace.recorder?.recordRead(of: packet?.recordingNumber)
+            trace.recorder?.recordDatagramRead(of: packet?.recordingNumber)
             // The recorder needs the node as it is after this input. If the input caused no step,
             // that is the node before the next step, or the current node if no step follows.
             trace.recorder?.recordStep(
@@ -98,17 +98,18 @@ extension SimulatedCluster {
                 to: steps.last?.new ?? output.steps.first { $0.inputIndex > position }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
-                trackCluster(after: step, at: index)
+                trackClusterOfMachine(after: step, at: index)
                 for observation in step.output.observations {
                     statistics.record(observation, at: now)
                     trace.add(observation, by: index, at: now)
                 }
-                report(
+                reportViolations(
                     checker.checkNodeStep(step, of: index, peers, at: clock(index), now), by: index)
-                report(withPeer(at: index) { $0.disk.checkSavedState(of: step.new) }, by: index)
+                reportViolations(
+                    withPeer(at: index) { $0.disk.checkSavedState(of: step.new) }, by: index)
             }
             if input.isPlainReload, inputs.count == 1 {
-                report(checker.checkReload(steps, output.log), by: index)
+                reportViolations(checker.checkReload(steps, output.log), by: index)
             }
             guard let packet else { continue }
             if let disk = packet.senderDiskID {
@@ -118,13 +119,13 @@ extension SimulatedCluster {
                 inputs.count == 1 || steps[$0].inputIndex == position ? steps[$0].event : nil
             }
             let incarnation = peers[index].incarnation
-            report(
-                checker.acceptedMessages.checkReceived(
+            reportViolations(
+                checker.acceptedMessages.checkReceivedMessages(
                     events, of: index, in: incarnation, from: packet), by: index)
         }
         if let record { trackMembershipRecord(record, at: index) }
         if settings.changesMachines { collectLog(output.log, of: index) }
-        report(
+        reportViolations(
             checker.checkServerStep(inputs, output, of: index, peers, at: clock(index)), by: index)
         statistics.faults[.priority] += output.log.count(where: PriorityChecker.isPriorityHandOver)
         if !sendAll(output.requests, from: index) { crashMidStep(of: index) }
@@ -134,18 +135,18 @@ extension SimulatedCluster {
     ///
     /// A run can contain several clusters, because every bootstrap and every recovery creates a new
     /// cluster id. This method also records a new candidacy as an opportunity for a fault.
-    private mutating func trackCluster(
+    private mutating func trackClusterOfMachine(
         after step: NodeStep, at index: Int
     ) {
         if step.event == nil, let record = step.new.record {
             let applied = step.old.commitIndex
-            report(
+            reportViolations(
                 checker.trackMembershipRecord(record, of: index, applied: applied, peers, at: now),
                 by: index)
         }
         guard step.new.durable.term > step.old.durable.term else { return }
         if step.old.durable.term == .zero, checker.machines[index].clusterID == nil {
-            checker.recordFirstTerm(of: index, step.new, peers, network.addresses, at: now)
+            checker.recordBootstrapAttempt(of: index, step.new, peers, network.addresses, at: now)
         }
         if settings.changesMachines, step.new.durable.vote == step.new.id {
             faultOpportunities.append(.candidacy(of: index))
@@ -158,7 +159,7 @@ extension SimulatedCluster {
         guard record.stamp != checker.machines[index].recordStamp else { return }
         checker.machines[index].recordStamp = record.stamp
         let applied = peers[index].node.commitIndex
-        report(
+        reportViolations(
             checker.trackMembershipRecord(record, of: index, applied: applied, peers, at: now),
             by: index)
         if settings.changesMachines { faultOpportunities.append(.unsavedRecord(of: index)) }
@@ -190,12 +191,13 @@ extension SimulatedCluster {
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
         if let record = actions.peer.record {
-            write(record: record, settingLogAside: actions.peer.backsUpLog, at: index)
+            saveMembershipRecord(record, backingUpLog: actions.peer.backsUpLog, at: index)
         }
-        report(checker.checkAfterSave(index, peers, at: now), by: index)
+        reportViolations(checker.checkAfterSave(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
             let stateMachine = withPeer(at: index) { $0.server.peer.stateMachine }
-            report(checker.checkClientGuarantees(actions, stateMachine, of: index), by: index)
+            reportViolations(
+                checker.checkClientGuarantees(actions, stateMachine, of: index), by: index)
         }
         sendGuardOrders(actions.guardOrders, at: index)
         sendAll(actions.peer.datagrams, from: index)
@@ -206,7 +208,7 @@ extension SimulatedCluster {
         case .sending: crashMidStep(of: index)
         case .forgettingVote where hasGrantedVote && isFaulty && mayReplaceDisk(of: index):
             wipeDiskAfterVote(of: index)
-        case nil, .writing, .forgettingVote: performRemainingActions(actions, at: index)
+        case nil, .writing, .forgettingVote: performActionsAfterSending(actions, at: index)
         }
     }
 
@@ -217,7 +219,7 @@ extension SimulatedCluster {
         for (sent, datagram) in datagrams.enumerated() {
             if peers[index].crashPoint == .sending(sent) { return false }
             if let envelope = datagram.envelope {
-                report(
+                reportViolations(
                     checker.checkOutgoingMessage(envelope, from: index, peers, at: now), by: index)
             }
             send(datagram, from: index)
@@ -226,9 +228,9 @@ extension SimulatedCluster {
     }
 
     /// Performs the actions of a step that come after its datagrams have been sent.
-    private mutating func performRemainingActions(_ actions: ServiceActions, at index: Int) {
+    private mutating func performActionsAfterSending(_ actions: ServiceActions, at index: Int) {
         serveSocketClients(actions.responses, at: index)
-        serveStandby(at: index)
+        answerStandbyLeadRequest(at: index)
         for id in actions.peer.lookups {
             startLookup(of: id, actions.peer.names[id] ?? "", at: index)
         }
@@ -251,7 +253,8 @@ extension SimulatedCluster {
     /// A suspended daemon handles the result when it resumes.
     private mutating func runInBackground(_ index: Int, _ job: @escaping Action) {
         schedule(
-            inIncarnationOf: index, after: generators.disks.longTailed(from: 10, doublings: 14), job
+            inIncarnationOf: index,
+            after: generators.disks.longTailedNumber(from: 10, doublings: 14), job
         )
     }
 
@@ -260,7 +263,8 @@ extension SimulatedCluster {
         statistics.faults[.forgottenVote] += 1
         crash(index, .host)
         replaceDisk(of: index)
-        scheduleRestart(of: index, after: generators.faults.longTailed(from: 500, doublings: 10))
+        scheduleRestart(
+            of: index, after: generators.faults.longTailedNumber(from: 500, doublings: 10))
     }
 }
 

@@ -67,7 +67,7 @@ extension SimulatedCluster {
     }
 
     private mutating func systemdDelay() -> Int64 {
-        generators.processes.longTailed(from: 100, doublings: isFaulty ? 9 : 3)
+        generators.processes.longTailedNumber(from: 100, doublings: isFaulty ? 9 : 3)
     }
 
     private mutating func sendUnitEvent(_ event: UnitEvent, at index: Int, toGuard: Bool) {
@@ -140,8 +140,10 @@ extension SimulatedCluster {
         peers[index].unit.hasProcesses = true
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
-        if peers[index].isCleaningUp { report("its unit starts beside a clean-up", by: index) }
-        report(checker.commands.checkUnitStart(of: index, at: clock(index)), by: index)
+        if peers[index].isCleaningUp {
+            reportViolation("its unit starts beside a clean-up", by: index)
+        }
+        reportViolations(checker.commands.checkUnitStart(of: index, at: clock(index)), by: index)
         setUnitState(.changing, at: index) { cluster in
             cluster.setUnitState(.active, at: index)
             guard cluster.peers[index].unit.hasProcesses else {
@@ -152,7 +154,7 @@ extension SimulatedCluster {
             }
             let job = cluster.peers[index].unit.job
             cluster.schedule(
-                after: cluster.generators.processes.longTailed(from: 1_000, doublings: 11)
+                after: cluster.generators.processes.longTailedNumber(from: 1_000, doublings: 11)
             ) {
                 if $0.isFaulty, $0.peers[index].unit.job == job { $0.crashUnit(at: index) }
             }
@@ -180,12 +182,12 @@ extension SimulatedCluster {
         guard peers[index].unit.hasProcesses else { return }
         peers[index].unit.hasProcesses = false
         record(.commandEnded, at: index)
-        report(checker.commands.checkUnitEnd(of: index, at: clock(index)), by: index)
+        reportViolations(checker.commands.checkUnitEnd(of: index, at: clock(index)), by: index)
     }
 
     /// Removes the floating address and stops the systemd unit, as happens when a daemon starts or
     /// a machine loses power.
-    mutating func clearResources(at index: Int) {
+    mutating func removeAddressAndStopUnit(at index: Int) {
         removeAddress(at: index)
         endUnitProcesses(at: index)
         peers[index].unit.gate = nil

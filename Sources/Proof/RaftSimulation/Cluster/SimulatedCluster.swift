@@ -11,12 +11,12 @@ internal import RaftServer
 /// same settings always produce the same run.
 ///
 /// The simulation is a queue of scheduled actions, such as the arrival of a datagram or the end of
-/// a disk write. `advance(by:)` jumps to the time of the next action and runs it. That usually
+/// a disk write. `runNextAction(dueBy:)` jumps to the time of the next action and runs it. That usually
 /// gives an input to a peer, whose outputs schedule further actions. The extensions in this folder
 /// each simulate one part of the world.
 ///
 /// A driver decides what happens to the cluster. `SimulatedOperator` injects random faults and then
-/// heals them, `MembersOperator` changes the members, and `ScriptedCluster` follows the script of a
+/// heals them, `MembershipChangeOperator` changes the members, and `ScriptedCluster` follows the script of a
 /// test. After every step of a peer, the `SimulationChecker` compares the peer with everything that
 /// has happened so far. The first violation ends the run.
 ///
@@ -130,7 +130,7 @@ package struct SimulatedCluster: Sendable {
     /// delay their start.
     package init(_ settings: Settings) {
         self.settings = settings
-        file = settings.file(of: nil)
+        file = settings.clusterFile(of: nil)
         var seeds = SeededGenerator(seed: settings.seed)
         network = SimulatedNetwork(settings, generator: SeededGenerator(seed: seeds.next()))
         let nodeSeed = seeds.next()
@@ -151,7 +151,7 @@ package struct SimulatedCluster: Sendable {
 
     /// Returns an arbitrary value for a machine's clock to show when the machine boots.
     mutating func randomClockReading() -> Int64 {
-        generators.faults.longTailed(from: 1_000, doublings: 40)
+        generators.faults.longTailedNumber(from: 1_000, doublings: 40)
     }
 
     /// Returns a random clock drift in parts per million.
@@ -179,19 +179,21 @@ package struct SimulatedCluster: Sendable {
 
     /// Adds an external event to the trace, for the given peer or, if `peer` is `nil`, for the
     /// network.
-    mutating func record(_ event: WorldEvent, at peer: Int? = nil) {
+    mutating func record(_ event: ExternalEvent, at peer: Int? = nil) {
         trace.add(event, by: peer, at: now)
     }
 
     /// Records violations that the given peer has committed or, if `peer` is `nil`, that concern
     /// the whole cluster.
-    mutating func report(_ messages: [String], by peer: Int? = nil) {
+    mutating func reportViolations(_ messages: [String], by peer: Int? = nil) {
         for text in messages {
             violations.append(Violation(time: now, subject: peer.map(trace.peerName), text: text))
         }
     }
 
-    mutating func report(_ message: String, by peer: Int? = nil) { report([message], by: peer) }
+    mutating func reportViolation(_ message: String, by peer: Int? = nil) {
+        reportViolations([message], by: peer)
+    }
 }
 
 // MARK: Time
@@ -217,7 +219,7 @@ extension SimulatedCluster {
     /// Runs the next scheduled action if it is due by `end`, and returns whether there was such an
     /// action.
     @discardableResult
-    mutating func advance(by end: TrueTime = .never) -> Bool {
+    mutating func runNextAction(dueBy end: TrueTime = .never) -> Bool {
         guard let (time, action) = queue.popNext(dueBy: end) else { return false }
         now = max(now, time)
         action(&self)
@@ -226,14 +228,14 @@ extension SimulatedCluster {
 
     /// Runs the next scheduled action if it is due by `end`, and otherwise moves the time forward
     /// to `end`.
-    mutating func advance(orReach end: TrueTime) {
-        if !advance(by: end) { now = max(now, end) }
+    mutating func runNextAction(orAdvanceTo end: TrueTime) {
+        if !runNextAction(dueBy: end) { now = max(now, end) }
     }
 
     /// Runs the cluster for this much simulated time, or until a violation is found.
     package mutating func run(for duration: Duration) {
         let end = now + duration.microseconds
-        while violations.isEmpty, advance(by: end) {}
+        while violations.isEmpty, runNextAction(dueBy: end) {}
         if violations.isEmpty { now = max(now, end) }
     }
 
@@ -245,7 +247,7 @@ extension SimulatedCluster {
         let end = now + limit
         while violations.isEmpty, now < end {
             if isDone(self) { return true }
-            advance()
+            runNextAction()
         }
         return false
     }

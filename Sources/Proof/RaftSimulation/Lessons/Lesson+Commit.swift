@@ -8,8 +8,8 @@ extension Lesson {
         )
         let cluster = runWithThreeWrites()
         lesson.addRun(cluster, as: "Three changes") {
-            $0 = $0.plain(from: TrueTime(microseconds: 60_000), hasTimers: false)
-            $0.commands = cluster.commands(of: 1)
+            $0 = $0.simplified(from: TrueTime(microseconds: 60_000), showingTimers: false)
+            $0.commands = cluster.describeLogCommands(of: 1)
         }
         // The whole lesson takes place in one term, so the picture does not show terms.
         lesson.hiddenTopics = [.terms]
@@ -30,19 +30,19 @@ extension Lesson {
         }
         cluster.run(for: .milliseconds(81))
         cluster.set("x", to: "1", at: 1)
-        cluster.runRecordingStores(forMilliseconds: 40)
+        cluster.runAndRecordStoreContents(forMilliseconds: 40)
         cluster.isolate(3)
-        cluster.runRecordingStores(forMilliseconds: 6)
+        cluster.runAndRecordStoreContents(forMilliseconds: 6)
         cluster.set("y", to: "2", at: 1)
-        cluster.runRecordingStores(forMilliseconds: 18)
+        cluster.runAndRecordStoreContents(forMilliseconds: 18)
         cluster.heal()
-        cluster.runRecordingStores(forMilliseconds: 42)
+        cluster.runAndRecordStoreContents(forMilliseconds: 42)
         cluster.isolate(1)
-        cluster.runRecordingStores(forMilliseconds: 3)
+        cluster.runAndRecordStoreContents(forMilliseconds: 3)
         cluster.set("x", to: "3", at: 1)
-        cluster.runRecordingStores(forMilliseconds: 18)
+        cluster.runAndRecordStoreContents(forMilliseconds: 18)
         cluster.heal()
-        cluster.runRecordingStores(forMilliseconds: 70)
+        cluster.runAndRecordStoreContents(forMilliseconds: 70)
         return cluster
     }
 
@@ -50,7 +50,7 @@ extension Lesson {
         narrate(
             .after(.milliseconds(19)),
             "Peer 1 leads, and each peer has a copy of the data: its store.",
-            [.is(1, .leader, in: 1)] + (1...3).map { Fact.store(of: $0, nil) },
+            [.is(1, .leader, in: 1)] + (1...3).map { LessonAssertion.storeContents(of: $0, nil) },
             """
             The stores are at the right, each below its log: the list of all changes, in order. If \
             all peers apply the same log, they have the same store. The grey arrows are heartbeats.
@@ -58,16 +58,16 @@ extension Lesson {
         narrate(
             .event(.proposal, to: 1),
             "A client asks for the change x=1, and the leader appends it to its log.",
-            [.log(of: 1, [1], committed: 0), .store(of: 1, nil)],
+            [.logTerms(of: 1, [1], committed: 0), .storeContents(of: 1, nil)],
             """
             A change in a log is called an entry. The entry is pale, because it does not count \
             yet. Only the leader accepts changes, so it alone decides their order. The client, in \
             the top row, waits for its answer.
             """, view: .close, notes: [1: "appends x=1"])
         narrate(
-            .once(.log(of: 3, [1], committed: 0)),
+            .firstSatisfying(.logTerms(of: 3, [1], committed: 0)),
             "The leader sends the entry to the followers, which append it and say ok.",
-            [.log(of: 2, [1], committed: 0), .log(of: 3, [1], committed: 0)],
+            [.logTerms(of: 2, [1], committed: 0), .logTerms(of: 3, [1], committed: 0)],
             """
             The message is called AppendEntries; a heartbeat is one without entries. A follower \
             answers only when the entry is on its disk.
@@ -75,7 +75,7 @@ extension Lesson {
         narrate(
             .peerLogs(1, .committed),
             "With the first ok, a majority has the entry: now it is committed.",
-            [.log(of: 1, [1], committed: 1), .store(of: 1, nil)],
+            [.logTerms(of: 1, [1], committed: 1), .storeContents(of: 1, nil)],
             """
             The green line in a log shows how far it is committed. A committed entry is never \
             lost: a new leader needs a majority too, and no peer votes for a candidate whose log \
@@ -84,34 +84,38 @@ extension Lesson {
         narrate(
             .event(.applied, to: 1),
             "Only now does the leader apply the entry to its store, and answer the client.",
-            [.store(of: 1, "x=1"), .store(of: 2, nil), .store(of: 3, nil)], view: .close,
+            [.storeContents(of: 1, "x=1"), .storeContents(of: 2, nil), .storeContents(of: 3, nil)],
+            view: .close,
             notes: [1: "applies x=1"])
         narrate(
-            .once(.all([.store(of: 2, "x=1"), .store(of: 3, "x=1")])),
+            .firstSatisfying(.all([.storeContents(of: 2, "x=1"), .storeContents(of: 3, "x=1")])),
             "The next heartbeats say what is committed, and the followers apply it too.",
-            [.store(of: 2, "x=1"), .store(of: 3, "x=1")],
+            [.storeContents(of: 2, "x=1"), .storeContents(of: 3, "x=1")],
             notes: [2: "applies x=1", 3: "applies x=1"])
     }
 
     private mutating func narrateCatchingUp() {
         narrate(
             .event(.proposal, to: 1), "Peer 3 is cut off, so it misses the next change, y=2.",
-            [.isCutOff(3), .log(of: 1, [1, 1], committed: 1), .log(of: 3, [1], committed: 1)],
+            [
+                .isCutOff(3), .logTerms(of: 1, [1, 1], committed: 1),
+                .logTerms(of: 3, [1], committed: 1),
+            ],
             "A red cross is a message that is lost.", view: .close, notes: [3: "cut off"])
         narrate(
             .event(.applied, to: 1),
             "The leader and peer 2 are a majority, so the change is committed without peer 3.",
             [
-                .store(of: 1, "x=1, y=2"), .log(of: 2, [1, 1], committed: 1),
-                .log(of: 3, [1], committed: 1), .isCutOff(3),
+                .storeContents(of: 1, "x=1, y=2"), .logTerms(of: 2, [1, 1], committed: 1),
+                .logTerms(of: 3, [1], committed: 1), .isCutOff(3),
             ], "So a slow or dead follower delays no client.", view: .close,
             notes: [1: "committed", 3: "lacks y=2"])
         narrate(
             .event(.applied, to: 3),
             "Peer 3 is back: the leader sends the missing entry again, and peer 3 catches up.",
             [
-                .happened(.linksMended), .log(of: 3, [1, 1], committed: 2),
-                .store(of: 3, "x=1, y=2"),
+                .eventHappened(.linksMended), .logTerms(of: 3, [1, 1], committed: 2),
+                .storeContents(of: 3, "x=1, y=2"),
             ],
             """
             The leader knows how much of its log each follower has. It repeats the rest until the \
@@ -123,20 +127,25 @@ extension Lesson {
         narrate(
             .event(.proposal, to: 1),
             "Now the leader itself is cut off, and its next entry, x=3, reaches no follower.",
-            [.isCutOff(1), .log(of: 1, [1, 1, 1], committed: 2)], view: .close,
+            [.isCutOff(1), .logTerms(of: 1, [1, 1, 1], committed: 2)], view: .close,
             notes: [1: "appends x=3"])
         narrate(
             .after(.milliseconds(14)),
             "One of three is no majority: the entry is not committed, and the client waits.",
-            [.isCutOff(1), .log(of: 1, [1, 1, 1], committed: 2), .store(of: 1, "x=1, y=2")],
+            [
+                .isCutOff(1), .logTerms(of: 1, [1, 1, 1], committed: 2),
+                .storeContents(of: 1, "x=1, y=2"),
+            ],
             """
             If the cut lasted, the others would elect a new leader, which could overwrite this \
             entry. That would break no promise, because the client has had no answer.
             """, notes: [1: "not committed"])
         narrate(
-            .once(.all((1...3).map { Fact.store(of: $0, "x=3, y=2") })),
+            .firstSatisfying(
+                .all((1...3).map { LessonAssertion.storeContents(of: $0, "x=3, y=2") })),
             "The network works again, and all peers have applied the same changes in the same order.",
-            [.happened(.linksMended)] + (1...3).map { Fact.log(of: $0, [1, 1, 1], committed: 3) },
+            [.eventHappened(.linksMended)]
+                + (1...3).map { LessonAssertion.logTerms(of: $0, [1, 1, 1], committed: 3) },
             """
             That is what Raft is for. The other lessons show what can go wrong on the way, and how \
             the peers deal with it.

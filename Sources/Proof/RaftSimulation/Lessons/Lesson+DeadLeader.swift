@@ -15,10 +15,10 @@ extension Lesson {
         lesson.addRun(cluster, as: "The machine loses its power")
         lesson.narrate(
             .event(.command, to: 1), "Peer 1 leads and runs the service.",
-            [.is(1, .leader, in: 1), .service(on: 1, token: 1)])
+            [.is(1, .leader, in: 1), .serviceRuns(on: 1, token: 1)])
         lesson.narrate(
             .event(.lostPower, to: 1), "Its machine loses its power, and nobody is left to say so.",
-            [.happened(.lostPower, to: 1)])
+            [.eventHappened(.lostPower, to: 1)])
         lesson.narrate(
             .peerLogs(2, .heartbeatLate),
             "A heartbeat is late, so peer 2 asks the leader for a sign of life.",
@@ -51,7 +51,7 @@ extension Lesson {
         lesson.narrate(
             .event(.command, to: 2),
             "The lease of peer 1 has run out, so the service starts beside peer 2.",
-            [.leaseEnded(of: 1), .service(on: 2, token: 2)],
+            [.leaseEnded(of: 1), .serviceRuns(on: 2, token: 2)],
             "Its fencing token is 2, the new term.", view: .unfolded)
         cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(136))
@@ -60,7 +60,7 @@ extension Lesson {
         lesson.addRun(cluster, as: "Only the process dies")
         lesson.narrate(
             .event(.killed, to: 1), "The same again, but only the process of peer 1 is killed.",
-            [.happened(.killed, to: 1)])
+            [.eventHappened(.killed, to: 1)])
         lesson.narrate(
             .event(.willSent, to: 1),
             "Its guard lives: it ends the service, and tells peer 2 to take over.",
@@ -73,7 +73,7 @@ extension Lesson {
         lesson.narrate(
             .event(.command, to: 2),
             "The old service is certainly gone, so peer 2 starts its own within milliseconds.",
-            [.is(2, .leader, in: 2), .service(on: 2, token: 2)])
+            [.is(2, .leader, in: 2), .serviceRuns(on: 2, token: 2)])
         return lesson
     }
 }

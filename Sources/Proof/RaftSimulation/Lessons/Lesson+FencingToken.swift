@@ -22,27 +22,28 @@ extension Lesson {
         lesson.addRun(cluster, as: "A frozen writer")
         lesson.narrate(
             .event(.written, to: 1), "The service on peer 1 writes to the store, with its token 1.",
-            [.service(on: 1, token: 1), .happened(.written, to: 1)],
+            [.serviceRuns(on: 1, token: 1), .eventHappened(.written, to: 1)],
             """
             The token is the term of its leader. The service finds it in RAFT_TERM. The store is \
             the one that raftd replicates.
             """, notes: [1: "token 1: written"])
         lesson.narrate(
             .event(.paused, to: 1), "The whole machine freezes: peer 1, its guard and the service.",
-            [.happened(.paused, to: 1)],
+            [.eventHappened(.paused, to: 1)],
             "A virtual machine may be moved, or the host may be out of memory.")
         lesson.narrate(
             .event(.command, to: 2),
             "Its lease runs out, peer 2 leads, and the service starts there with token 2.",
-            [.leaseEnded(of: 1), .is(2, .leader, in: 2), .service(on: 2, token: 2)],
+            [.leaseEnded(of: 1), .is(2, .leader, in: 2), .serviceRuns(on: 2, token: 2)],
             "Peer 1 cannot end its service in time, because nothing runs on that machine.")
         lesson.narrate(
             .event(.written, to: 2), "The new service writes as well, with token 2.",
-            [.happened(.written, to: 2), .service(on: 2, token: 2)], notes: [2: "token 2: written"])
+            [.eventHappened(.written, to: 2), .serviceRuns(on: 2, token: 2)],
+            notes: [2: "token 2: written"])
         lesson.narrate(
-            .once(.write(withToken: 1, from: 1, to: 2)),
+            .firstSatisfying(.writeArrived(withToken: 1, from: 1, to: 2)),
             "The machine wakes up, and the old service sends its next write, still with token 1.",
-            [.happened(.resumed, to: 1), .write(withToken: 1, from: 1, to: 2)],
+            [.eventHappened(.resumed, to: 1), .writeArrived(withToken: 1, from: 1, to: 2)],
             """
             No clock and no lease can prevent this: the service believes that no time has passed. \
             Its guard ends it at once, but the write is on its way. The dotted arrows are late \
@@ -52,7 +53,7 @@ extension Lesson {
             .after(.milliseconds(8)),
             "The store refuses it: token 1 belongs to a leadership that is over.",
             [
-                .write(withToken: 1, from: 1, to: 2), .writeRefused(from: 2, to: 1),
+                .writeArrived(withToken: 1, from: 1, to: 2), .writeRefused(from: 2, to: 1),
                 .is(2, .leader, in: 2), .token(1, isOlderThanTermOf: 2),
             ],
             """

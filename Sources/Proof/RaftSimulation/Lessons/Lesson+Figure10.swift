@@ -17,7 +17,8 @@ extension Lesson {
         ]
         lesson.addRun(runWithPartitionWhileGrowing(), as: "The network breaks during the change")
         lesson.narrate(
-            .once(.members(of: 3, old)), "Peers 1, 2 and 3 are the members, and peer 1 leads.",
+            .firstSatisfying(.members(of: 3, old)),
+            "Peers 1, 2 and 3 are the members, and peer 1 leads.",
             [.is(1, .leader, in: 1), .members(of: 1, old), .members(of: 3, old)])
         lesson.narrate(
             .peerLogs(5, .following),
@@ -28,13 +29,13 @@ extension Lesson {
         lesson.narrate(
             .event(.linksCut),
             "The network breaks: peers 1, 4 and 5 no longer reach peers 2 and 3.",
-            [.happened(.linksCut), .members(of: 2, old), .members(of: 3, old)],
+            [.eventHappened(.linksCut), .members(of: 2, old), .members(of: 3, old)],
             """
             Peers 1, 4 and 5 are a majority of the new five. Peers 2 and 3 are a majority of the \
             old three. If peer 1 switched to the new members at once, each side would have a leader.
             """)
         lesson.narrate(
-            .once(.members(of: 5, joint)),
+            .firstSatisfying(.members(of: 5, joint)),
             "Peer 1 begins a joint consensus: it needs majorities of the three and of the five.",
             [.members(of: 1, joint), .members(of: 5, joint), .members(of: 2, old)],
             "Peers 2 and 3 never hear of that.", notes: sides)
@@ -51,11 +52,11 @@ extension Lesson {
         )
         lesson.narrate(
             .event(.command, to: 2), "Only then does the service start beside peer 2.",
-            [.leaseEnded(of: 1), .service(on: 2, token: 2)])
+            [.leaseEnded(of: 1), .serviceRuns(on: 2, token: 2)])
         lesson.narrate(
-            .once(.all((1...5).map { .members(of: $0, new) })),
+            .firstSatisfying(.all((1...5).map { .members(of: $0, new) })),
             "The network is whole again, and peer 2 completes the change with both majorities.",
-            [.happened(.linksMended), .service(on: 2, token: 2)]
+            [.eventHappened(.linksMended), .serviceRuns(on: 2, token: 2)]
                 + (1...5).map { .members(of: $0, new) }
         )
         return lesson
@@ -64,7 +65,7 @@ extension Lesson {
     private static func runWithPartitionWhileGrowing() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 5, newcomers: 2)
         cluster.run(for: .milliseconds(136))
-        cluster.cluster.addNewcomers()
+        cluster.cluster.addNewPeersToCluster()
         cluster.run(for: .milliseconds(1_990))
         cluster.connectOnly([(1, 4), (1, 5), (4, 5), (2, 3)])
         cluster.run(for: .milliseconds(500))

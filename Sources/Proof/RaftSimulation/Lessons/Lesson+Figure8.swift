@@ -10,56 +10,62 @@ extension Lesson {
             """)
         lesson.addRun(runWithOverwrittenEntry(), as: "The entry is overwritten (d)")
         lesson.narrate(
-            .once(.log(of: 2, [1, 1], committed: 1)),
+            .firstSatisfying(.logTerms(of: 2, [1, 1], committed: 1)),
             "(a) Peer 1 leads, and its second entry has reached only peer 2.",
             [
-                .is(1, .leader, in: 1), .log(of: 1, [1, 1], committed: 1),
-                .log(of: 2, [1, 1], committed: 1),
-                .log(of: 3, [1], committed: 1), .log(of: 4, [1], committed: 1),
-                .log(of: 5, [1], committed: 1),
+                .is(1, .leader, in: 1), .logTerms(of: 1, [1, 1], committed: 1),
+                .logTerms(of: 2, [1, 1], committed: 1),
+                .logTerms(of: 3, [1], committed: 1), .logTerms(of: 4, [1], committed: 1),
+                .logTerms(of: 5, [1], committed: 1),
             ],
             """
             The boxes are the logs: one entry each, with its term. The green line shows how far \
             they are committed.
             """)
         lesson.narrate(
-            .once(.log(of: 5, [1, 2], committed: 1)),
+            .firstSatisfying(.logTerms(of: 5, [1, 2], committed: 1)),
             "(b) Peer 1 has died: peer 5 leads term 2, and takes another second entry.",
-            [.happened(.killed, to: 1), .is(5, .leader, in: 2)])
+            [.eventHappened(.killed, to: 1), .is(5, .leader, in: 2)])
         lesson.narrate(
             .peerLogs(1, .leadershipWon), "(c) Peer 5 dies, and peer 1 is back and leads term 3.",
-            [.happened(.killed, to: 5), .happened(.started, to: 1), .is(1, .leader, in: 3)])
+            [
+                .eventHappened(.killed, to: 5), .eventHappened(.started, to: 1),
+                .is(1, .leader, in: 3),
+            ])
         lesson.narrate(
-            .once(.log(of: 3, [1, 1], committed: 1)),
+            .firstSatisfying(.logTerms(of: 3, [1, 1], committed: 1)),
             "Its old entry of term 1 is now on three of five peers, but is not committed.",
             [
-                .log(of: 1, [1, 1], committed: 0), .log(of: 2, [1, 1], committed: 1),
+                .logTerms(of: 1, [1, 1], committed: 0), .logTerms(of: 2, [1, 1], committed: 1),
             ],
             "A leader commits only entries of its own term by counting copies.")
         lesson.narrate(
             .peerLogs(5, .leadershipWon),
             "(d) Peer 1 dies, and peer 5 wins: its last entry has the later term, 2.",
-            [.happened(.killed, to: 1), .is(5, .leader, in: 4), .log(of: 5, [1, 2], committed: 0)])
+            [
+                .eventHappened(.killed, to: 1), .is(5, .leader, in: 4),
+                .logTerms(of: 5, [1, 2], committed: 0),
+            ])
         lesson.narrate(
-            .once(.log(of: 3, [1, 2], committed: 1)),
+            .firstSatisfying(.logTerms(of: 3, [1, 2], committed: 1)),
             "The entry that was on a majority is overwritten: it was right not to commit it.",
-            [.log(of: 3, [1, 2], committed: 1), .is(5, .leader, in: 4)],
+            [.logTerms(of: 3, [1, 2], committed: 1), .is(5, .leader, in: 4)],
             "If it had counted as committed, a client would have lost a change that was confirmed.")
         lesson.addRun(runWithCommittedEntry(), as: "The entry is kept (e)")
         lesson.narrate(
-            .once(.log(of: 1, [1, 1, 3], committed: 0)),
+            .firstSatisfying(.logTerms(of: 1, [1, 1, 3], committed: 0)),
             "The same up to (c), but peer 1 takes a new entry in term 3.",
             [.is(1, .leader, in: 3)])
         lesson.narrate(
-            .once(.log(of: 1, [1, 1, 3], committed: 3)),
+            .firstSatisfying(.logTerms(of: 1, [1, 1, 3], committed: 3)),
             "(e) The new entry is on a majority: it is committed, and with it all before it.",
-            [.log(of: 1, [1, 1, 3], committed: 3)])
+            [.logTerms(of: 1, [1, 1, 3], committed: 3)])
         lesson.narrate(
-            .once(.votes(for: 5, by: [4, 5], against: [2, 3])),
+            .firstSatisfying(.votes(for: 5, by: [4, 5], against: [2, 3])),
             "Peer 1 dies, but peer 5 cannot win: peers 2 and 3 have later entries, and refuse.",
             [
-                .happened(.killed, to: 1), .log(of: 5, [1, 2], committed: 0),
-                .votes(for: 5, by: [4, 5], against: [2, 3]), .log(of: 4, [1], committed: 1),
+                .eventHappened(.killed, to: 1), .logTerms(of: 5, [1, 2], committed: 0),
+                .votes(for: 5, by: [4, 5], against: [2, 3]), .logTerms(of: 4, [1], committed: 1),
                 .logged(2, "refuses peer 5 a pre-vote for term 4: its own log"),
                 .logged(3, "refuses peer 5 a pre-vote for term 4: its own log"),
             ],
@@ -69,7 +75,7 @@ extension Lesson {
             """, view: .close, notes: [2: "no", 3: "no", 4: "yes"])
         lesson.narrate(
             .peerLogs(2, .leadershipWon), "Peer 2 leads term 4: it has all that was committed.",
-            [.is(2, .leader, in: 4), .log(of: 2, [1, 1, 3], committed: 3)])
+            [.is(2, .leader, in: 4), .logTerms(of: 2, [1, 1, 3], committed: 3)])
         return lesson
     }
 

@@ -53,7 +53,7 @@ extension Lesson {
         lesson.narrate(
             .event(.command, to: 1),
             "A majority has answered, so peer 1 holds the lease and runs the service.",
-            [.lease(of: 1), .service(on: 1, token: 1)],
+            [.holdsLease(1), .serviceRuns(on: 1, token: 1)],
             """
             The green bar is the lease. Every round of heartbeats that a majority answers prolongs \
             it. The service gets the term as its fencing token.

@@ -18,7 +18,7 @@ extension Lesson {
         lesson.narrate(
             .event(.linksCut),
             "The leader, peer 1, is cut off: it holds the lease and runs the service.",
-            [.isCutOff(1), .lease(of: 1), .service(on: 1, token: 1)],
+            [.isCutOff(1), .holdsLease(1), .serviceRuns(on: 1, token: 1)],
             """
             The green bar is the lease. Peer 1 cannot see that it is cut off: datagrams get lost \
             all the time.
@@ -33,13 +33,14 @@ extension Lesson {
             """)
         lesson.narrate(
             .event(.command, to: 1), "The lease of peer 1 runs out soon, so it ends its service.",
-            [.serviceEnded(on: 1), .lease(of: 1)],
+            [.serviceEnded(on: 1), .holdsLease(1)],
             "A lease is counted from the last heartbeat that a majority answered.")
         lesson.narrate(
             .event(.command, to: 2),
             "The lease of peer 1 has run out, so peer 2 holds one and starts the service.",
             [
-                .leaseEnded(of: 1), .lease(of: 2), .serviceEnded(on: 1), .service(on: 2, token: 2),
+                .leaseEnded(of: 1), .holdsLease(2), .serviceEnded(on: 1),
+                .serviceRuns(on: 2, token: 2),
                 .wonElection(2, millisecondsAgo: 124),
             ],
             """
@@ -53,7 +54,7 @@ extension Lesson {
             [.logged(1, "no longer leads term 1: no majority answered")])
         lesson.narrate(
             .peerLogs(1, .following), "Peer 1 is back, learns of term 2, and follows peer 2.",
-            [.happened(.linksMended), .logged(1, "learns of term 2"), .follows(1, 2)])
+            [.eventHappened(.linksMended), .logged(1, "learns of term 2"), .follows(1, 2)])
         return lesson
     }
 }

@@ -17,7 +17,7 @@ extension Lesson {
         lesson.addRun(cluster, as: "Two and three")
         lesson.narrate(
             .event(.linksCut), "The network breaks: peer 1 leads, but reaches only peer 2.",
-            [.is(1, .leader, in: 1), .happened(.linksCut), .follows(2, 1)])
+            [.is(1, .leader, in: 1), .eventHappened(.linksCut), .follows(2, 1)])
         lesson.narrate(
             .peerLogs(5, .leaderSuspected),
             "On the other side, three of five peers miss the leader.",
@@ -41,7 +41,7 @@ extension Lesson {
         lesson.narrate(
             .event(.command, to: 3),
             "Only then does the service start beside peer 3, with token 2.",
-            [.serviceEnded(on: 1), .leaseEnded(of: 1), .service(on: 3, token: 2)])
+            [.serviceEnded(on: 1), .leaseEnded(of: 1), .serviceRuns(on: 3, token: 2)])
         lesson.narrate(
             .peerLogs(1, .leadershipLost),
             "After 600 ms without a majority, peer 1 no longer leads.",
@@ -59,7 +59,7 @@ extension Lesson {
         lesson.narrate(
             .peerLogs(2, .following),
             "The network is whole again, and both follow peer 3 without another election.",
-            [.happened(.linksMended), .follows(1, 3), .follows(2, 3), .is(3, .leader, in: 2)],
+            [.eventHappened(.linksMended), .follows(1, 3), .follows(2, 3), .is(3, .leader, in: 2)],
             """
             Peer 1 learns of term 2 from a heartbeat, and peer 2 from the refusal of its pre-vote.
             """)

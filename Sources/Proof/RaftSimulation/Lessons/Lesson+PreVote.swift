@@ -26,14 +26,14 @@ extension Lesson {
             .peerLogs(2, .preVoteRefused),
             "Its link works again, and the others refuse, because they hear the leader.",
             [
-                .happened(.linksMended),
+                .eventHappened(.linksMended),
                 .logged(1, "refuses peer 3 a pre-vote"),
                 .logged(2, "refuses peer 3 a pre-vote"),
             ])
         lesson.narrate(
             .peerLogs(3, .suspicionLifted),
             "So peer 3 follows as before, and the service has not noticed anything.",
-            [.follows(3, 1), .service(on: 1, token: 1)])
+            [.follows(3, 1), .serviceRuns(on: 1, token: 1)])
         lesson.addRun(runWithoutPreVote(), as: "Without it")
         lesson.narrate(
             .peerLogs(3, .electionStarted),
@@ -44,7 +44,7 @@ extension Lesson {
             said yes.
             """)
         lesson.narrate(
-            .once(.is(3, .candidate, in: 4)),
+            .firstSatisfying(.is(3, .candidate, in: 4)),
             "Nobody hears it, so it never wins, and every try raises its term.",
             [
                 .logged(3, "lost the election for term 2"),
@@ -53,7 +53,10 @@ extension Lesson {
         lesson.narrate(
             .peerLogs(1, .leadershipLost),
             "Peer 3 is back: peer 1 hears of term 4, and has to step down.",
-            [.happened(.linksMended), .logged(1, "no longer leads term 1: peer 3 is in term 4")],
+            [
+                .eventHappened(.linksMended),
+                .logged(1, "no longer leads term 1: peer 3 is in term 4"),
+            ],
             """
             A leader that hears of a later term steps down. This rule keeps two leaders apart, but \
             here it brings down a healthy one.
@@ -77,7 +80,7 @@ extension Lesson {
         cluster.isolate(3)
         cluster.run(for: .milliseconds(190))
         for term in 2...4 {
-            cluster.skipPreVote(of: 3, asIfBy: 2)
+            cluster.forgePreVoteGrant(to: 3, from: 2)
             cluster.run(for: .milliseconds(200))
             if term < 4 {
                 cluster.delayElections(of: 3, for: .milliseconds(1))

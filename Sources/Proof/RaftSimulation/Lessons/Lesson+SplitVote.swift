@@ -12,7 +12,7 @@ extension Lesson {
         lesson.narrate(
             .event(.lostPower, to: 1),
             "Peer 1, the leader, loses its power: no more heartbeats reset the election timers.",
-            [.happened(.lostPower, to: 1), .electionTimeouts(between: 300, and: 600)],
+            [.eventHappened(.lostPower, to: 1), .electionTimeouts(between: 300, and: 600)],
             """
             The grey slopes are the timers. With each heartbeat, a follower draws a new length at \
             random, between 300 and 600 ms.
@@ -35,9 +35,12 @@ extension Lesson {
             let it go first.
             """)
         lesson.narrate(
-            .once(race.tally(of: other)),
+            .firstSatisfying(race.splitVoteTally(of: other)),
             "Each has two of five votes, and the fifth voter is dead: the votes are split.",
-            [race.tally(of: one), race.tally(of: other), .happened(.lostPower, to: 1)],
+            [
+                race.splitVoteTally(of: one), race.splitVoteTally(of: other),
+                .eventHappened(.lostPower, to: 1),
+            ],
             "The circles are the answers: a full one is a yes, and a crossed one is a no.",
             view: .close,
             notes: [race.voters[0]: "voted for \(one)", race.voters[1]: "voted for \(other)"])
@@ -52,7 +55,7 @@ extension Lesson {
         lesson.narrate(
             .anyPeerLogs(.preVoteStarted),
             "This time the timers differ: one runs out well before the other.",
-            [.oneStartsPreVote(among: [one, other], aheadBy: 20)],
+            [.onePeerStartsPreVote(among: [one, other], aheadBy: 20)],
             view: .unfolded, notes: [one: .timer, other: .timer])
         lesson.narrate(
             .anyPeerLogs(.leadershipWon), "That peer asks alone, gets the votes, and leads term 3.",
@@ -68,7 +71,7 @@ extension Lesson {
         lesson.addRun(cluster, as: "As raftd does it")
         lesson.narrate(
             .event(.lostPower, to: 1), "The same again, but now the followers do not only wait.",
-            [.happened(.lostPower, to: 1)])
+            [.eventHappened(.lostPower, to: 1)])
         lesson.narrate(
             .peerLogs(5, .leaderSuspected),
             """
@@ -78,7 +81,7 @@ extension Lesson {
             [.logged(2, "suspects leader 1"), .logged(5, "suspects leader 1")])
         lesson.narrate(
             .peerLogs(2, .preVoteStarted), "They stand in turn, 10 ms apart: peer 2 is the first.",
-            [.votes(for: 2, by: [2]), .electionSlot(of: 3, isIn: 10)],
+            [.votes(for: 2, by: [2]), .electionTimer(of: 3, expiresIn: 10)],
             notes: [3: .timer, 4: .timer, 5: .timer])
         lesson.narrate(
             .peerLogs(2, .leadershipWon),
@@ -133,7 +136,7 @@ private struct SplitVoteScenario {
     ///
     /// The candidate has its own vote and that of one voter. The other candidate and the other
     /// voter have refused.
-    func tally(of candidate: Int) -> Fact {
+    func splitVoteTally(of candidate: Int) -> LessonAssertion {
         let opponent = candidate == first ? second : first
         let side = candidate == first ? 0 : 1
         return .votes(

@@ -7,7 +7,7 @@ extension Lesson {
             "Three computers elect a leader, and replace it when it fails: one word at a time.")
         let run = TwoElectionsScenario.first
         lesson.addRun(run.cluster, as: "Two elections") {
-            $0 = $0.plain(from: TwoElectionsScenario.start, hasTimers: true)
+            $0 = $0.simplified(from: TwoElectionsScenario.start, showingTimers: true)
         }
         lesson.hiddenTopics = [.roles, .timers, .terms]
         lesson.narrateFollowers()
@@ -17,7 +17,7 @@ extension Lesson {
     }
 
     private mutating func narrateFollowers() {
-        let followers = (1...3).map { Fact.is($0, .follower, in: 0) }
+        let followers = (1...3).map { LessonAssertion.is($0, .follower, in: 0) }
         narrate(
             .after(.milliseconds(8)),
             "Raft lets several computers, called peers, act as one, even if some of them fail.",
@@ -39,7 +39,7 @@ extension Lesson {
             "No follower waits forever: each has a timer of random length, the grey slope.",
             [
                 .timer(of: 2, endsBefore: [1, 3]), .electionTimeouts(between: 60, and: 120),
-                .happened(.beginning, to: 2),
+                .eventHappened(.beginning, to: 2),
             ],
             """
             Here each timer is between 60 and 120 ms long. The lengths are random, so that one \
@@ -48,7 +48,10 @@ extension Lesson {
         narrate(
             .event(.timeout, to: 2),
             "The timer of peer 2 runs out first: this is an election timeout.",
-            [.happened(.timeout, to: 2), .is(2, .follower, in: 0), .happened(.beginning, to: 2)],
+            [
+                .eventHappened(.timeout, to: 2), .is(2, .follower, in: 0),
+                .eventHappened(.beginning, to: 2),
+            ],
             """
             Peer 2 has heard no leader, and concludes that there is none. It then checks that the \
             others agree, which the lesson about the pre-vote shows.
@@ -113,17 +116,17 @@ extension Lesson {
     private mutating func narrateLeaderFailure(successor: Int) {
         narrate(
             .event(.lostPower, to: 2), "The leader loses its power, so its heartbeats stop.",
-            [.happened(.lostPower, to: 2)], notes: [1: .timer, 3: .timer])
+            [.eventHappened(.lostPower, to: 2)], notes: [1: .timer, 3: .timer])
         narrate(
             .event(.timeout, to: successor),
             "Nothing restarts the timers, and the timer of peer \(successor) runs out.",
-            [.happened(.timeout, to: successor)], notes: [successor: "timeout"])
+            [.eventHappened(.timeout, to: successor)], notes: [successor: "timeout"])
         narrate(
             .peerLogs(successor, .leadershipWon),
             "Peer \(successor) wins the election of term 2: two of three peers are still a majority.",
             [
                 .logged(successor, "leads term 2 with 2 of 3 votes"),
-                .happened(.timeout, to: successor),
+                .eventHappened(.timeout, to: successor),
             ],
             """
             So three peers survive the failure of one, and five survive two. The next lesson shows \

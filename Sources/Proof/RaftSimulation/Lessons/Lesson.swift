@@ -37,16 +37,16 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
     /// The moment that the most recent passage describes, or `nil` if the current run has no
     /// passage yet.
-    private var previousScene: Scene?
+    private var previousScene: LessonScene?
 
     /// The parts of the picture that are hidden in the following passages, because the narration
     /// has not explained them yet.
-    var hiddenTopics: [Topic] = []
+    var hiddenTopics: [HideableTopic] = []
 
     /// A part of a lesson's picture that can be hidden until the narration has explained it.
     ///
     /// The raw values appear in the page's JSON.
-    enum Topic: String, Sendable { case roles, timers, terms }
+    enum HideableTopic: String, Sendable { case roles, timers, terms }
 
     /// The stretch of time before a passage's moment that the page shows.
     enum TimeWindow: Sendable {
@@ -90,10 +90,10 @@ package struct Lesson: Sendable, CustomStringConvertible {
         /// peer.
         let notes: [(peer: Int, words: String)]
 
-        let hiddenTopics: [Topic]
+        let hiddenTopics: [HideableTopic]
 
         /// The descriptions of the assertions that were checked for this passage.
-        let facts: [String]
+        let assertionTexts: [String]
     }
 
     /// All lessons, in the recommended reading order.
@@ -137,7 +137,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// no such moment, or if an assertion fails, a message is added to `unsupportedClaims`. The
     /// `notes` are labels for the timelines of the peers with the given ids.
     mutating func narrate(
-        _ finder: SceneFinder, _ text: String, _ facts: [Fact], _ details: String? = nil,
+        _ finder: SceneFinder, _ text: String, _ facts: [LessonAssertion], _ details: String? = nil,
         view: TimeWindow = .sinceLastStep, notes: KeyValuePairs<Int, TimelineLabel> = [:]
     ) {
         let run = recordings.count - 1
@@ -151,16 +151,18 @@ package struct Lesson: Sendable, CustomStringConvertible {
             Passage(
                 recording: run, event: scene.eventIndex, time: scene.time, text: text,
                 details: details,
-                view: view, visibleTimes: visibleTimes(of: facts, in: scene, view),
+                view: view, visibleTimes: timesToKeepVisible(for: facts, in: scene, view),
                 notes: notes.map { ($0.key, $0.value.resolvedText(for: $0.key, in: scene)) },
-                hiddenTopics: hiddenTopics, facts: facts.map(\.text)))
+                hiddenTopics: hiddenTopics, assertionTexts: facts.map(\.text)))
         previousScene = scene
     }
 
     /// Stops hiding a part of the picture, beginning with the next passage.
-    mutating func reveal(_ topic: Topic) { hiddenTopics.removeAll { $0 == topic } }
+    mutating func reveal(_ topic: HideableTopic) { hiddenTopics.removeAll { $0 == topic } }
 
-    private func visibleTimes(of facts: [Fact], in scene: Scene, _ view: TimeWindow) -> [TrueTime] {
+    private func timesToKeepVisible(
+        for facts: [LessonAssertion], in scene: LessonScene, _ view: TimeWindow
+    ) -> [TrueTime] {
         let times = facts.compactMap { $0.check(scene) } + [scene.time]
         switch view {
         case .sinceLastStep: return times

@@ -19,7 +19,7 @@ struct Adversary: Sendable {
     ///
     /// The packet counts as genuine only if a peer really sent exactly those bytes to this
     /// receiver.
-    func makeAttack(_ addresses: SimulatedAddresses, using generator: inout SeededGenerator)
+    func makeAttackPacket(_ addresses: SimulatedAddresses, using generator: inout SeededGenerator)
         -> InFlightPacket?
     {
         let size = Authenticator.signatureBytes + 1
@@ -35,12 +35,13 @@ struct Adversary: Sendable {
         case .redirection: receiver = other.receiver
         case .reflection: swap(&sender, &receiver)
         case .impersonation: sender = other.sender
-        case .bitFlip: bytes[generator.below(bytes.count)] ^= 1 << UInt8(generator.below(8))
+        case .bitFlip:
+            bytes[generator.number(below: bytes.count)] ^= 1 << UInt8(generator.number(below: 8))
         case .recombination: bytes = Array(bytes.dropLast(size) + other.bytes.suffix(size))
-        case .truncation: bytes = Array(bytes.prefix(generator.below(bytes.count)))
+        case .truncation: bytes = Array(bytes.prefix(generator.number(below: bytes.count)))
         case .removalOfSignature: bytes = bytes.dropLast(size) + [UInt8(ascii: "}")]
         case .composition:
-            bytes = inventMessage(packet, &generator)
+            bytes = forgeMessage(packet, &generator)
             if !generator.oneIn(2) { bytes = Array(bytes.dropLast() + other.bytes.suffix(size)) }
         }
         return makePacket(bytes, from: sender, to: receiver, addresses)
@@ -49,7 +50,7 @@ struct Adversary: Sendable {
     /// Returns the bytes of a forged message that pretends to come from a captured packet's sender.
     ///
     /// The message has either the captured term or the highest possible term.
-    private func inventMessage(_ packet: InFlightPacket, _ generator: inout SeededGenerator)
+    private func forgeMessage(_ packet: InFlightPacket, _ generator: inout SeededGenerator)
         -> [UInt8]
     {
         let sender = NodeID(at: packet.sender)

@@ -25,7 +25,7 @@ struct SimulatedAddresses: Sendable {
         SocketAddress(.ipv4(0x0A00_0000 | host), port: 7_001)
     }
 
-    static func name(_ host: Int) -> String { "peer\(host):7001" }
+    static func hostName(_ host: Int) -> String { "peer\(host):7001" }
 
     subscript(index: Int) -> SocketAddress { endpoints[index] }
 
@@ -45,7 +45,7 @@ struct SimulatedAddresses: Sendable {
     /// exists.
     func peer(_ id: Int, in file: SimulatedClusterFile) -> Int? {
         file.hosts[id].flatMap { host in
-            file.usesNames ? names[Self.name(host)] : peer(at: Self.endpoint(UInt32(host)))
+            file.usesNames ? names[Self.hostName(host)] : peer(at: Self.endpoint(UInt32(host)))
         }
     }
 
@@ -57,7 +57,7 @@ struct SimulatedAddresses: Sendable {
     }
 
     mutating func add(host: Int) {
-        names[Self.name(host)] = endpoints.count
+        names[Self.hostName(host)] = endpoints.count
         endpoints.append(Self.endpoint(UInt32(host)))
     }
 

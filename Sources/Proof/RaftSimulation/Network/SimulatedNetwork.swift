@@ -68,7 +68,7 @@ struct SimulatedNetwork: Sendable {
     private mutating func randomizeLatencies(_ latency: ClosedRange<Int64>) {
         for one in 0..<size {
             for other in 0..<one {
-                let halvings = Int64(generator.below(7))
+                let halvings = Int64(generator.number(below: 7))
                 let range =
                     max(1, latency.lowerBound >> halvings)...(latency.upperBound >> halvings) + 1
                 self[one, other] = Link(latency: range)
@@ -89,7 +89,7 @@ struct SimulatedNetwork: Sendable {
         for sender in 0..<size {
             for receiver in 0..<size
             where !(connectedMajority.contains(sender) && connectedMajority.contains(receiver)) {
-                self[sender, receiver].isSevered = generator.below(100) < percentage
+                self[sender, receiver].isSevered = generator.number(below: 100) < percentage
             }
         }
     }
@@ -118,8 +118,10 @@ struct SimulatedNetwork: Sendable {
     /// the host.
     ///
     /// The result is `nil` if the host's queue is full, so that the datagram is dropped.
-    mutating func departure(of bytes: Int, from sender: Int, at now: TrueTime) -> TrueTime? {
-        uplinks.isEmpty ? now : uplinks[sender].departure(of: bytes, at: now)
+    mutating func scheduleDeparture(ofBytes bytes: Int, from sender: Int, at now: TrueTime)
+        -> TrueTime?
+    {
+        uplinks.isEmpty ? now : uplinks[sender].scheduleDeparture(ofBytes: bytes, at: now)
     }
 
     /// Returns the arrival times of a datagram that is sent now.
@@ -127,7 +129,7 @@ struct SimulatedNetwork: Sendable {
     /// The result is empty if the datagram is lost, and has two elements if it is duplicated.
     /// `isReply` marks a vote or probe reply, which can be delivered a second time much later. Any
     /// faults that occur are added to `counts`.
-    mutating func arrivals(
+    mutating func randomArrivalTimes(
         from sender: Int, to receiver: Int, isReply: Bool, at now: TrueTime,
         _ counts: inout Counts<FaultKind>
     ) -> [TrueTime] {
@@ -139,25 +141,29 @@ struct SimulatedNetwork: Sendable {
             self[sender, receiver].lastArrival = arrival
             return [arrival]
         }
-        if drawFault(.loss, &counts) { return [] }
-        if drawFault(.delay, &counts) {
-            arrival = arrival + generator.longTailed(from: 1_000, doublings: 10)
+        if rollForFault(.loss, &counts) { return [] }
+        if rollForFault(.delay, &counts) {
+            arrival = arrival + generator.longTailedNumber(from: 1_000, doublings: 10)
         }
-        if isReply, drawFault(.staleReply, &counts) {
+        if isReply, rollForFault(.staleReply, &counts) {
             return [
-                arrival, arrival + generator.number(in: 0...(5_000 << Int64(generator.below(12)))),
+                arrival,
+                arrival + generator.number(in: 0...(5_000 << Int64(generator.number(below: 12)))),
             ]
         }
-        if drawFault(.reordering, &counts) { arrival = arrival + generator.number(in: 0...20_000) }
-        guard drawFault(.duplication, &counts) else { return [arrival] }
-        return [arrival, arrival + generator.longTailed(from: 10, doublings: 17)]
+        if rollForFault(.reordering, &counts) {
+            arrival = arrival + generator.number(in: 0...20_000)
+        }
+        guard rollForFault(.duplication, &counts) else { return [arrival] }
+        return [arrival, arrival + generator.longTailedNumber(from: 10, doublings: 17)]
     }
 
     /// Decides at random whether a fault of this kind affects a datagram, and counts the fault if
     /// it does.
     ///
     /// At the fault's greatest strength, the probability is one in three.
-    private mutating func drawFault(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool {
+    private mutating func rollForFault(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool
+    {
         guard generator.happens(inTenThousand: mix[kind] * 52) else { return false }
         counts[kind] += 1
         return true

@@ -21,7 +21,7 @@ struct Uplink: Hashable, Sendable {
     /// Queues a datagram of this size, and returns the time at which it will have been sent.
     ///
     /// The result is `nil` if the queue is full, so that the datagram is dropped.
-    mutating func departure(of bytes: Int, at now: TrueTime) -> TrueTime? {
+    mutating func scheduleDeparture(ofBytes bytes: Int, at now: TrueTime) -> TrueTime? {
         let start = max(now, busyUntil)
         guard start - now <= longestQueue else { return nil }
         busyUntil = start + Int64(bytes + Self.headerBytes) * 8_000 / kilobitsPerSecond

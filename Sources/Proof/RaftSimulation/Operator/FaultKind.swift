@@ -133,7 +133,7 @@ package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
     /// 2012).
     mutating func randomize(using generator: inout SeededGenerator) {
         for kind in FaultKind.allCases {
-            let strength = 1 << generator.below(7)
+            let strength = 1 << generator.number(below: 7)
             strengths[kind] = generator.oneIn(2) ? 0 : strength
         }
     }

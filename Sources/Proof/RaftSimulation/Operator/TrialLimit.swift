@@ -6,7 +6,7 @@ extension Settings {
     ///
     /// The limits are well above what `raftsim distance` measures. Exceeding them therefore
     /// indicates repeated split votes or a fallback to the election timeout, and not bad luck.
-    func limit(of trial: Trial) -> (terms: Int, leaderlessTime: Int64) {
+    func failoverLimits(for trial: LeadershipTrial) -> (terms: Int, leaderlessTime: Int64) {
         // Without probing, no peer notices a missing leader before its election timeout, and two
         // peers can time out together.
         guard timing.isProbing || trial == .reload else {

@@ -16,7 +16,7 @@ package struct TrialMeasurements: Hashable, Sendable {
     /// The round-trip time varies by up to 2.5 %. All times are in microseconds, as in
     /// ``Settings``.
     package init(
-        _ trial: Trial, peers: Int, roundTrip: Int64, flush flushDuration: Int64 = 0,
+        _ trial: LeadershipTrial, peers: Int, roundTrip: Int64, flush flushDuration: Int64 = 0,
         datagramCost: Int64 = 0,
         runs: UInt64
     ) {
@@ -25,7 +25,7 @@ package struct TrialMeasurements: Hashable, Sendable {
             settings.latency = max(1, roundTrip * 39 / 80)...max(1, roundTrip * 41 / 80)
             settings.flushDuration = flushDuration
             settings.datagramCost = datagramCost
-            var run = Operator(settings)
+            var run = SimulatedOperator(settings)
             if trial != .firstStart {
                 run.cluster.reachSteadyState(withLeader: Int(seed % UInt64(peers)))
             }

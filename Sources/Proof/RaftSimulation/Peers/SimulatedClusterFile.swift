@@ -43,7 +43,7 @@ struct SimulatedClusterFile: Hashable, Sendable {
         let endpoint = SimulatedAddresses.endpoint(UInt32(host))
         return ClusterFile.Peer(
             id: NodeID(UInt64(id)),
-            address: usesNames ? SimulatedAddresses.name(host) : "\(endpoint)",
+            address: usesNames ? SimulatedAddresses.hostName(host) : "\(endpoint)",
             endpoint: usesNames ? nil : endpoint,
             priority: priorities[id] ?? Membership.defaultPriority)
     }
@@ -51,14 +51,14 @@ struct SimulatedClusterFile: Hashable, Sendable {
     func lists(_ id: NodeID) -> Bool { hosts[Int(id.number)] != nil }
 
     /// Returns a copy of this cluster file that lists only the given peer ids.
-    func keeping(_ ids: some Sequence<Int>) -> SimulatedClusterFile {
+    func keepingOnlyPeers(_ ids: some Sequence<Int>) -> SimulatedClusterFile {
         var file = self
         file.hosts = hosts.filter { ids.contains($0.key) }
         return file
     }
 
     /// Returns a copy of this cluster file in which the given peer id is on the given host.
-    func putting(_ id: Int, on host: Int) -> SimulatedClusterFile {
+    func placingPeer(_ id: Int, onHost host: Int) -> SimulatedClusterFile {
         var file = self
         file.hosts[id] = host
         return file

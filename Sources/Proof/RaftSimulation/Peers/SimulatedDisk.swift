@@ -141,15 +141,15 @@ struct SimulatedKeyFiles: Sendable {
     }
 
     /// Returns the keys that a machine's daemon has loaded.
-    func ring(of index: Int) -> KeyRing {
+    func keyRing(of index: Int) -> KeyRing {
         let old = Self.key(loadedStages[index] / 3)
         let new = Self.key(loadedStages[index] / 3 + 1)
         return KeyRing([[old], [old, new], [new, old]][loadedStages[index] % 3])
     }
 
-    mutating func load(by index: Int) { loadedStages[index] = writtenStages[index] }
+    mutating func recordKeysLoaded(by index: Int) { loadedStages[index] = writtenStages[index] }
 
-    func isLoaded(by index: Int) -> Bool { loadedStages[index] == writtenStages[index] }
+    func hasLoadedCurrentKeys(_ index: Int) -> Bool { loadedStages[index] == writtenStages[index] }
 
     /// Advances a machine's key file by one rotation stage, unless any file or daemon is still at
     /// an earlier stage.

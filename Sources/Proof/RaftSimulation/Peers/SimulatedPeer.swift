@@ -181,7 +181,7 @@ struct SimulatedPeer: Sendable {
     /// peer 2 would leave that entry on a minority of the disks. This method detects the early
     /// reply even if no crash follows.
     @inline(__always)
-    func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
+    func hasSavedStateRequired(by message: Message, to receiver: NodeID) -> Bool {
         guard message.kind != .request, !message.grantsPreVote else { return true }
         guard disk.state.term >= message.term else { return false }
         switch message {

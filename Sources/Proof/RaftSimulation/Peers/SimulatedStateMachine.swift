@@ -59,8 +59,8 @@ struct Ledger: StateMachine {
 
     init?(snapshot: [UInt8]) {
         guard snapshot.count == 16 else { return nil }
-        lastIndex = Self.number(snapshot[..<8])
-        digest = Self.number(snapshot[8...])
+        lastIndex = Self.littleEndianNumber(snapshot[..<8])
+        digest = Self.littleEndianNumber(snapshot[8...])
     }
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
@@ -76,7 +76,7 @@ struct Ledger: StateMachine {
         (0..<16).map { UInt8(truncatingIfNeeded: ($0 < 8 ? lastIndex : digest) >> ($0 % 8 * 8)) }
     }
 
-    private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {
+    private static func littleEndianNumber(_ bytes: ArraySlice<UInt8>) -> UInt64 {
         bytes.reversed().reduce(0) { $0 << 8 | UInt64($1) }
     }
 }

@@ -16,7 +16,7 @@ struct Recorder: Sendable {
     private var latestEventIndices: [Int: Int] = [:]
 
     /// The most recently recorded state of each peer, by machine index.
-    private var states: [Int: Recording.State] = [:]
+    private var states: [Int: Recording.RecordedPeerState] = [:]
 
     init(of settings: Settings) { recording = Recording(of: settings) }
 
@@ -30,7 +30,7 @@ struct Recorder: Sendable {
     /// Records that the next step is caused by reading the datagram with this index.
     ///
     /// A `nil` index is ignored.
-    mutating func recordRead(of datagram: Int?) {
+    mutating func recordDatagramRead(of datagram: Int?) {
         guard let datagram else { return }
         datagramBeingRead = datagram
         recording.datagrams[datagram].receivingEvent = recording.events.count
@@ -46,7 +46,7 @@ struct Recorder: Sendable {
         guard steps.contains(where: \.isWorthRecording) || datagramBeingRead != nil else { return }
         let cause = cause(of: input, steps)
         datagramBeingRead = nil
-        var state = Recording.State(of: node, clock, at: now)
+        var state = Recording.RecordedPeerState(of: node, clock, at: now)
         state.runsCommand = states[index]?.runsCommand
         state.store = states[index]?.store
         states[index] = state
@@ -98,8 +98,8 @@ struct Recorder: Sendable {
     // MARK: External events
 
     /// Records an external event that affects a peer or, if `peer` is `nil`, the network.
-    mutating func recordEvent(_ event: WorldEvent, affecting peer: Int?, at now: TrueTime) {
-        var state: Recording.State?
+    mutating func recordEvent(_ event: ExternalEvent, affecting peer: Int?, at now: TrueTime) {
+        var state: Recording.RecordedPeerState?
         if let peer, event.kindAndText.kind == .command {
             states[peer]?.runsCommand = event != .commandEnded
             state = states[peer]
@@ -112,7 +112,7 @@ struct Recorder: Sendable {
     mutating func recordStore(content: String, of peer: Int, at now: TrueTime) {
         guard states[peer]?.store != content else { return }
         states[peer]?.store = content
-        let event = WorldEvent.custom(
+        let event = ExternalEvent.custom(
             .applied, "applies what is committed: its store has \(content)")
         add(Recording.Event(time: now, peer: peer, cause: .world(event), state: states[peer]))
     }
@@ -124,7 +124,7 @@ struct Recorder: Sendable {
     }
 }
 
-extension Recording.State {
+extension Recording.RecordedPeerState {
     init(of node: RaftNode, _ clock: SimulatedClock, at now: TrueTime) {
         inspection = NodeInspection(of: node, at: clock.instant(at: now))
         votes = inspection.votes

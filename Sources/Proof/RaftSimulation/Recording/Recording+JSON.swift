@@ -57,7 +57,7 @@ extension Recording {
     ///
     /// Each peer state contains only the fields that have changed since that peer's previous state.
     fileprivate var runJSON: String {
-        var before: [Int?: State] = [:]
+        var before: [Int?: RecordedPeerState] = [:]
         let events = events.map { event in
             defer { if let state = event.state { before[event.peer] = state } }
             return event.json(after: before[event.peer])
@@ -68,7 +68,8 @@ extension Recording {
             ("heartbeat", "\(timing.heartbeatInterval.microseconds)"),
             ("electionTimeout", jsonArray(timeouts.map(\.microseconds))),
             ("end", "\(end.microseconds)"),
-            ("begin", isPlain ? "\(begin.microseconds)" : nil), ("plain", isPlain ? "true" : nil),
+            ("begin", isSimplified ? "\(begin.microseconds)" : nil),
+            ("plain", isSimplified ? "true" : nil),
             ("commands", commands.isEmpty ? nil : jsonArray(commands.map(\.quoted))),
             ("events", "[\n\(events.joined(separator: ",\n"))\n]"),
             ("datagrams", "[\n\(datagrams.map(\.json).joined(separator: ",\n"))\n]"),
@@ -77,7 +78,7 @@ extension Recording {
 }
 
 extension Recording.Event {
-    fileprivate func json(after before: Recording.State?) -> String {
+    fileprivate func json(after before: Recording.RecordedPeerState?) -> String {
         var members: [JSONMember] = [
             ("at", "\(time.microseconds)"), ("peer", peer?.description),
             ("because", cause.kind.rawValue.quoted),
@@ -101,7 +102,7 @@ extension Observation {
     }
 }
 
-extension WorldEvent {
+extension ExternalEvent {
     fileprivate var jsonMembers: [JSONMember] {
         switch self {
         case .started(let isEmpty): [("isEmpty", isEmpty ? "true" : nil)]
@@ -120,10 +121,10 @@ extension WorldEvent {
     }
 }
 
-extension Recording.State {
+extension Recording.RecordedPeerState {
     /// Returns a JSON object with the fields that differ from the previous state, or with all
     /// fields if `before` is `nil`.
-    fileprivate func json(after before: Recording.State?) -> String {
+    fileprivate func json(after before: Recording.RecordedPeerState?) -> String {
         guard let before else { return jsonObject(jsonMembers) }
         return jsonObject(
             zip(jsonMembers, before.jsonMembers).filter { $0.value != $1.value }.map(\.0))

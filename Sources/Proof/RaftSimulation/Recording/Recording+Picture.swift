@@ -33,7 +33,7 @@ extension Recording {
         var start = TrueTime.zero
         var style = String?.none
         var term = Term.zero
-        func finish(at time: TrueTime) {
+        func finishSegment(at time: TrueTime) {
             guard let style else { return }
             let first = x(at: start)
             let last = x(at: time)
@@ -47,12 +47,12 @@ extension Recording {
             let next = event.cssClass(after: style)
             let nextTerm = event.state?.inspection.term ?? term
             guard next != style || nextTerm != term else { continue }
-            finish(at: event.time)
+            finishSegment(at: event.time)
             start = event.time
             style = next
             term = nextTerm
         }
-        finish(at: end)
+        finishSegment(at: end)
         return elements
     }
 }

@@ -8,24 +8,28 @@ extension Recording {
     ///
     /// No event is added or moved. A pre-vote remains visible only as the delay between a timeout
     /// and the election that follows it.
-    func plain(from start: TrueTime, hasTimers: Bool) -> Recording {
+    func simplified(from start: TrueTime, showingTimers: Bool) -> Recording {
         let shown = datagrams.indices.filter {
             datagrams[$0].isPlain && datagrams[$0].departure > start
         }
         var plain = self
         plain.begin = start
-        plain.isPlain = true
+        plain.isSimplified = true
         plain.events = peers.indices.map { peer in
             let last = events.last { $0.peer == peer && $0.time <= start && $0.state != nil }
             return Event(time: start, peer: peer, cause: .input(.beginning), state: last?.state)
         }
         var newIndices: [Int: Int] = [:]
         for (index, event) in events.enumerated() where event.time > start {
-            guard let event = event.plain(reading: shown, hasTimers: hasTimers) else { continue }
+            guard
+                let event = event.simplified(keepingDatagrams: shown, showingTimers: showingTimers)
+            else { continue }
             newIndices[index] = plain.events.count
             plain.events.append(event)
         }
-        for index in plain.events.indices { plain.events[index].state?.simplify(hasTimers) }
+        for index in plain.events.indices {
+            plain.events[index].state?.removeAdvancedDetails(keepingTimer: showingTimers)
+        }
         plain.datagrams = shown.map { number in
             var datagram = datagrams[number]
             datagram.sendingEvent = datagram.sendingEvent.flatMap { newIndices[$0] }
@@ -46,10 +50,12 @@ extension Recording.Event {
     ///
     /// That recording keeps only the datagrams whose indices are in `shown`. The result is `nil` if
     /// the event was caused by a datagram that is not kept.
-    fileprivate func plain(reading shown: [Int], hasTimers: Bool) -> Recording.Event? {
+    fileprivate func simplified(keepingDatagrams shown: [Int], showingTimers: Bool) -> Recording
+        .Event?
+    {
         var event = self
         event.observations.removeAll { !Self.plainKinds.contains($0.kind) }
-        let showsPreVoteAsTimeout = hasObservation(.preVoteStarted) && hasTimers
+        let showsPreVoteAsTimeout = hasObservation(.preVoteStarted) && showingTimers
         if hasObservation(.electionStarted) || showsPreVoteAsTimeout {
             event.cause = .input(.timeout)
         } else if case .datagram(let number) = cause {
@@ -60,12 +66,12 @@ extension Recording.Event {
     }
 }
 
-extension Recording.State {
+extension Recording.RecordedPeerState {
     /// Removes the details that a beginner does not need: the lease, the pre-votes, and the
     /// election timer of a peer that is collecting votes.
     ///
     /// If `hasTimer` is false, the election timer is always removed.
-    fileprivate mutating func simplify(_ hasTimer: Bool) {
+    fileprivate mutating func removeAdvancedDetails(keepingTimer hasTimer: Bool) {
         if !hasTimer || votes != nil { electionDeadline = nil }
         if inspection.role != .candidate { votes = nil }
         lease = nil

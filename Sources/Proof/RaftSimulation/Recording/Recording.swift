@@ -24,7 +24,7 @@ package struct Recording: Hashable, Sendable {
 
     /// Whether the recording has been simplified for beginners by
     /// `simplified(from:showingTimers:)`.
-    var isPlain = false
+    var isSimplified = false
 
     /// A description of each command in the log, such as `x=1`, in log order.
     ///
@@ -49,7 +49,7 @@ package struct Recording: Hashable, Sendable {
         var observations: [Observation] = []
 
         /// The peer's state after the event, or `nil` if the event did not change it.
-        var state: State?
+        var state: RecordedPeerState?
     }
 
     /// The reason why a recorded event happened.
@@ -58,14 +58,14 @@ package struct Recording: Hashable, Sendable {
         /// `Recording.datagrams`.
         case datagram(Int)
         /// The peer took a step for another reason, such as its clock or a proposal.
-        case input(Kind)
+        case input(EventKind)
         /// An external event, such as a crash, affected the peer or the network.
-        case world(WorldEvent)
+        case world(ExternalEvent)
     }
 
     /// A peer's state at one moment, with its deadlines converted from its own clock to true
     /// simulation time.
-    struct State: Hashable, Sendable {
+    struct RecordedPeerState: Hashable, Sendable {
         let inspection: NodeInspection
         var votes: NodeInspection.Votes?
         var electionDeadline: TrueTime?
@@ -130,7 +130,7 @@ extension SimulatedCluster {
 
 extension Recording.Cause {
     /// The kind of cause of a recorded event, whose raw value is the name that the web page uses.
-    enum Kind: String, Hashable, Sendable, CaseIterable {
+    enum EventKind: String, Hashable, Sendable, CaseIterable {
         case datagram, clock, transfer, proposal
         /// An input to a peer that is not a datagram, a timer, a transfer request or a proposal.
         case told
@@ -144,7 +144,7 @@ extension Recording.Cause {
         case command, guardFault, stopRequest, move, configuration, members, healing, trial
     }
 
-    var kind: Kind {
+    var kind: EventKind {
         switch self {
         case .datagram: .datagram
         case .input(let kind): kind

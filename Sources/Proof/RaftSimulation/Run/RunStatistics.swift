@@ -7,7 +7,7 @@ package struct RunStatistics: Hashable, Sendable {
     /// The number of completed membership changes of each kind.
     var changes = Counts<MembershipChangeKind>()
 
-    private var counts = Counts<Count>()
+    private var counts = Counts<CountedEvent>()
 
     /// A histogram of the times from the loss of a leader to the next successful election, in
     /// milliseconds.
@@ -21,7 +21,7 @@ package struct RunStatistics: Hashable, Sendable {
 
     /// The kinds of events that are counted, with the names and in the order in which the summary
     /// prints them.
-    package enum Count: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
+    package enum CountedEvent: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
         case runs
         case simulatedMilliseconds = "simulated milliseconds"
         /// The steps that the servers have taken.
@@ -63,7 +63,7 @@ package struct RunStatistics: Hashable, Sendable {
 
     package init() {}
 
-    package subscript(count: Count) -> Int {
+    package subscript(count: CountedEvent) -> Int {
         get { counts[count] }
         set { counts[count] = newValue }
     }
@@ -100,15 +100,17 @@ package struct RunStatistics: Hashable, Sendable {
 
     /// The statistics as text for people to read, with one statistic per line.
     package var summary: String {
-        var lines = Count.allCases.map { row($0.rawValue, self[$0]) }
+        var lines = CountedEvent.allCases.map { summaryRow($0.rawValue, self[$0]) }
         lines += [
             "time without a leader: " + leaderlessTimes.summary,
             "time to an agreed leader after healing: " + recoveryTimes.summary, "faults:",
         ]
-        lines += FaultKind.allCases.map { row("  \($0)", faults[$0]) }
+        lines += FaultKind.allCases.map { summaryRow("  \($0)", faults[$0]) }
         if changeCount > 0 {
-            lines.append(row("changes of the members", changeCount))
-            lines += MembershipChangeKind.allCases.map { row("  \($0.rawValue)", changes[$0]) }
+            lines.append(summaryRow("changes of the members", changeCount))
+            lines += MembershipChangeKind.allCases.map {
+                summaryRow("  \($0.rawValue)", changes[$0])
+            }
         }
         return lines.map { $0 + "\n" }.joined()
     }
@@ -116,7 +118,7 @@ package struct RunStatistics: Hashable, Sendable {
     package var changeCount: Int { MembershipChangeKind.allCases.reduce(0) { $0 + changes[$1] } }
 
     /// Formats one line of the summary, so that the numbers of all lines end in the same column.
-    private func row(_ name: String, _ number: Int) -> String {
+    private func summaryRow(_ name: String, _ number: Int) -> String {
         name + " " + "\(number)".leftPadded(to: 40 - name.count)
     }
 
@@ -130,7 +132,7 @@ package struct RunStatistics: Hashable, Sendable {
     /// other format.
     package init?(line: String) {
         let parts = line.split(separator: ";", omittingEmptySubsequences: false)
-        guard parts.count == 5, counts.parse(parts[0], Count.init),
+        guard parts.count == 5, counts.parse(parts[0], CountedEvent.init),
             faults.parse(parts[1], FaultKind.init),
             leaderlessTimes.parse(parts[2], Int.init), recoveryTimes.parse(parts[3], Int.init),
             changes.parse(parts[4], MembershipChangeKind.init)

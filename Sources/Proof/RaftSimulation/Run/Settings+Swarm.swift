@@ -7,7 +7,7 @@ internal import RaftWire
 extension Settings {
     /// Returns the settings for a swarm test, in which the seed determines the mix of faults, the
     /// network, the disks and the timing.
-    static func swarm(peers: Int, seed: UInt64) -> Settings {
+    static func swarmTest(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
         // The mix has its own generator, so that adding a kind of fault changes no other draw.
         var mixGenerator = SeededGenerator(seed: seed ^ 0x4D49_5800_0000_0000)
@@ -15,24 +15,29 @@ extension Settings {
         settings.mix.randomize(using: &mixGenerator)
         settings.latency = randomLatency(&generator)
         settings.hasLatencyPerPair = generator.oneIn(2)
-        settings.severedPercentage = generator.oneIn(4) ? 25 * (1 + generator.below(3)) : 0
-        settings.flushDuration = generator.oneIn(4) ? 100 << Int64(generator.below(9)) : 0
-        settings.proposalsPerSecond = generator.oneIn(3) ? generator.below(64) : generator.below(8)
-        settings.longestCommand = 4 << generator.below(11)
+        settings.severedPercentage = generator.oneIn(4) ? 25 * (1 + generator.number(below: 3)) : 0
+        settings.flushDuration = generator.oneIn(4) ? 100 << Int64(generator.number(below: 9)) : 0
+        settings.proposalsPerSecond =
+            generator.oneIn(3) ? generator.number(below: 64) : generator.number(below: 8)
+        settings.longestCommand = 4 << generator.number(below: 11)
         settings.startsLate = generator.oneIn(4)
         settings.timing = randomTiming(roundTrip: settings.longestRoundTrip, &generator)
         settings.hasGuards = !generator.oneIn(4)
-        if settings.hasGuards, !generator.oneIn(3) { settings.drawCommand(&generator) }
+        if settings.hasGuards, !generator.oneIn(3) { settings.randomizeServiceCommand(&generator) }
         settings.usesNames = generator.oneIn(4)
         settings.hasKeys = generator.oneIn(3)
-        let trials = Trial.allCases.filter { $0 != .firstStart && $0.applies(toPeers: peers) }
+        let trials = LeadershipTrial.allCases.filter {
+            $0 != .firstStart && $0.applies(toPeers: peers)
+        }
         settings.trial = generator.pick(trials)
-        if settings.mix[.priority] > 0 { settings.drawPriorities() }
+        if settings.mix[.priority] > 0 { settings.randomizePriorities() }
         var diskGenerator = SeededGenerator(seed: seed ^ 0x4449_534B_0000_0000)
         if diskGenerator.oneIn(16) {
             settings.extraVoteFlushDuration = diskGenerator.number(in: 300_000...2_000_000)
         }
-        if diskGenerator.oneIn(2) { settings.wakeDelay = 50 << Int64(diskGenerator.below(10)) }
+        if diskGenerator.oneIn(2) {
+            settings.wakeDelay = 50 << Int64(diskGenerator.number(below: 10))
+        }
         var logGenerator = SeededGenerator(seed: seed ^ 0x4C4F_4700_0000_0000)
         settings.leastLogBytes = logGenerator.pick([0, 0, 500, 5_000, 1 << 20])
         if logGenerator.oneIn(64) {
@@ -40,17 +45,17 @@ extension Settings {
             settings.proposalsPerSecond = min(settings.proposalsPerSecond, 2)
         }
         var clientGenerator = SeededGenerator(seed: seed ^ 0x5354_4F52_4500_0000)
-        if clientGenerator.oneIn(2) { settings.storeClients = 1 + clientGenerator.below(8) }
-        settings.clientInterval = 1_000 << Int64(clientGenerator.below(8))
+        if clientGenerator.oneIn(2) { settings.storeClients = 1 + clientGenerator.number(below: 8) }
+        settings.clientInterval = 1_000 << Int64(clientGenerator.number(below: 8))
         if !settings.hasKeys, logGenerator.oneIn(4) {
-            settings.oldPeers = 1 + logGenerator.below(peers)
+            settings.oldPeers = 1 + logGenerator.number(below: peers)
             // Old peers do not support snapshots.
             settings.leastLogBytes = .max
         }
         // A ledger's snapshot has 16 bytes, so this limit makes the peers decode it in the
         // background.
         if logGenerator.oneIn(3) { settings.appliedBytesPerIteration = 15 }
-        if logGenerator.oneIn(8) { settings.useTimeout(Timing.recommendedTimeout) }
+        if logGenerator.oneIn(8) { settings.useElectionTimeout(Timing.recommendedTimeout) }
         return settings
     }
 
@@ -58,19 +63,19 @@ extension Settings {
     /// it.
     ///
     /// The seed determines the kind of service.
-    static func installed(peers: Int, seed: UInt64) -> Settings {
+    static func typicalInstallation(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x494E_4954_0000_0000)
-        settings.useTimeout(Timing.recommendedTimeout)
+        settings.useElectionTimeout(Timing.recommendedTimeout)
         settings.latency = generator.pick([50...250, 100...1_000, 2_000...5_000])
         settings.flushDuration = generator.pick([0, 300, 3_000])
         settings.hasKeys = generator.oneIn(2)
         settings.usesNames = generator.oneIn(3)
-        settings.storeClients = generator.below(2)
+        settings.storeClients = generator.number(below: 2)
         settings.clientInterval = 100_000
         settings.requireCommand(hasCheck: generator.oneIn(2))
         if generator.oneIn(4) { settings.useStandbys() }
-        if !generator.oneIn(3) { settings.useResources() }
+        if !generator.oneIn(3) { settings.useFloatingAddress() }
         return settings
     }
 
@@ -80,16 +85,16 @@ extension Settings {
     /// The settings are based on `typicalInstallation(peers:seed:)`. The leader resigns when its
     /// service exits, or the health check runs on every machine.
     static func withFailingService(peers: Int, seed: UInt64) -> Settings {
-        var settings = installed(peers: peers, seed: seed)
+        var settings = typicalInstallation(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
         settings.mix.randomize(using: &generator)
-        settings.drawPriorities()
+        settings.randomizePriorities()
         settings.isPreempting = generator.oneIn(2)
         settings.storeClients = 0
-        settings.proposalsPerSecond = generator.below(3)
+        settings.proposalsPerSecond = generator.number(below: 3)
         if generator.oneIn(2) { settings.timing = Timing(isProbing: !generator.oneIn(4)) }
         let service = generator.pick([GuardPlan.ServiceKind.command, .command, .units, .nothing])
-        let check = HealthCheckPlan(grace: .seconds(generator.below(20)))
+        let check = HealthCheckPlan(grace: .seconds(generator.number(below: 20)))
         let plan = GuardPlan(
             check: service == .command && generator.oneIn(2) ? nil : check, service: service,
             holdsAddress: service == .nothing)
@@ -101,7 +106,7 @@ extension Settings {
     }
 
     /// Applies the timing that `raftctl init` would derive from this minimum election timeout.
-    package mutating func useTimeout(_ timeout: Duration) {
+    package mutating func useElectionTimeout(_ timeout: Duration) {
         timing = Timing(shortestTimeout: timeout)
     }
 
@@ -113,8 +118,8 @@ extension Settings {
         var settings = Settings(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4348_414E_4745_0000)
         settings.changesMachines = true
-        for kind in MembersOperator.faults where !generator.oneIn(3) {
-            settings.mix[kind] = 1 << generator.below(5)
+        for kind in MembershipChangeOperator.faults where !generator.oneIn(3) {
+            settings.mix[kind] = 1 << generator.number(below: 5)
         }
         settings.latency = generator.pick([50...250, 100...1_000, 2_000...5_000])
         settings.flushDuration = generator.pick([0, 300, 3_000])
@@ -140,7 +145,7 @@ extension Settings {
 
     /// Makes a kind of fault frequent, and enables whatever that fault needs, such as keys for the
     /// adversary.
-    package mutating func require(_ kind: FaultKind) {
+    package mutating func requireFault(_ kind: FaultKind) {
         let isDrawn = mix[kind] > 0
         mix[kind] = max(mix[kind], FaultMix.greatestStrength / 2)
         switch kind {
@@ -148,7 +153,7 @@ extension Settings {
             hasKeys = true
             // The simulated old peers do not sign their datagrams.
             oldPeers = 0
-        case .priority where !isDrawn: drawPriorities()
+        case .priority where !isDrawn: randomizePriorities()
         case .check: requireCommand(hasCheck: true)
         case .guardCrash, .guardPause, .commandEnd: requireCommand(hasCheck: false)
         case .vouch: startsLate = true
@@ -169,11 +174,11 @@ extension Settings {
     ///
     /// Depending on the seed, the address accompanies the command, accompanies a systemd unit that
     /// replaces the command, or is the whole service.
-    package mutating func useResources() {
+    package mutating func useFloatingAddress() {
         requireCommand(hasCheck: false)
         let services = isStandby ? [.command] : GuardPlan.ServiceKind.allCases
         let service = services[Int(seed % UInt64(services.count))]
-        command = command?.adapted(to: timing, addressFor: service)
+        command = command?.adapted(to: timing, addingAddressTo: service)
     }
 
     /// Makes sure that the run has guard processes and a command, which also has a health check if
@@ -181,7 +186,7 @@ extension Settings {
     private mutating func requireCommand(hasCheck: Bool) {
         var generator = SeededGenerator(seed: seed ^ 0x434F_4D4D_0000_0000)
         hasGuards = true
-        while !hasCommand(withCheck: hasCheck) { drawCommand(&generator) }
+        while !hasCommand(withCheck: hasCheck) { randomizeServiceCommand(&generator) }
     }
 
     private func hasCommand(withCheck needsCheck: Bool) -> Bool {
@@ -193,38 +198,38 @@ extension Settings {
     ///
     /// Priority 0 makes the peer a witness, which votes but does not run the service. Witnesses are
     /// always a minority, so every majority includes a peer that may lead.
-    private mutating func drawPriorities() {
+    private mutating func randomizePriorities() {
         var generator = SeededGenerator(seed: seed ^ 0x5052_494F_0000_0000)
         isPreempting = generator.oneIn(3)
-        priorities = (0..<peers).map { _ in 1 + generator.below(3) }
+        priorities = (0..<peers).map { _ in 1 + generator.number(below: 3) }
         let witnesses = generator.oneIn(2) ? (peers - 1) / 2 : 0
         for index in priorities.indices.shuffled(using: &generator).prefix(witnesses) {
             priorities[index] = 0
         }
     }
 
-    private mutating func drawCommand(_ generator: inout SeededGenerator) {
+    private mutating func randomizeServiceCommand(_ generator: inout SeededGenerator) {
         command = CommandSettings(
             name: "command", exitPolicy: generator.pick(CommandSettings.ExitPolicy.allCases),
             plan: GuardPlan(
-                hasCleanup: generator.oneIn(4), check: Self.randomCheck(&generator),
-                grace: .milliseconds(50 << Int64(generator.below(6))),
+                hasCleanup: generator.oneIn(4), check: Self.randomHealthCheck(&generator),
+                grace: .milliseconds(50 << Int64(generator.number(below: 6))),
                 stopsMainFirst: seed.isMultiple(of: 2)))
     }
 
-    private static func randomCheck(_ generator: inout SeededGenerator) -> HealthCheckPlan? {
+    private static func randomHealthCheck(_ generator: inout SeededGenerator) -> HealthCheckPlan? {
         guard generator.oneIn(2) else { return nil }
         return HealthCheckPlan(
-            interval: .milliseconds(50 << Int64(generator.below(6))),
-            timeout: .milliseconds(50 << Int64(generator.below(6))),
-            failures: UInt32(1 + generator.below(3)),
-            grace: .milliseconds(Int64(generator.below(3)) * 500))
+            interval: .milliseconds(50 << Int64(generator.number(below: 6))),
+            timeout: .milliseconds(50 << Int64(generator.number(below: 6))),
+            failures: UInt32(1 + generator.number(below: 3)),
+            grace: .milliseconds(Int64(generator.number(below: 3)) * 500))
     }
 
     /// Returns a random range of one-way latencies, from 0.02 ms as within a rack to 300 ms as
     /// across the world.
     private static func randomLatency(_ generator: inout SeededGenerator) -> ClosedRange<Int64> {
-        let fastest = Int64(20) << Int64(generator.below(15))
+        let fastest = Int64(20) << Int64(generator.number(below: 15))
         let spread = generator.pick([fastest / 20, fastest / 2, fastest * 2])
         return min(fastest, 250_000)...min(fastest + spread, 300_000)
     }
@@ -240,7 +245,7 @@ extension Settings {
         let isDefault = generator.oneIn(2) && (fitting < 300 || generator.oneIn(4))
         guard !isDefault else { return Timing(isProbing: isProbing) }
         let heartbeat = generator.pick([Int64(100), 125, 250, 500])
-        let least = max(2 * heartbeat, fitting) * Int64(1 + generator.below(2))
+        let least = max(2 * heartbeat, fitting) * Int64(1 + generator.number(below: 2))
         return Timing(
             heartbeatInterval: .milliseconds(heartbeat),
             electionTimeout: .milliseconds(least) ... .milliseconds(min(5_000, least * 2)),

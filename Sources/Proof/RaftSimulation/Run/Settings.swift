@@ -6,7 +6,7 @@ internal import RaftServer
 /// The complete configuration of a simulation run.
 ///
 /// The same settings produce the same run in every process. The defaults describe a fast local
-/// network without faults. Factory methods such as `swarm(peers:seed:)` derive random settings from
+/// network without faults. Factory methods such as `swarmTest(peers:seed:)` derive random settings from
 /// a seed.
 package struct Settings: Hashable, Sendable {
     /// The number of machines with which the run begins.
@@ -155,7 +155,7 @@ package struct Settings: Hashable, Sendable {
 
     /// The final test to run after the cluster is healed, such as a crash of the leader, or `nil`
     /// for none.
-    var trial: Trial?
+    var trial: LeadershipTrial?
 
     /// Whether the peers' clocks have random readings and rates, drawn again after a power loss.
     var hasSkewedClocks = true
@@ -191,7 +191,7 @@ package struct Settings: Hashable, Sendable {
     ///
     /// The file has the timing of the machine at `index`, or the default `timing` if `index` is
     /// `nil`.
-    func file(of index: Int?) -> SimulatedClusterFile {
+    func clusterFile(of index: Int?) -> SimulatedClusterFile {
         var file = SimulatedClusterFile(ids: 1...peers)
         file.usesNames = usesNames
         file.keys = hasKeys ? .required : .none
@@ -233,7 +233,7 @@ extension CommandSettings {
     ///
     /// If `service` is not `nil`, the copy runs that kind of service together with a floating
     /// address.
-    func adapted(to timing: Timing, addressFor service: GuardPlan.ServiceKind? = nil) -> Self {
+    func adapted(to timing: Timing, addingAddressTo service: GuardPlan.ServiceKind? = nil) -> Self {
         let plan = GuardPlan(
             hasCleanup: plan.hasCleanup, check: plan.check, grace: plan.grace,
             stopsMainFirst: plan.stopsMainFirst, service: service ?? plan.service,

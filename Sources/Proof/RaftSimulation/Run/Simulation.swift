@@ -13,7 +13,7 @@ internal import RaftSafetyChecker
 /// verdict of `raftctl check`.
 ///
 /// A run is deterministic, so running the same value again reproduces a violation.
-/// ``shrunk(report:)`` searches for a simpler run that still fails.
+/// ``shrunkToSimplestFailure(report:)`` searches for a simpler run that still fails.
 package struct Simulation: Hashable, Sendable {
     package var settings: Settings
 
@@ -46,7 +46,7 @@ package struct Simulation: Hashable, Sendable {
     /// Creates a run with no faults except hiccups, which are brief disturbances that the service
     /// must survive.
     package init(hiccupsAmong peers: Int, seed: UInt64) {
-        settings = .installed(peers: peers, seed: seed)
+        settings = .typicalInstallation(peers: peers, seed: seed)
         faultyMilliseconds = 0
         hasHiccups = true
     }
@@ -55,7 +55,7 @@ package struct Simulation: Hashable, Sendable {
     ///
     /// The seed determines the mix of faults.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
-        settings = .swarm(peers: peers, seed: seed)
+        settings = .swarmTest(peers: peers, seed: seed)
         faultyMilliseconds = Int64((seconds * 1_000).rounded())
     }
 
@@ -82,11 +82,11 @@ package struct Simulation: Hashable, Sendable {
     private func runScenario() -> SimulatedCluster {
         if let changes { return changeMembers(changes) }
         if hasHiccups { return testHiccups() }
-        return checksVerdict ? testVerdict() : injectFaultsAndHeal()
+        return checksVerdict ? testHealthVerdict() : injectFaultsAndHeal()
     }
 
     private func injectFaultsAndHeal() -> SimulatedCluster {
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.cluster.run(for: .milliseconds(faultyMilliseconds))
         run.healMajorityAndVerifyLiveness()
         run.healAllPeers()
@@ -96,21 +96,21 @@ package struct Simulation: Hashable, Sendable {
             return run.cluster
         }
         run.verifyPriorities()
-        run.verifyTrial()
-        run.verifyOldStateIsDetected()
+        run.runAndVerifyTrial()
+        run.verifyStaleFileOrDiskIsDetected()
         run.verifyStore()
         return run.cluster
     }
 
     private func testHiccups() -> SimulatedCluster {
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.startWithoutFaults()
         run.verifyHiccups()
         run.cluster.checkStoreHistory()
         return run.cluster
     }
 
-    private func testVerdict() -> SimulatedCluster {
+    private func testHealthVerdict() -> SimulatedCluster {
         var settings = settings
         // If the lease were too short for the latency, the service would never run and no verdict
         // could be good.
@@ -119,17 +119,17 @@ package struct Simulation: Hashable, Sendable {
             settings.flushDuration = 0
         }
         if !settings.leavesTimeForService { settings.timing = Timing() }
-        var run = Operator(settings)
+        var run = SimulatedOperator(settings)
         run.cluster.run(for: .milliseconds(faultyMilliseconds))
         run.cluster.isFaulty = false
-        run.verifyVerdictUnderFaults()
+        run.verifyHealthVerdictUnderFaults()
         run.healAllPeers()
-        run.verifyVerdictAfterHealing()
+        run.verifyHealthVerdictAfterHealing()
         return run.cluster
     }
 
     private func changeMembers(_ count: Int) -> SimulatedCluster {
-        var run = MembersOperator(settings)
+        var run = MembershipChangeOperator(settings)
         run.bootstrapCluster()
         for _ in 0..<count where run.hasNoViolations { run.makeRandomChange() }
         run.cluster.checkStoreHistory()
@@ -142,7 +142,7 @@ package struct Simulation: Hashable, Sendable {
     /// long as a violation of any kind remains. Each attempt is a separate run with the same seed.
     /// `report` is called with each simpler run that still fails. A run without a violation is
     /// returned unchanged.
-    package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
+    package func shrunkToSimplestFailure(report: (Simulation) -> Void = { _ in }) -> Simulation {
         guard hasViolation else { return self }
         var best = self
         while let simpler = best.simplerVariants.first(where: \.hasViolation) {

@@ -16,7 +16,7 @@ enum DatagramKind: Sendable {
 }
 
 /// The fault that a scripted test applies to an intercepted datagram.
-enum PacketFate: Sendable {
+enum ScriptedPacketFault: Sendable {
     case isLost
     /// The datagram is delayed by this additional time.
     case isLate(by: Duration)
@@ -29,7 +29,7 @@ enum PacketFate: Sendable {
 struct PacketRule: Sendable {
     let kind: DatagramKind
     let sender, receiver: Int
-    let fate: PacketFate
+    let fate: ScriptedPacketFault
 }
 
 extension SimulatedNetwork {

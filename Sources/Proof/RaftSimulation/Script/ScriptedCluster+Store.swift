@@ -18,11 +18,11 @@ extension ScriptedCluster {
             cluster.record(.custom(.write, text), at: index(peer))
         }
         let call = send(arguments, from: peer, to: leader)
-        cluster.trace.recorder?.recordRead(of: call)
+        cluster.trace.recorder?.recordDatagramRead(of: call)
         set(key, to: value, at: leader, token: Term(token))
         run(for: .milliseconds(2))
         guard let outcome = rebuildStore(of: leader).outcome else { return }
-        let event: WorldEvent =
+        let event: ExternalEvent =
             if let problem = outcome.problem {
                 .custom(.fenced, "'s store refuses the write: \(problem.message)")
             } else {
@@ -43,7 +43,7 @@ extension ScriptedCluster {
 
     /// Runs the cluster for this many milliseconds, and records the contents of each peer's store
     /// once per millisecond.
-    mutating func runRecordingStores(forMilliseconds count: Int) {
+    mutating func runAndRecordStoreContents(forMilliseconds count: Int) {
         for _ in 0..<count {
             run(for: .microseconds(700))
             for peer in 1...cluster.peers.count {
@@ -62,7 +62,7 @@ extension ScriptedCluster {
     /// Returns a short description of each entry in a peer's log, such as `x=1`.
     ///
     /// Only the first change of each entry is described.
-    func commands(of peer: Int) -> [String] {
+    func describeLogCommands(of peer: Int) -> [String] {
         node(peer).log.entries.map { entry in
             guard case .put(let key, let value)? = entry.storeTransaction?.changes.first else {
                 return ""

@@ -158,7 +158,7 @@ extension ScriptedCluster {
 
     /// Forges a pre-vote grant for a peer, so that it starts an election as if the pre-vote phase
     /// did not exist.
-    mutating func skipPreVote(of peer: Int, asIfBy other: Int) {
+    mutating func forgePreVoteGrant(to peer: Int, from other: Int) {
         let term = node(peer).durable.term
         let reply = RequestVote.Reply(term: term, isGranted: true, isPreVote: true)
         cluster.checker.preVotes.recordGrant(of: id(other), to: id(peer), in: term.next)
@@ -172,13 +172,13 @@ extension ScriptedCluster {
     }
 
     /// Tells `peer` that the host of `other` has refused a datagram, whether or not that is true.
-    mutating func reportRefusal(to peer: Int, by other: Int) {
+    mutating func reportConnectionRefused(to peer: Int, by other: Int) {
         cluster.handle(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
     }
 
     /// Applies a fault to the next datagram of this kind from `sender` to `receiver`.
     mutating func interceptNext(
-        _ kind: DatagramKind, from sender: Int, to receiver: Int, _ fate: PacketFate
+        _ kind: DatagramKind, from sender: Int, to receiver: Int, _ fate: ScriptedPacketFault
     ) {
         cluster.network.rules.append(
             PacketRule(kind: kind, sender: index(sender), receiver: index(receiver), fate: fate))

@@ -32,35 +32,37 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     mutating func next() -> UInt64 { constant ?? source.next() }
 
     /// Returns a random number in `0..<limit`, distributed as uniformly as 64 bits allow.
-    mutating func below(_ limit: Int) -> Int {
+    mutating func number(below limit: Int) -> Int {
         precondition(limit > 0, "there is a number below the limit")
         return Int(next().multipliedFullWidth(by: UInt64(limit)).high)
     }
 
     mutating func number(in range: ClosedRange<Int64>) -> Int64 {
-        range.lowerBound + Int64(below(Int(range.upperBound - range.lowerBound) + 1))
+        range.lowerBound + Int64(number(below: Int(range.upperBound - range.lowerBound) + 1))
     }
 
     /// Returns `true` with a probability of one in `count`.
-    mutating func oneIn(_ count: Int) -> Bool { below(count) == 0 }
+    mutating func oneIn(_ count: Int) -> Bool { number(below: count) == 0 }
 
     mutating func pick<Element>(_ elements: [Element]) -> Element {
-        elements[below(elements.count)]
+        elements[number(below: elements.count)]
     }
 
     /// Returns `true` with a probability of `times` in 10,000.
-    mutating func happens(inTenThousand times: Int) -> Bool { times > 0 && below(10_000) < times }
+    mutating func happens(inTenThousand times: Int) -> Bool {
+        times > 0 && number(below: 10_000) < times
+    }
 
     /// Returns a random number of at least `smallest` from a long-tailed distribution.
     ///
     /// The scale starts at `smallest` and is doubled up to `doublings` times, each further time
     /// with a probability of one half. The result lies between the scale and twice the scale. For
-    /// example, `longTailed(from: 100, doublings: 2)` is in `100...200` half of the time, and in
+    /// example, `longTailedNumber(from: 100, doublings: 2)` is in `100...200` half of the time, and in
     /// `200...400` and `400...800` a quarter of the time each.
     ///
     /// This method avoids a logarithm, whose last bit can differ between machines.
-    mutating func longTailed(from smallest: Int64, doublings: Int) -> Int64 {
+    mutating func longTailedNumber(from smallest: Int64, doublings: Int) -> Int64 {
         let scale = smallest << Int64(min(next().trailingZeroBitCount, doublings))
-        return scale + Int64(below(Int(scale) + 1))
+        return scale + Int64(number(below: Int(scale) + 1))
     }
 }

@@ -14,12 +14,12 @@ package struct Trace: Sendable {
 
         let id: NodeID?
 
-        let occurrence: Occurrence
+        let occurrence: LineContent
     }
 
-    enum Occurrence: Hashable, Sendable {
+    enum LineContent: Hashable, Sendable {
         case observed(Observation)
-        case world(WorldEvent)
+        case world(ExternalEvent)
     }
 
     /// The lines in chronological order, of which only the most recent are kept unless the settings
@@ -43,7 +43,7 @@ package struct Trace: Sendable {
     static let minimumLineCount = 200
 
     /// Adds an external event that affects the given peer or, if `peer` is `nil`, the network.
-    mutating func add(_ event: WorldEvent, by peer: Int?, at time: TrueTime) {
+    mutating func add(_ event: ExternalEvent, by peer: Int?, at time: TrueTime) {
         recorder?.recordEvent(event, affecting: peer, at: time)
         add(Line(time: time, peer: peer, id: peer.map { ids[$0] }, occurrence: .world(event)))
     }
@@ -95,7 +95,7 @@ extension Trace.Line: CustomStringConvertible {
     }
 }
 
-extension Trace.Occurrence: CustomStringConvertible {
+extension Trace.LineContent: CustomStringConvertible {
     /// The text of the event, in which a leading star marks an external event.
     var description: String {
         switch self {

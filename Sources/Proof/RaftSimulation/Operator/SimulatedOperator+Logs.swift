@@ -4,7 +4,7 @@ internal import RaftStore
 internal import RaftService
 
 // Checks of log replication in a healthy cluster.
-extension Operator {
+extension SimulatedOperator {
     /// The time within which the logs of a healthy cluster must converge, in microseconds.
     private static let logConvergenceTimeout: Int64 = 30_000_000
 
@@ -20,7 +20,7 @@ extension Operator {
             return cluster.peers.allSatisfy { $0.disk.log.last == last && $0.disk.canElect }
         }
         if !haveConverged, hasNoViolations, settings.oldPeers == 0 {
-            cluster.report(
+            cluster.reportViolation(
                 "the logs do not converge within \(Self.logConvergenceTimeout / 1_000) ms")
         }
         return haveConverged
@@ -41,7 +41,7 @@ extension Operator {
             peers[leader].node.log.last.index > before,
             peers[leader].node.commitIndex <= before
         else { return }
-        cluster.report(
+        cluster.reportViolation(
             "as leader, it accepted a command of \(length) bytes but does not commit it",
             by: leader)
     }
@@ -64,6 +64,6 @@ extension Operator {
         let reader = cluster.clients.count
         cluster.clients.append(SimulatedClient(isService: false))
         cluster.startOperation(SimulatedClient.Operation(key: key), of: reader)
-        while hasNoViolations, cluster.clients[reader].operation != nil { cluster.advance() }
+        while hasNoViolations, cluster.clients[reader].operation != nil { cluster.runNextAction() }
     }
 }

@@ -6,20 +6,22 @@ internal import RaftServer
 internal import RaftWire
 
 // Faults that are caused by operators, clients, attackers and hosts outside the cluster.
-extension Operator {
+extension SimulatedOperator {
     /// Makes an eavesdropper without the key send a burst of replayed, altered or forged datagrams.
     mutating func injectAdversaryDatagrams() {
         let adversary = cluster.network.adversary
         let addresses = cluster.network.addresses
-        for _ in 0..<(1 << generator.below(6)) {
-            guard let packet = adversary.makeAttack(addresses, using: &generator) else { continue }
+        for _ in 0..<(1 << generator.number(below: 6)) {
+            guard let packet = adversary.makeAttackPacket(addresses, using: &generator) else {
+                continue
+            }
             cluster.scheduleArrival(
-                of: packet, at: now + generator.longTailed(from: 10, doublings: 10))
+                of: packet, at: now + generator.longTailedNumber(from: 10, doublings: 10))
         }
     }
 
     mutating func requestRandomTransfer() -> Bool {
-        let target = generator.below(peers.count + 1)
+        let target = generator.number(below: peers.count + 1)
         guard let leader = cluster.leader else { return false }
         cluster.sendQuery(
             .transfer(to: target == peers.count ? nil : NodeID(at: target)), to: leader)
@@ -44,7 +46,8 @@ extension Operator {
         let query = generator.pick([
             Query.state, .lease, .leaderChanges(after: 0), .metrics(after: 0),
         ])
-        let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(generator.below(256))), port: 40_000)
+        let client = SocketAddress(
+            .ipv4(0xC0A8_0000 | UInt32(generator.number(below: 256))), port: 40_000)
         cluster.sendQuery(query, to: victim, from: client)
     }
 
@@ -65,7 +68,8 @@ extension Operator {
             of: victim, after: grace.microseconds + cluster.longestHookDelay, stallCount)
         if generator.oneIn(2) {
             cluster.schedule(
-                inIncarnationOf: victim, after: generator.longTailed(from: 1_000, doublings: 10),
+                inIncarnationOf: victim,
+                after: generator.longTailedNumber(from: 1_000, doublings: 10),
                 Self.makeAction { $0.sendSecondStopSignal(victim, stallCount) })
         }
         cluster.handle(.signal(generator.oneIn(2) ? .terminate : .interrupt), at: victim)
@@ -114,9 +118,9 @@ extension Operator {
     }
 
     private mutating func makeForeignDatagram(for victim: Int) -> IncomingDatagram {
-        let other = generator.below(peers.count)
+        let other = generator.number(below: peers.count)
         let id = NodeID(at: other)
-        let term = Term(peers[victim].node.durable.term.number + UInt64(generator.below(3)))
+        let term = Term(peers[victim].node.durable.term.number + UInt64(generator.number(below: 3)))
         let messages: [Message] = [
             .requestVote(RequestVote(term: term, candidate: id, lastLog: .zero)),
             .timeoutNow(TimeoutNow(term: term, leader: id, lease: .zero)),
@@ -126,8 +130,8 @@ extension Operator {
             to: NodeID(at: victim), sequence: 1, message: generator.pick(messages))
         let bytes = SimulationCodec.bytes(of: envelope, from: id)
         let foreignAddress = SocketAddress(
-            .ipv4(0xC0A8_0100 | UInt32(generator.below(256))), port: 7_001)
-        switch generator.below(4) {
+            .ipv4(0xC0A8_0100 | UInt32(generator.number(below: 256))), port: 7_001)
+        switch generator.number(below: 4) {
         case 0: return IncomingDatagram(bytes, from: foreignAddress)
         // In the remaining cases, one peer impersonates another, the datagram comes from a
         // different cluster, or it is truncated. If hosts can move, an impersonator may have the
@@ -140,7 +144,7 @@ extension Operator {
                 of: envelope, from: id, in: SimulationCodec.clusterName + "2")
             return IncomingDatagram(foreign, from: cluster.network.addresses[other])
         case _:
-            let half = Array(bytes.prefix(generator.below(bytes.count)))
+            let half = Array(bytes.prefix(generator.number(below: bytes.count)))
             return IncomingDatagram(half, from: cluster.network.addresses[other])
         }
     }
@@ -153,8 +157,9 @@ extension Operator {
     /// one machine may have an outdated file at a time, because several could form a majority under
     /// it.
     mutating func injectStaleClusterFile(at victim: Int) -> Bool {
-        if let index = peers.indices.first(where: { peers[$0].file != settings.file(of: $0) }) {
-            restart(index, withFile: settings.file(of: index))
+        if let index = peers.indices.first(where: { peers[$0].file != settings.clusterFile(of: $0) }
+        ) {
+            restart(index, withFile: settings.clusterFile(of: index))
             return false
         }
         guard peers.count > 1, peers[victim].isUp else { return false }
@@ -185,7 +190,7 @@ extension Operator {
         if !generator.oneIn(4) {
             pending = pending.filter { $0 != leader } + pending.filter { $0 == leader }
         }
-        for index in pending.prefix(1 + generator.below(pending.count)) {
+        for index in pending.prefix(1 + generator.number(below: pending.count)) {
             restart(index, withFile: targetFile)
             if generator.oneIn(4) { cluster.peers[index].disk.promiseDuration = nil }
         }
@@ -205,14 +210,14 @@ extension Operator {
     /// The file lists at least two peers. A peer that is alone in its file needs no votes, so
     /// nothing could stop it from leading.
     private mutating func randomStaleFile(for victim: Int) -> SimulatedClusterFile {
-        var file = settings.file(of: victim)
+        var file = settings.clusterFile(of: victim)
         guard peers.count > 2, generator.oneIn(2) else {
             file.timing = randomOtherTiming()
             return file
         }
         let others = peers.indices.filter { $0 != victim }.shuffled(using: &generator)
-        let count = 1 + generator.below(others.count - 1)
-        return file.keeping((others.prefix(count) + [victim]).map { $0 + 1 })
+        let count = 1 + generator.number(below: others.count - 1)
+        return file.keepingOnlyPeers((others.prefix(count) + [victim]).map { $0 + 1 })
     }
 
     private mutating func randomOtherTiming() -> Timing {

@@ -3,7 +3,7 @@ internal import Raft
 /// A condition that must hold in a recorded run for a sentence of a `Lesson` to be true.
 ///
 /// Assertions identify peers by their ids, which begin at 1.
-struct Fact: Sendable {
+struct LessonAssertion: Sendable {
     /// A description of the assertion in a fixed wording, which names every peer and term involved.
     let text: String
 
@@ -11,20 +11,20 @@ struct Fact: Sendable {
     ///
     /// Otherwise, the result is the time of the evidence, which is at or before that moment. The
     /// lesson's page must keep that time visible.
-    let check: @Sendable (Scene) -> TrueTime?
+    let check: @Sendable (LessonScene) -> TrueTime?
 
     /// Asserts that all the given assertions hold.
-    static func all(_ facts: [Fact]) -> Fact {
-        Fact(text: facts.map(\.text).joined(separator: "; ")) { scene in
+    static func all(_ facts: [LessonAssertion]) -> LessonAssertion {
+        LessonAssertion(text: facts.map(\.text).joined(separator: "; ")) { scene in
             facts.allSatisfy { $0.check(scene) != nil } ? scene.time : nil
         }
     }
 
     /// Asserts that a peer's current state satisfies a predicate.
-    private static func state(
+    private static func stateMatches(
         of peer: Int, _ text: String, _ holds: @escaping @Sendable (NodeInspection) -> Bool
-    ) -> Fact {
-        Fact(text: "peer \(peer) \(text)") { scene in
+    ) -> LessonAssertion {
+        LessonAssertion(text: "peer \(peer) \(text)") { scene in
             scene.state(of: peer).map { holds($0.inspection) } == true ? scene.time : nil
         }
     }
@@ -32,43 +32,49 @@ struct Fact: Sendable {
     // MARK: Elections
 
     /// Asserts that a peer has this role in this term.
-    static func `is`(_ peer: Int, _ role: NodeInspection.RoleName, in term: UInt64) -> Fact {
-        state(of: peer, "is a \(role) in term \(term)") {
+    static func `is`(_ peer: Int, _ role: NodeInspection.RoleName, in term: UInt64)
+        -> LessonAssertion
+    {
+        stateMatches(of: peer, "is a \(role) in term \(term)") {
             $0.role == role && $0.term.number == term
         }
     }
 
     /// Asserts that a peer is collecting votes or pre-votes, and has exactly these grants and
     /// refusals so far.
-    static func votes(for peer: Int, by voters: [Int], against refusers: [Int] = []) -> Fact {
+    static func votes(for peer: Int, by voters: [Int], against refusers: [Int] = [])
+        -> LessonAssertion
+    {
         let yes = voters.sorted()
         let no = refusers.sorted()
         let answers = yes.map { "yes of peer \($0)" } + no.map { "no of peer \($0)" }
-        return state(of: peer, "has the " + answers.joined(separator: ", ")) {
+        return stateMatches(of: peer, "has the " + answers.joined(separator: ", ")) {
             $0.votes?.granted.map { Int($0.number) } == yes
                 && $0.votes?.refused.map { Int($0.number) } == no
         }
     }
 
-    static func mayVote(_ peer: Int) -> Fact { state(of: peer, "may vote") { $0.mayVote } }
+    static func mayVote(_ peer: Int) -> LessonAssertion {
+        stateMatches(of: peer, "may vote") { $0.mayVote }
+    }
 
-    static func follows(_ peer: Int, _ leader: Int) -> Fact {
-        state(of: peer, "follows peer \(leader)") {
+    static func follows(_ peer: Int, _ leader: Int) -> LessonAssertion {
+        stateMatches(of: peer, "follows peer \(leader)") {
             $0.role == .follower && $0.leader == NodeID(UInt64(leader))
         }
     }
 
-    static func anyPeerLeads(term: UInt64) -> Fact {
-        Fact(text: "a peer leads term \(term)") { scene in
-            scene.peers.compactMap { Fact.is($0, .leader, in: term).check(scene) }.first
+    static func anyPeerLeads(term: UInt64) -> LessonAssertion {
+        LessonAssertion(text: "a peer leads term \(term)") { scene in
+            scene.peers.compactMap { LessonAssertion.is($0, .leader, in: term).check(scene) }.first
         }
     }
 
     // MARK: Earlier events
 
     /// Asserts that a peer has logged a message that begins with `line`.
-    static func logged(_ peer: Int, _ line: String) -> Fact {
-        Fact(text: "peer \(peer) \(line)") { scene in
+    static func logged(_ peer: Int, _ line: String) -> LessonAssertion {
+        LessonAssertion(text: "peer \(peer) \(line)") { scene in
             scene.lastEvent(of: peer) { $0.observations.contains { "\($0)".hasPrefix(line) } }?.time
         }
     }
@@ -78,8 +84,10 @@ struct Fact: Sendable {
     /// Their latest events of this kind may be at most `duration` apart.
     static func bothLogged(
         _ one: Int, _ other: Int, _ kind: Observation.Kind, within duration: Duration
-    ) -> Fact {
-        Fact(text: "\(kind) at peer \(one) and at peer \(other), at most \(duration) apart") {
+    ) -> LessonAssertion {
+        LessonAssertion(
+            text: "\(kind) at peer \(one) and at peer \(other), at most \(duration) apart"
+        ) {
             scene in
             guard let one = scene.lastEvent(of: one, where: { $0.hasObservation(kind) })?.time,
                 let other = scene.lastEvent(of: other, where: { $0.hasObservation(kind) })?.time
@@ -90,16 +98,19 @@ struct Fact: Sendable {
 
     /// Asserts that an event of this kind has happened to a peer or, if `peer` is `nil`, to the
     /// network.
-    static func happened(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Fact {
+    static func eventHappened(_ kind: Recording.Cause.EventKind, to peer: Int? = nil)
+        -> LessonAssertion
+    {
         let subject = peer.map { "peer \($0)" } ?? "the network"
-        return Fact(text: "\(kind) happened to \(subject)") { scene in
+        return LessonAssertion(text: "\(kind) happened to \(subject)") { scene in
             scene.lastEvent(of: peer) { $0.cause.kind == kind }?.time
         }
     }
 
     /// Asserts that the guard process of a dead leader has ordered `peer` to take over.
-    static func guardOrderedTakeOver(of leader: Int, to peer: Int) -> Fact {
-        Fact(text: "the guard of peer \(leader) orders peer \(peer) to take over") { scene in
+    static func guardOrderedTakeOver(of leader: Int, to peer: Int) -> LessonAssertion {
+        LessonAssertion(text: "the guard of peer \(leader) orders peer \(peer) to take over") {
+            scene in
             scene.lastEvent(of: leader) {
                 $0.cause == .world(.lastWillSent(to: NodeID(UInt64(peer))))
             }?.time
@@ -107,8 +118,8 @@ struct Fact: Sendable {
     }
 
     /// Asserts that all links to and from a peer are cut.
-    static func isCutOff(_ peer: Int) -> Fact {
-        Fact(text: "peer \(peer) is cut off") { scene in
+    static func isCutOff(_ peer: Int) -> LessonAssertion {
+        LessonAssertion(text: "peer \(peer) is cut off") { scene in
             let last = scene.lastEvent(of: nil) {
                 [.linksCut, .linksMended].contains($0.cause.kind)
             }
@@ -119,8 +130,10 @@ struct Fact: Sendable {
     }
 
     /// Asserts that `receiver` has missed exactly the last `count` probes from `sender`.
-    static func unansweredProbes(_ count: Int, from sender: Int, to receiver: Int) -> Fact {
-        Fact(text: "peer \(sender) asked peer \(receiver) \(count) times") { scene in
+    static func unansweredProbes(_ count: Int, from sender: Int, to receiver: Int)
+        -> LessonAssertion
+    {
+        LessonAssertion(text: "peer \(sender) asked peer \(receiver) \(count) times") { scene in
             let probes = scene.recording.datagrams.filter {
                 $0.sender + 1 == sender && $0.receiver + 1 == receiver
                     && $0.isRPC("Probe") && $0.departure <= scene.time
@@ -133,9 +146,9 @@ struct Fact: Sendable {
     /// Asserts that a peer's last saved membership record lists these ids.
     ///
     /// The ids are written as in the trace.
-    static func members(of peer: Int, _ ids: String) -> Fact {
+    static func members(of peer: Int, _ ids: String) -> LessonAssertion {
         let saving = "saves the members: "
-        return Fact(text: "peer \(peer) \(saving)\(ids)") { scene in
+        return LessonAssertion(text: "peer \(peer) \(saving)\(ids)") { scene in
             let last = scene.lastEvent(of: peer) { event in
                 if case .world(.custom(.members, let words)) = event.cause {
                     words.hasPrefix(saving)
@@ -149,24 +162,24 @@ struct Fact: Sendable {
 
     // MARK: The lease and the service
 
-    static func lease(of peer: Int) -> Fact {
-        Fact(text: "peer \(peer) holds the lease") { scene in
+    static func holdsLease(_ peer: Int) -> LessonAssertion {
+        LessonAssertion(text: "peer \(peer) holds the lease") { scene in
             scene.state(of: peer)?.lease?.contains(scene.time) == true
                 ? scene.time : nil
         }
     }
 
     /// Asserts that a peer has held a lease, and that its last lease has expired.
-    static func leaseEnded(of peer: Int) -> Fact {
-        Fact(text: "the lease of peer \(peer) has ended") { scene in
+    static func leaseEnded(of peer: Int) -> LessonAssertion {
+        LessonAssertion(text: "the lease of peer \(peer) has ended") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 <= scene.time ? $0 : nil }
         }
     }
 
     /// Asserts that a peer's last lease has not expired yet, even if the peer has died or stepped
     /// down since.
-    static func leaseUnexpired(of peer: Int) -> Fact {
-        Fact(text: "the last lease of peer \(peer) has not run out") { scene in
+    static func leaseUnexpired(of peer: Int) -> LessonAssertion {
+        LessonAssertion(text: "the last lease of peer \(peer) has not run out") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 > scene.time ? scene.time : nil }
         }
     }
@@ -175,8 +188,10 @@ struct Fact: Sendable {
     /// fencing token.
     ///
     /// A service on a frozen machine does not count as running.
-    static func service(on peer: Int, token: UInt64) -> Fact {
-        Fact(text: "the service runs on peer \(peer) with token \(token), the term \(token)") {
+    static func serviceRuns(on peer: Int, token: UInt64) -> LessonAssertion {
+        LessonAssertion(
+            text: "the service runs on peer \(peer) with token \(token), the term \(token)"
+        ) {
             scene in
             let hosts = scene.peers.filter { host in
                 let last = scene.lastEvent(of: host) {
@@ -191,15 +206,15 @@ struct Fact: Sendable {
         }
     }
 
-    static func token(_ token: UInt64, isOlderThanTermOf peer: Int) -> Fact {
-        state(of: peer, "leads a later term than token \(token)") {
+    static func token(_ token: UInt64, isOlderThanTermOf peer: Int) -> LessonAssertion {
+        stateMatches(of: peer, "leads a later term than token \(token)") {
             $0.role == .leader && $0.term.number > token
         }
     }
 
     /// Asserts that the service has ended on this peer's machine, and has not started there again.
-    static func serviceEnded(on peer: Int) -> Fact {
-        Fact(text: "the service has ended on peer \(peer)") { scene in
+    static func serviceEnded(on peer: Int) -> LessonAssertion {
+        LessonAssertion(text: "the service has ended on peer \(peer)") { scene in
             let last = scene.lastEvent(of: peer) { $0.cause.kind == .command }
             return last?.cause == .world(.commandEnded) ? last?.time : nil
         }
@@ -207,8 +222,11 @@ struct Fact: Sendable {
 
     /// Asserts that a store write with this fencing token has travelled from `sender` to
     /// `receiver`.
-    static func write(withToken token: UInt64, from sender: Int, to receiver: Int) -> Fact {
-        Fact(text: "peer \(sender) sent peer \(receiver) a write with token \(token)") { scene in
+    static func writeArrived(withToken token: UInt64, from sender: Int, to receiver: Int)
+        -> LessonAssertion
+    {
+        LessonAssertion(text: "peer \(sender) sent peer \(receiver) a write with token \(token)") {
+            scene in
             scene.arrivedDatagrams(from: sender, to: receiver).last {
                 $0.isRPC("Put") && $0.content.contains(#""args":{"term":\#(token),"#)
             }?.departure
@@ -217,8 +235,9 @@ struct Fact: Sendable {
 
     /// Asserts that `sender` has refused a store write because of its fencing token, and that the
     /// refusal has reached `receiver`.
-    static func writeRefused(from sender: Int, to receiver: Int) -> Fact {
-        Fact(text: "peer \(sender) told peer \(receiver) that its write is refused") { scene in
+    static func writeRefused(from sender: Int, to receiver: Int) -> LessonAssertion {
+        LessonAssertion(text: "peer \(sender) told peer \(receiver) that its write is refused") {
+            scene in
             scene.arrivedDatagrams(from: sender, to: receiver).last {
                 $0.isRPC("Put") && $0.content.contains(#""error":"fenced""#)
             }?.departure
@@ -229,8 +248,8 @@ struct Fact: Sendable {
 
     /// Asserts that a peer's store has this content, such as `x=1, y=2`, or is empty if `content`
     /// is `nil`.
-    static func store(of peer: Int, _ content: String?) -> Fact {
-        Fact(text: "the store of peer \(peer) has \(content ?? "nothing")") { scene in
+    static func storeContents(of peer: Int, _ content: String?) -> LessonAssertion {
+        LessonAssertion(text: "the store of peer \(peer) has \(content ?? "nothing")") { scene in
             scene.state(of: peer)?.store == content ? scene.time : nil
         }
     }
@@ -241,8 +260,8 @@ struct Fact: Sendable {
     /// A request is recent if it was sent in the last `duration` milliseconds.
     static func receivedHeartbeats(
         _ count: Int, from leader: Int, by peer: Int, within duration: Int64
-    ) -> Fact {
-        Fact(text: "peer \(peer) has heard peer \(leader) \(count) times") { scene in
+    ) -> LessonAssertion {
+        LessonAssertion(text: "peer \(peer) has heard peer \(leader) \(count) times") { scene in
             let calls = scene.arrivedDatagrams(from: leader, to: peer).filter {
                 $0.isRPC("AppendEntries") && scene.time - $0.departure <= duration * 1_000
             }
@@ -252,9 +271,9 @@ struct Fact: Sendable {
 
     /// Asserts that the entries in a peer's log have exactly these terms, and that its commit index
     /// is `committed`.
-    static func log(of peer: Int, _ terms: [UInt64], committed: UInt64) -> Fact {
+    static func logTerms(of peer: Int, _ terms: [UInt64], committed: UInt64) -> LessonAssertion {
         let entries = terms.map { "term \($0)" }.joined(separator: ", ")
-        return state(of: peer, "has entries of \(entries), and \(committed) are committed") {
+        return stateMatches(of: peer, "has entries of \(entries), and \(committed) are committed") {
             $0.entryTerms.map(\.number) == terms && $0.commit.number == committed
         }
     }

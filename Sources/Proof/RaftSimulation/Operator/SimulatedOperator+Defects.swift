@@ -10,7 +10,7 @@ enum ServiceDefect: Hashable {
 
 // The tests of `raftsim --defects`. If the service works on only one peer that may lead, and a
 // majority can communicate, the service must end up on that peer.
-extension Operator {
+extension SimulatedOperator {
     /// The time limit for one failed attempt to run the service on a defective machine, in
     /// microseconds.
     ///
@@ -58,7 +58,8 @@ extension Operator {
             return
         }
         guard mustYieldByPriority(working), !settings.checksMachines else {
-            return cluster.report("the service leaves the only machine where it works", by: working)
+            return cluster.reportViolation(
+                "the service leaves the only machine where it works", by: working)
         }
         awaitService(at: working)
     }
@@ -76,7 +77,7 @@ extension Operator {
         let moves = cluster.statistics[.won] - won
         let hasTooManyMoves = moves > tries && !settings.preempts
         guard hasNoViolations, !works || hasTooManyMoves else { return }
-        cluster.report(
+        cluster.reportViolation(
             "only its service works, but \(works ? "needs" : "does not run after") \(moves) moves",
             by: working)
     }

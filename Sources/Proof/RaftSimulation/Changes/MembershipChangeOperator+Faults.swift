@@ -4,7 +4,7 @@ internal import RaftWire
 // The faults that are injected during a membership change. Most are injected after a peer's step
 // and before the datagrams of that step are sent. A membership record spreads within a millisecond,
 // so a fault at a random time would hardly ever hit it.
-extension MembersOperator {
+extension MembershipChangeOperator {
     /// The kinds of faults that a seed can enable in a run with membership changes.
     static let faults: [FaultKind] =
         [.loss, .delay, .duplication, .reordering, .slowDisk, .cut, .partition, .transfer]
@@ -26,7 +26,7 @@ extension MembersOperator {
         if injectsFaults {
             cluster.isFaulty = true
             cluster.network.isFaulty = generator.oneIn(2)
-            for _ in 0..<generator.below(3) {
+            for _ in 0..<generator.number(below: 3) {
                 schedule(afterMilliseconds: 0...2_500) {
                     $0.injectRandomFault(at: $0.pick($0.involvedMachines))
                 }
@@ -46,7 +46,7 @@ extension MembersOperator {
         case .candidacy(let index):
             guard remainingTargetedFaults > 0, involvedMachines.contains(index), generator.oneIn(8)
             else { return }
-            injectTargetedFault(at: index)
+            injectFaultAtCriticalMoment(at: index)
         case .firstRecord(let index):
             guard isEnabled(.crash), involvedMachines.contains(index), generator.oneIn(4) else {
                 return
@@ -56,21 +56,21 @@ extension MembersOperator {
         case .unsavedRecord(let index):
             guard involvedMachines.contains(index) else { return }
             let isLeader = cluster.peers[index].node.isLeader
-            let isFinalRecord = cluster.recordInUse(at: index)?.phase == .settled
+            let isFinalRecord = cluster.currentMembershipRecord(at: index)?.phase == .settled
             if isFinalRecord, generator.oneIn(2) { restoreRandomLink(of: index) }
             let leaderOdds = isFinalRecord ? 4 : 2
             guard remainingTargetedFaults > 0, generator.oneIn(isLeader ? leaderOdds : 12) else {
                 return
             }
-            injectTargetedFault(at: index)
+            injectFaultAtCriticalMoment(at: index)
         }
     }
 
-    private mutating func injectTargetedFault(at index: Int) {
+    private mutating func injectFaultAtCriticalMoment(at index: Int) {
         remainingTargetedFaults -= 1
         earliestHealingTime = max(
             earliestHealingTime, now + generator.number(in: 300_000...2_500_000))
-        switch generator.below(4) {
+        switch generator.number(below: 4) {
         case 0:
             schedule(afterMilliseconds: 0...pick([0, 3, 120])) {
                 $0.injectRandomFault(at: $0.generator.oneIn(2) ? index : $0.leader)
@@ -86,7 +86,7 @@ extension MembersOperator {
     /// In between, the machine often suffers a further fault. Usually, the first partition lets the
     /// machine reach only the members that are joining.
     private mutating func injectShiftingPartition(around index: Int) {
-        let record = cluster.recordInUse(at: index)
+        let record = cluster.currentMembershipRecord(at: index)
         let newcomers = involvedMachines.filter { other in
             let member = record?[cluster.peers[other].id]
             let isNew = member?.status == .joining || member?.status == .replacing
@@ -96,7 +96,7 @@ extension MembersOperator {
             generator.oneIn(3) ? involvedMachines.filter { _ in generator.oneIn(3) } : newcomers
         if generator.oneIn(2) { cluster.network.endAllCuts() }
         partition(isolating: side + [index])
-        switch generator.below(4) {
+        switch generator.number(below: 4) {
         case 0 where isEnabled(.transfer) && !side.isEmpty:
             let successor = pick(side)
             schedule(afterMilliseconds: 5...180) {
@@ -131,7 +131,7 @@ extension MembersOperator {
         case .transfer: transferLeadership(from: leader, to: index)
         case .cut: cutLink(index, pick(involvedMachines))
         case let kind:
-            let inject = Operator.makeAction {
+            let inject = SimulatedOperator.makeAction {
                 if $0.injectFault(kind, at: index) { $0.cluster.statistics.faults[kind] += 1 }
             }
             inject(&cluster)

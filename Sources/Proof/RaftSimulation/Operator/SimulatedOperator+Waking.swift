@@ -55,7 +55,7 @@ extension FrozenLeaderScenario {
 
 // A leader whose clock stood still believes that its lease is valid, so no lease can keep its
 // service from overlapping with its successor's. These tests limit how long the overlap lasts.
-extension Operator {
+extension SimulatedOperator {
     /// The longest time between the waking of the daemon and that of its guard process, in
     /// microseconds.
     private static let wakeJitter: Int64 = 5_000
@@ -76,27 +76,30 @@ extension Operator {
         defer { cluster.areClientsIdle = false }
         cluster.run(for: .microseconds(generator.number(in: 100_000...1_100_000)))
         guard hasNoViolations, let old = serviceHost else { return }
-        beginStop(of: old, scenario)
+        beginPlannedServiceStop(of: old, scenario)
         let machine = cluster.freeze(old)
-        if scenario.cutTimeAfterWaking != nil { setLinks(of: old, \.cutUntil, to: .never) }
+        if scenario.cutTimeAfterWaking != nil {
+            applyFaultToLinks(of: old, \.cutUntil, until: .never)
+        }
         let isReplaced = cluster.run(within: 2 * settings.longestTimeout) { $0.leader != nil }
         guard isReplaced, let successor = cluster.leader else {
-            if hasNoViolations { cluster.report("nobody replaces a paused leader") }
+            if hasNoViolations { cluster.reportViolation("nobody replaces a paused leader") }
             return
         }
         cluster.run(for: .microseconds(scenario.frozenTimeAfterElection))
         if let cut = scenario.cutTimeAfterWaking {
-            setLinks(of: old, \.cutUntil, to: now + cut)
+            applyFaultToLinks(of: old, \.cutUntil, until: now + cut)
             cluster.network[successor, old].cutUntil = now + cut + scenario.successorDelay
         }
         cluster.thaw(machine, jitter: Self.wakeJitter)
-        if scenario.answersClient { cluster.claimAddress(at: old) }
-        checkOverlapLimits(
+        if scenario.answersClient { cluster.directClientsToAddressHolder(at: old) }
+        checkWokenLeaderDeadlines(
             woken: old, successor: successor, cutFor: scenario.cutTimeAfterWaking ?? 0)
         cluster.peers[old].unit.ignoresStop = false
     }
 
-    private mutating func beginStop(of leader: Int, _ scenario: FrozenLeaderScenario) {
+    private mutating func beginPlannedServiceStop(of leader: Int, _ scenario: FrozenLeaderScenario)
+    {
         if scenario.ignoresStop {
             cluster.peers[leader].command?.terminationDelay = nil
             cluster.peers[leader].unit.ignoresStop = true
@@ -120,7 +123,9 @@ extension Operator {
     /// woken peer must then step down within 108.5 ms: 5 ms to wake up, 103 ms until its next
     /// heartbeat, and one round trip. It must remove the address within 113.5 ms, and the clients
     /// must be sending to the successor within 313.5 ms.
-    private mutating func checkOverlapLimits(woken old: Int, successor: Int, cutFor cut: Int64) {
+    private mutating func checkWokenLeaderDeadlines(
+        woken old: Int, successor: Int, cutFor cut: Int64
+    ) {
         let woke = now
         // The woken leader learns of the later term from the replies to its next heartbeat.
         // Heartbeats are 2 % further apart than the configured interval, and the clock may be slow.
@@ -144,12 +149,12 @@ extension Operator {
                 (isMisled, clientLimit, "the clients still send to it"),
             ]
             // The state stays the same until the next event, so it counts for all of that time.
-            cluster.advance(orReach: end)
+            cluster.runNextAction(orAdvanceTo: end)
             for (isBroken, limit, text) in promises where isBroken && now - woke > limit {
-                cluster.report("\(text) \(limit / 1_000) ms after it has woken", by: old)
+                cluster.reportViolation("\(text) \(limit / 1_000) ms after it has woken", by: old)
             }
         }
         guard hasNoViolations, serviceHost != successor else { return }
-        cluster.report("the woken leader costs its successor the service")
+        cluster.reportViolation("the woken leader costs its successor the service")
     }
 }

@@ -7,7 +7,7 @@ internal import RaftWire
 
 // The tests of `raftsim --verdict`, which compare the health verdict of `raftctl check` with what
 // the cluster can really survive.
-extension Operator {
+extension SimulatedOperator {
     /// A fault that is injected into a healthy cluster and never healed.
     ///
     /// The raw value is the text for the trace.
@@ -25,7 +25,7 @@ extension Operator {
     /// can survive.
     ///
     /// The check runs on a copy of the cluster, in which the current faults are made permanent.
-    mutating func verifyVerdictUnderFaults() {
+    mutating func verifyHealthVerdictUnderFaults() {
         runOnCopy { copy in
             copy.makeFaultsPermanent()
             copy.verifyClaimedRedundancy()
@@ -34,9 +34,9 @@ extension Operator {
 
     /// Checks that the healed cluster gets a good health verdict, and then tests the verdict again
     /// after each of two permanent faults.
-    mutating func verifyVerdictAfterHealing() {
+    mutating func verifyHealthVerdictAfterHealing() {
         guard hasNoViolations else { return }
-        awaitGoodVerdict()
+        awaitHealthyVerdict()
         verifyClaimedRedundancy()
         for _ in 0..<2 where hasNoViolations {
             injectPermanentFault()
@@ -48,7 +48,7 @@ extension Operator {
     ///
     /// If the check finds a violation, the copy replaces the original, so that the trace shows what
     /// led to the violation.
-    private mutating func runOnCopy(_ check: (inout Operator) -> Void) {
+    private mutating func runOnCopy(_ check: (inout SimulatedOperator) -> Void) {
         guard hasNoViolations else { return }
         var copy = self
         check(&copy)
@@ -56,7 +56,7 @@ extension Operator {
             self = copy
             return
         }
-        for count in [RunStatistics.Count.goodVerdicts, .badVerdicts, .lossesSurvived] {
+        for count in [RunStatistics.CountedEvent.goodVerdicts, .badVerdicts, .lossesSurvived] {
             cluster.statistics[count] = copy.cluster.statistics[count]
         }
     }
@@ -80,7 +80,7 @@ extension Operator {
     private mutating func injectPermanentFault() {
         let victim = randomVictim()
         let fault = generator.pick(PermanentFault.allCases)
-        let other = (victim + 1 + generator.below(max(1, peers.count - 1))) % peers.count
+        let other = (victim + 1 + generator.number(below: max(1, peers.count - 1))) % peers.count
         cluster.record(.custom(.trial, fault.rawValue), at: victim)
         switch fault {
         case .cut, .oneWayCut:
@@ -110,7 +110,7 @@ extension Operator {
 
     /// Waits for `raftctl check` to report the healed cluster as healthy, and reports a violation
     /// if that takes too long.
-    private mutating func awaitGoodVerdict() {
+    private mutating func awaitHealthyVerdict() {
         for index in peers.indices {
             cluster.reloadValidFiles(of: index)
             cluster.peers[index].command?.standby?.isFrozen = false
@@ -142,7 +142,7 @@ extension Operator {
             view = queryClusterView()
         }
         guard hasNoViolations, !view.verdict.passesCheck else { return }
-        cluster.report("the verdict on a healthy cluster is: \(view.verdict)")
+        cluster.reportViolation("the verdict on a healthy cluster is: \(view.verdict)")
     }
 
     /// The total number of log entries that the peers lack, compared with the longest log.
@@ -198,7 +198,7 @@ extension Operator {
         }
         guard hasNoViolations else { return }
         guard works else {
-            return cluster.report(
+            return cluster.reportViolation(
                 "the service does not survive the loss of peer \(NodeID(at: victim)), although the "
                     + "verdict was: \(outcome)")
         }
@@ -210,15 +210,15 @@ extension Operator {
     private mutating func queryClusterView() -> ClusterView {
         // Wait for all delayed datagrams to arrive, because they could make a cut link look open.
         cluster.run(for: .microseconds(max(0, cluster.network.lastFaultyArrival - now)))
-        _ = queryPaths()
+        _ = queryPeerConnectivity()
         let checkDurations = peers.map { $0.fileAtStart.timing.electionTimeout.lowerBound * 2 }
         cluster.run(for: checkDurations.reduce(.seconds(1), max))
-        return ClusterView(of: queryPaths(), in: clientFile)
+        return ClusterView(of: queryPeerConnectivity(), in: clientFile)
     }
 
     /// Asks every running peer for its state and its connectivity to the other peers, and returns
     /// the replies.
-    private mutating func queryPaths() -> [StateReport] {
+    private mutating func queryPeerConnectivity() -> [StateReport] {
         peers.indices.filter { peers[$0].isRunning }.compactMap { index in
             cluster.lastReply = []
             cluster.sendQuery(.paths, to: index)

@@ -3,11 +3,11 @@ internal import RaftGuard
 internal import RaftService
 internal import RaftServer
 
-extension Operator {
+extension SimulatedOperator {
     /// What happens to the peers outside the healed majority.
     ///
     /// The raw value is the text for the trace.
-    private enum UnhealedCondition: String {
+    private enum UnhealedPeerState: String {
         case dead = "are dead"
         /// The peers can send but not receive, and their messages must not disrupt the healed
         /// majority.
@@ -60,7 +60,7 @@ extension Operator {
         cluster.isFaulty = false
         cluster.network.heal()
         let (healed, condition) = choosePeersToHeal()
-        for index in peers.indices where !healed.contains(index) { exclude(index, condition) }
+        for index in peers.indices where !healed.contains(index) { leaveUnhealed(index, condition) }
         for index in healed { heal(index) }
         wipePeerAwaitingLostEntry()
         guard settings.timingFitsLatency else {
@@ -99,9 +99,9 @@ extension Operator {
         let limit = now + 25_000_000
         while hasNoViolations, case let pending = cluster.peersNeedingCleanup, !pending.isEmpty {
             guard now < limit else {
-                return cluster.report("\(describePeers(pending)) never clean up")
+                return cluster.reportViolation("\(describePeers(pending)) never clean up")
             }
-            cluster.advance()
+            cluster.runNextAction()
         }
     }
 
@@ -120,12 +120,12 @@ extension Operator {
         while hasNoViolations, current == nil || now - since < Self.stableLeaseDuration {
             let hasTimelyLeader = current != nil && since - start <= limit
             guard hasTimelyLeader || now - start <= limit else {
-                cluster.report(
+                cluster.reportViolation(
                     "\(describePeers(healed)) are healed but have no stable leader with a lease within "
                         + "\(limit / 1_000) ms")
                 return nil
             }
-            cluster.advance()
+            cluster.runNextAction()
             let next = leader(cluster).flatMap { peers[$0.peer].lease(at: now) == nil ? nil : $0 }
             if next != current {
                 current = next
@@ -144,7 +144,7 @@ extension Operator {
     /// The result is a majority of peers that are able to vote, or any majority in a new cluster.
     /// If there is no such majority, all peers are healed, because a peer that has forgotten its
     /// promises must hear from all other peers.
-    private mutating func choosePeersToHeal() -> ([Int], UnhealedCondition) {
+    private mutating func choosePeersToHeal() -> ([Int], UnhealedPeerState) {
         let isNew = cluster.statistics[.elections] == 0
         let voters = peers.indices.filter {
             if isNew { return true }
@@ -159,7 +159,7 @@ extension Operator {
         }
         cluster.network.restoreSeveredLinks()
         let healed = voters.count >= quorum ? chooseMajority(of: voters) : Array(peers.indices)
-        let condition = generator.pick([UnhealedCondition.dead, .deaf, .mute])
+        let condition = generator.pick([UnhealedPeerState.dead, .deaf, .mute])
         let rest =
             healed.count < peers.count
             ? " for \(describePeers(healed)); the others \(condition.rawValue)" : ""
@@ -168,7 +168,7 @@ extension Operator {
     }
 
     private mutating func chooseMajority(of voters: [Int]) -> [Int] {
-        let count = quorum + generator.below(voters.count - quorum + 1)
+        let count = quorum + generator.number(below: voters.count - quorum + 1)
         return voters.shuffled(using: &generator).prefix(count).sorted()
     }
 
@@ -178,7 +178,7 @@ extension Operator {
     /// cluster file.
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
-        let hasOwnFile = peers[index].file != settings.file(of: index)
+        let hasOwnFile = peers[index].file != settings.clusterFile(of: index)
         if hasOwnFile || peers[index].server.peer.isStopping || peers[index].node.isDrained
             || peers[index].server.peer.isPaused
         {
@@ -199,7 +199,7 @@ extension Operator {
             cluster.crash(index, .process)
             cluster.peers[index].disk.isLogDamaged = false
         }
-        cluster.peers[index].file = settings.file(of: index)
+        cluster.peers[index].file = settings.clusterFile(of: index)
         cluster.peers[index].disk.isDrained = false
         cluster.peers[index].disk.isPaused = false
         cluster.checker.priorities.isDrained[index] = false
@@ -247,7 +247,7 @@ extension Operator {
 
     /// Leaves a peer outside the healed majority in the given state, such as dead or unable to
     /// receive.
-    private mutating func exclude(_ index: Int, _ condition: UnhealedCondition) {
+    private mutating func leaveUnhealed(_ index: Int, _ condition: UnhealedPeerState) {
         cluster.peers[index].crashPoint = nil
         switch condition {
         case .dead:

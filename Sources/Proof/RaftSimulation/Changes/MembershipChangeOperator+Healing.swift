@@ -5,7 +5,7 @@ internal import RaftWire
 
 // At the end of a membership change, the operator heals all faults and then does only what the
 // manual asks for.
-extension MembersOperator {
+extension MembershipChangeOperator {
     /// Heals all faults, gives every machine the target cluster file, and checks that the cluster
     /// adopts that file within 30 s.
     ///
@@ -22,13 +22,13 @@ extension MembersOperator {
         }
         for _ in 0..<12 {
             if run(withinMilliseconds: 2_500, until: { $0.cluster.hasSettled(on: $0.targetFile) }) {
-                cluster.checker.latestService = cluster.checker.service(of: members[0])
+                cluster.checker.latestService = cluster.checker.serviceIndex(ofMachine: members[0])
                 return
             }
             guard hasNoViolations else { return }
             applyManualRemedies()
         }
-        cluster.report("the members do not settle on \(targetFile)")
+        cluster.reportViolation("the members do not settle on \(targetFile)")
     }
 
     /// Ends the faults on a machine, and gives it the target cluster file unless another machine
@@ -82,7 +82,7 @@ extension MembersOperator {
     /// records of the cluster at `clusterIndex` in `SimulationChecker.clusters` are considered.
     private func hasLostMajority(of clusterIndex: Int) -> Bool {
         let running = involvedMachines.filter { cluster.peers[$0].isRunning }
-        let record = running.filter { cluster.checker.clusterIndex(of: $0) == clusterIndex }
+        let record = running.filter { cluster.checker.clusterIndex(ofMachine: $0) == clusterIndex }
             .compactMap { cluster.peers[$0].disk.record }.max { $0.version < $1.version }
         guard let record else { return false }
         return !record.membership().isQuorum { id in

@@ -5,16 +5,16 @@ internal import RaftWire
 
 // Tests in which peers of a healthy cluster restart with an old cluster file or an old disk. The
 // tests are slow, so only a few runs include one of them, and no run includes both.
-extension Operator {
+extension SimulatedOperator {
     /// The time for which the cluster is observed, in microseconds, which is enough for several
     /// elections.
     private static let observationTime: Int64 = 10_000_000
 
     /// In one of four runs, tests that the peers detect either an outdated cluster file or a disk
     /// that was rolled back.
-    mutating func verifyOldStateIsDetected() {
+    mutating func verifyStaleFileOrDiskIsDetected() {
         var generator = SeededGenerator(seed: settings.seed ^ 0x4D45_4D4F_0000_0000)
-        switch generator.below(8) {
+        switch generator.number(below: 8) {
         case 0: verifyOldClusterFileCannotLead(&generator)
         case 1: verifyRollbackIsDetected(&generator)
         default: break
@@ -37,13 +37,15 @@ extension Operator {
         let old = Array(peers.indices.shuffled(using: &generator).dropLast(2))
         let returning = old.prefix(old.count / 2 + 1)
         for index in returning {
-            restart(index, withFile: settings.file(of: index).keeping(old.map { $0 + 1 }))
+            restart(
+                index,
+                withFile: settings.clusterFile(of: index).keepingOnlyPeers(old.map { $0 + 1 }))
         }
         let end = now + Self.observationTime
         while hasNoViolations, now < end {
-            cluster.advance()
+            cluster.runNextAction()
             for index in returning where peers[index].isLeading {
-                cluster.report(
+                cluster.reportViolation(
                     "it leads with the configuration from before the cluster grew", by: index)
             }
         }
@@ -75,7 +77,7 @@ extension Operator {
         cluster.start(victim)
         cluster.run(for: .microseconds(Self.observationTime))
         if hasNoViolations, !peers[victim].server.peer.isRolledBack {
-            cluster.report(
+            cluster.reportViolation(
                 "it does not notice that its disk went back to an earlier term", by: victim)
         }
         healAllPeers()

@@ -10,7 +10,7 @@ internal import Raft
 ///    fault schedules the next. Anything may happen, so only safety is checked.
 /// 2. Healing. `healMajorityAndVerifyLiveness()` heals a majority, which must elect a stable leader
 ///    even though the other peers stay dead, deaf or mute. `healAllPeers()` then heals the rest.
-/// 3. Tests of the healthy cluster. Methods such as `verifyPriorities()`, `verifyTrial()` and
+/// 3. Tests of the healthy cluster. Methods such as `verifyPriorities()`, `runAndVerifyTrial()` and
 ///    `verifyStore()` each set up one situation and check its outcome.
 ///
 /// A failed check reports a violation to the cluster, after which the remaining phases have no
@@ -18,7 +18,7 @@ internal import Raft
 /// temporary operator with `makeAction(_:)`.
 ///
 /// Methods identify a machine by its index in `peers`, and take durations as `Int64` microseconds.
-struct Operator: Sendable {
+struct SimulatedOperator: Sendable {
     var cluster: SimulatedCluster
 
     var settings: Settings { cluster.settings }
@@ -35,18 +35,18 @@ struct Operator: Sendable {
     var hasNoViolations: Bool { cluster.violations.isEmpty }
 
     /// Wraps a closure that needs an operator in an action that the cluster can schedule.
-    static func makeAction(_ task: @escaping @Sendable (inout Operator) -> Void)
+    static func makeAction(_ task: @escaping @Sendable (inout SimulatedOperator) -> Void)
         -> SimulatedCluster.Action
     {
         { cluster in
-            var this = Operator(cluster: consume cluster)
+            var this = SimulatedOperator(cluster: consume cluster)
             task(&this)
             cluster = this.cluster
         }
     }
 }
 
-extension Operator {
+extension SimulatedOperator {
     /// Creates an operator with a new cluster, and schedules the first fault of each kind and the
     /// first proposal.
     init(_ settings: Settings) {

@@ -4,17 +4,17 @@ internal import RaftService
 internal import RaftWire
 
 // The membership changes that are forced by lost machines and disks.
-extension MembersOperator {
+extension MembershipChangeOperator {
     /// Takes a majority of the members down, recovers the cluster without them, and then brings
     /// them back.
     ///
     /// The returning machines must yield to the recovered cluster.
-    mutating func loseMajority() {
+    mutating func loseMajorityAndRecover() {
         let all = shuffled(members)
-        let lost = Array(all.prefix((all.count + 1) / 2 + generator.below(all.count / 2)))
+        let lost = Array(all.prefix((all.count + 1) / 2 + generator.number(below: all.count / 2)))
         let old = targetFile
         let isCutOff = generator.oneIn(2)
-        var survivorsFile = old.keeping(all.dropFirst(lost.count).map(id(of:)))
+        var survivorsFile = old.keepingOnlyPeers(all.dropFirst(lost.count).map(id(of:)))
         survivorsFile.priorities = [:]
         involvedMachines.removeAll(where: lost.contains)
         if isCutOff {
@@ -48,15 +48,15 @@ extension MembersOperator {
     private mutating func verifyLostMachinesYield(_ lost: [Int]) {
         let members = members
         let checker = cluster.checker
-        let ancestry = checker.ancestry(of: checker.clusterIndex(of: members[0]))
+        let ancestry = checker.ancestry(of: checker.clusterIndex(ofMachine: members[0]))
         // A lost machine that has recovered by itself belongs to a separate cluster, which nothing
         // forces to end.
         let outdated = lost.filter { index in
-            ancestry.contains(checker.clusterIndex(of: index))
+            ancestry.contains(checker.clusterIndex(ofMachine: index))
                 && cluster.machines(of: cluster.peers[index].file).contains(where: members.contains)
         }
-        func isInOutdatedCluster(_ index: Int, in this: MembersOperator) -> Bool {
-            ancestry.dropFirst().contains(this.cluster.checker.clusterIndex(of: index))
+        func isInOutdatedCluster(_ index: Int, in this: MembershipChangeOperator) -> Bool {
+            ancestry.dropFirst().contains(this.cluster.checker.clusterIndex(ofMachine: index))
         }
         run(withinMilliseconds: 3_000) { this in
             !outdated.contains { isInOutdatedCluster($0, in: this) }
@@ -66,7 +66,8 @@ extension MembersOperator {
                 isInOutdatedCluster($0, in: self) && cluster.isServing($0)
             })
         {
-            cluster.report("it was lost, and goes on apart although it reaches a member", by: index)
+            cluster.reportViolation(
+                "it was lost, and goes on apart although it reaches a member", by: index)
         }
     }
 
@@ -76,7 +77,7 @@ extension MembersOperator {
     /// The machines that keep their volumes may have missed the last log entries.
     mutating func rebootWithMissingVolumes() {
         let all = shuffled(members)
-        let unmounted = Array(all.prefix(1 + generator.below(all.count - 1)))
+        let unmounted = Array(all.prefix(1 + generator.number(below: all.count - 1)))
         if generator.oneIn(2) {
             for index in all.dropFirst(unmounted.count) { cluster.powerOff(index) }
             run(forMilliseconds: 500...1_000)
@@ -103,12 +104,12 @@ extension MembersOperator {
     /// First, all members but one are powered off, and the survivor gets a cluster file that lists
     /// only itself. Then that survivor is powered off too. Finally, one of the other members is
     /// started again, also with a cluster file that lists only itself.
-    mutating func continueWithSuccessiveSurvivors() {
+    mutating func shrinkToOneSurvivorTwice() {
         let old = targetFile
         let all = shuffled(members)
         for index in all.dropFirst() { cluster.powerOff(index) }
         for survivor in all.prefix(2) {
-            var file = old.keeping([id(of: survivor)])
+            var file = old.keepingOnlyPeers([id(of: survivor)])
             file.priorities = [:]
             involvedMachines = [survivor]
             setTargetFile(file)
@@ -135,7 +136,9 @@ extension MembersOperator {
             $0.cluster.peers[victim].log[lines...].contains { $0.event == "logReplaced" }
         }
         for index in members where index != victim { cluster.powerOff(index) }
-        if generator.oneIn(2) { cluster.install(old.keeping([id(of: victim)]), at: victim) }
+        if generator.oneIn(2) {
+            cluster.install(old.keepingOnlyPeers([id(of: victim)]), at: victim)
+        }
         run(forMilliseconds: 500...2_000)
     }
 }

@@ -4,7 +4,7 @@ internal import RaftServer
 internal import RaftWire
 internal import RaftService
 
-extension Operator {
+extension SimulatedOperator {
     /// The longest time that a trial waits for any one outcome, in microseconds.
     private static let trialTimeout: Int64 = 30_000_000
 
@@ -20,7 +20,9 @@ extension Operator {
     /// - Returns: The time without a leader in microseconds, or `nil` if no leader was elected in
     ///   time; the number of elections, counting one for each candidate in each term; and the
     ///   number of terms that they took.
-    mutating func run(_ trial: Trial) -> (leaderlessTime: Int64?, elections: Int, terms: Int) {
+    mutating func run(_ trial: LeadershipTrial) -> (
+        leaderlessTime: Int64?, elections: Int, terms: Int
+    ) {
         let elections = cluster.statistics[.elections]
         let term = cluster.highestTerm.number
         startTrial(trial, leader: cluster.leader ?? 0)
@@ -33,7 +35,7 @@ extension Operator {
 
     /// Injects the event that a trial tests, such as a crash of the leader or a leadership
     /// transfer.
-    mutating func startTrial(_ trial: Trial, leader: Int) {
+    mutating func startTrial(_ trial: LeadershipTrial, leader: Int) {
         let others = peers.indices.filter { $0 != leader }.shuffled(using: &generator)
         switch trial {
         case .firstStart: break
@@ -69,7 +71,7 @@ extension Operator {
         for _ in 0..<3 {
             for index in peers.indices where hasNoViolations {
                 cluster.keyFiles.advanceRotation(of: index)
-                while hasNoViolations, !cluster.keyFiles.isLoaded(by: index) {
+                while hasNoViolations, !cluster.keyFiles.hasLoadedCurrentKeys(index) {
                     if peers[index].isRunning { cluster.handle(.signal(.hangUp), at: index) }
                     cluster.run(for: .microseconds(generator.number(in: 10_000...500_000)))
                     if !settings.hasKeys { break }
@@ -121,7 +123,7 @@ extension Operator {
         let start = now
         let won = cluster.statistics[.won]
         while hasNoViolations, now - start < Self.trialTimeout {
-            cluster.advance()
+            cluster.runNextAction()
             if cluster.statistics[.won] > won { return now - start }
             if now - start >= leaderSurvivalTime, cluster.leader != nil { return 0 }
         }
@@ -140,7 +142,7 @@ extension Operator {
         guard hasNoViolations, cluster.checker.commands.lateRenewals > before,
             timing.fits(roundTrip: .microseconds(settings.longestRoundTrip))
         else { return }
-        cluster.report("a command is stopped because of its lease in a healthy cluster")
+        cluster.reportViolation("a command is stopped because of its lease in a healthy cluster")
     }
 
     /// Runs the cluster until the leader's round-trip measurements no longer reflect the earlier
@@ -160,7 +162,7 @@ extension Operator {
 
     /// Runs this seed's trial, such as a crash of the leader, and checks that the cluster has a
     /// leader again within the trial's limits.
-    mutating func verifyTrial() {
+    mutating func runAndVerifyTrial() {
         guard hasNoViolations, settings.timingFitsLatency, let trial = settings.trial,
             trial.applies(toPeers: peers.count), awaitLogConvergence()
         else { return }
@@ -172,12 +174,12 @@ extension Operator {
         }
         cluster.record(.custom(.trial, "goes through the trial \(trial)"))
         let result = run(trial)
-        let limit = settings.limit(of: trial)
+        let limit = settings.failoverLimits(for: trial)
         let leaderlessTime = result.leaderlessTime ?? .max
         let exceedsLimit = result.terms > limit.terms || leaderlessTime > limit.leaderlessTime
         guard hasNoViolations, exceedsLimit else { return }
         let period = result.leaderlessTime.map { "for \($0 / 1_000) ms" } ?? "at the end"
-        cluster.report(
+        cluster.reportViolation(
             """
             the trial \(trial) took \(result.terms) terms, and there was no leader \(period); \
             the limits are \(limit.terms) terms and \(limit.leaderlessTime / 1_000) ms at this distance

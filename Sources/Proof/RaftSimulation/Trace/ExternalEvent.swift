@@ -1,7 +1,7 @@
 internal import Raft
 
 /// An external event that affects a peer or the network.
-enum WorldEvent: Hashable, Sendable {
+enum ExternalEvent: Hashable, Sendable {
     case started(isEmpty: Bool)
     case killed, lostPower, paused, resumed
     case wiped, diskFailed
@@ -16,10 +16,10 @@ enum WorldEvent: Hashable, Sendable {
     case commandStarted(Term)
     case commandEnded
     /// Any other event, with its kind for a recording and its text for the trace.
-    case custom(Recording.Cause.Kind, String)
+    case custom(Recording.Cause.EventKind, String)
 
     /// The event's kind in a recording, and its text in a trace.
-    var kindAndText: (kind: Recording.Cause.Kind, words: String) {
+    var kindAndText: (kind: Recording.Cause.EventKind, words: String) {
         switch self {
         case .started(let isEmpty): (.started, isEmpty ? "starts with an empty disk" : "starts")
         case .killed: (.killed, "is killed")

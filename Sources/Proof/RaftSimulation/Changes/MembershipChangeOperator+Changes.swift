@@ -2,27 +2,27 @@ internal import Raft
 internal import RaftWire
 
 // The membership changes that an operator makes on purpose.
-extension MembersOperator {
+extension MembershipChangeOperator {
     /// Runs the scenario for this kind of membership change.
     mutating func runScenario(for kind: MembershipChangeKind) {
         switch kind {
         case .ids:
             let file = makeFileWithRandomIDs()
             let grows = file.ids.contains { targetFile.hosts[$0] == nil }
-            guard grows, file.hosts[id(of: leader)] != nil, chooseFaultChain() else {
-                return changeIDs(to: file)
+            guard grows, file.hosts[id(of: leader)] != nil, decideToUseScriptedFaults() else {
+                return changeMemberIDs(to: file)
             }
             suspendLeaderInJointConsensus(towards: file)
         case .disk: replaceDisk()
         case .machine: replaceMachine()
         case .move: moveRandomMember()
-        case .settings: growWithOtherSettings()
+        case .settings: growWithNewKeysOrTiming()
         case .majority: replaceMajority()
         case .drained: shrinkToDrainedPeer()
-        case .renumbering: installRenumberedFile()
-        case .recovery: loseMajority()
+        case .renumbering: installFileWithShiftedIDs()
+        case .recovery: loseMajorityAndRecover()
         case .volumes: rebootWithMissingVolumes()
-        case .halves: continueWithSuccessiveSurvivors()
+        case .halves: shrinkToOneSurvivorTwice()
         case .damage: damageLog()
         }
     }
@@ -31,7 +31,7 @@ extension MembersOperator {
     /// restarted needlessly.
     ///
     /// If no fault is injected, a leader that remains a member must keep its service running.
-    mutating func changeIDs(to file: SimulatedClusterFile) {
+    mutating func changeMemberIDs(to file: SimulatedClusterFile) {
         let old = targetFile
         let leader = leader
         let processNumber = cluster.peers[leader].command?.processNumber
@@ -60,18 +60,18 @@ extension MembersOperator {
         if hasNoViolations, mustKeepRunning,
             cluster.peers[leader].command?.processNumber != processNumber
         {
-            cluster.report("the command was restarted without a fault")
+            cluster.reportViolation("the command was restarted without a fault")
         }
         // Half of an even-sized cluster may continue by itself, so two files must not list
         // different halves. The change is therefore reverted only if it removed no id.
         guard injectsFaults, old.ids.allSatisfy(file.ids.contains), generator.oneIn(4) else {
             return
         }
-        revert(to: old)
+        revertChange(to: old)
     }
 
     /// Abandons the current change, and rolls out this earlier cluster file again.
-    private mutating func revert(to file: SimulatedClusterFile) {
+    private mutating func revertChange(to file: SimulatedClusterFile) {
         cancelScheduledActions()
         rollOut(file)
         runUntilChangeEnds()
@@ -92,11 +92,11 @@ extension MembersOperator {
             let kept = pick(targetFile.ids)
             // These are the probabilities, in tenths, that a member stays and that a new id joins.
             let (staying, joining) = pick([(7, 4), (8, 7), (2, 8)])
-            next = targetFile.keeping([kept])
+            next = targetFile.keepingOnlyPeers([kept])
             for id in idRange where id != kept {
                 let currentHost = targetFile.hosts[id]
                 let tenths = currentHost == nil ? joining : staying
-                guard generator.below(10) < tenths else { continue }
+                guard generator.number(below: 10) < tenths else { continue }
                 if let currentHost {
                     next.hosts[id] = currentHost
                 } else {
@@ -110,7 +110,7 @@ extension MembersOperator {
     }
 
     private mutating func replaceDisk() {
-        if chooseFaultChain() { return replaceDiskDuringElection() }
+        if decideToUseScriptedFaults() { return replaceDiskDuringElection() }
         let victim = pick(members)
         cluster.powerOff(victim)
         cluster.replaceDisk(of: victim)
@@ -120,8 +120,10 @@ extension MembersOperator {
 
     private mutating func replaceMachine() {
         let old = pick(members)
-        if old != leader, chooseFaultChain() { return raceDuplicateCandidates(replacing: old) }
-        switch generator.below(injectsFaults ? 4 : 2) {
+        if old != leader, decideToUseScriptedFaults() {
+            return raceCandidatesWithSameID(replacing: old)
+        }
+        switch generator.number(below: injectsFaults ? 4 : 2) {
         case 0: cluster.powerOff(old)
         case 1: break
         default: partition(isolating: [old])
@@ -140,7 +142,7 @@ extension MembersOperator {
         let movesNames = file.usesNames && !generator.oneIn(4)
         for id in machines.map(id(of:)) {
             let host = newHost()
-            guard movesNames, let name = file.hosts[id].map(SimulatedAddresses.name) else {
+            guard movesNames, let name = file.hosts[id].map(SimulatedAddresses.hostName) else {
                 file.hosts[id] = host
                 continue
             }
@@ -155,13 +157,14 @@ extension MembersOperator {
         cluster.powerOff(index)
         cluster.network.addresses.move(index, to: host)
         cluster.record(.custom(.move, "moves to \(cluster.network.addresses[index])"), at: index)
-        rollOut(targetFile.usesNames ? targetFile : targetFile.putting(id(of: index), on: host))
+        rollOut(
+            targetFile.usesNames ? targetFile : targetFile.placingPeer(id(of: index), onHost: host))
         runUntilChangeEnds()
     }
 
-    private mutating func growWithOtherSettings() {
+    private mutating func growWithNewKeysOrTiming() {
         var file = targetFile
-        for id in idRange.filter({ file.hosts[$0] == nil }).prefix(generator.below(4)) {
+        for id in idRange.filter({ file.hosts[$0] == nil }).prefix(generator.number(below: 4)) {
             file.hosts[id] = newHost()
         }
         if generator.oneIn(3) {
@@ -183,7 +186,8 @@ extension MembersOperator {
         let old = targetFile
         let names = cluster.network.addresses.names
         let count = members.count / 2 + 1
-        let replaced = shuffled(members).prefix(count + generator.below(members.count - count + 1))
+        let replaced = shuffled(members).prefix(
+            count + generator.number(below: members.count - count + 1))
         let isEveryone = replaced.count == members.count
         let file = makeFile(replacing: Array(replaced))
         if generator.oneIn(2) { for index in replaced { cluster.install(file, at: index) } }
@@ -217,16 +221,16 @@ extension MembersOperator {
         guard targetFile.priorities[id(of: successor)] != 0 else { return }
         cluster.sendQuery(.drain, to: successor)
         injectsFaults = false
-        rollOut(old.keeping([id(of: successor)]))
+        rollOut(old.keepingOnlyPeers([id(of: successor)]))
         run(forMilliseconds: 1_200...2_000)
-        revert(to: old)
+        revertChange(to: old)
         healAndSettle(undraining: false)
     }
 
     /// Installs a wrong cluster file on every member, and checks that the service keeps running.
     ///
     /// In the wrong file, each peer id has the address of the next peer.
-    private mutating func installRenumberedFile() {
+    private mutating func installFileWithShiftedIDs() {
         let old = targetFile
         let starts = cluster.statistics[.commands]
         var file = old
@@ -239,7 +243,7 @@ extension MembersOperator {
         if hasNoViolations, wasServing, !members.contains(where: cluster.isServing),
             cluster.statistics[.commands] == starts
         {
-            cluster.report("a file that renumbers the peers has ended the service")
+            cluster.reportViolation("a file that renumbers the peers has ended the service")
         }
     }
 }

@@ -21,7 +21,7 @@ internal import RaftWire
 /// type, and not through those of `cluster`.
 ///
 /// Methods identify a machine by its index in `cluster.peers`, which is unrelated to its peer id.
-struct MembersOperator: Sendable {
+struct MembershipChangeOperator: Sendable {
     var cluster: SimulatedCluster
 
     /// The indices of the machines that take part in the current membership change.
@@ -46,7 +46,7 @@ struct MembersOperator: Sendable {
     private var scheduledActions = EventQueue<ScheduledAction>()
     private var lastHost = 200
 
-    typealias ScheduledAction = @Sendable (inout MembersOperator) -> Void
+    typealias ScheduledAction = @Sendable (inout MembershipChangeOperator) -> Void
 
     init(_ settings: Settings) {
         cluster = SimulatedCluster(settings)
@@ -117,7 +117,9 @@ struct MembersOperator: Sendable {
     ///
     /// The result is `false` if a violation is found or `limit` milliseconds pass first.
     @discardableResult
-    mutating func run(withinMilliseconds limit: Int64, until isDone: (MembersOperator) -> Bool)
+    mutating func run(
+        withinMilliseconds limit: Int64, until isDone: (MembershipChangeOperator) -> Bool
+    )
         -> Bool
     {
         let end = now + limit * 1_000
@@ -133,7 +135,7 @@ struct MembersOperator: Sendable {
     /// The result is `false` if a violation is found or `limit` milliseconds pass first.
     @discardableResult
     mutating func runEventByEvent(
-        withinMilliseconds limit: Int64, until isDone: (MembersOperator) -> Bool
+        withinMilliseconds limit: Int64, until isDone: (MembershipChangeOperator) -> Bool
     ) -> Bool {
         let end = now + limit * 1_000
         while hasNoViolations, now < end {
@@ -155,7 +157,7 @@ struct MembersOperator: Sendable {
         for packet in cluster.pendingPackets { cluster.dispatch(packet) }
         cluster.pendingPackets.removeAll(keepingCapacity: true)
         if let (_, action) = scheduledActions.popNext(dueBy: now) { return action(&self) }
-        cluster.advance(orReach: min(end, scheduledActions.nextTime ?? end))
+        cluster.runNextAction(orAdvanceTo: min(end, scheduledActions.nextTime ?? end))
     }
 
     // MARK: Changes
@@ -182,13 +184,14 @@ struct MembersOperator: Sendable {
     /// Runs one membership change, waits for the cluster to settle again, and counts the change in
     /// the statistics.
     mutating func performChange(
-        _ kind: MembershipChangeKind, injectsFaults: Bool, _ change: (inout MembersOperator) -> Void
+        _ kind: MembershipChangeKind, injectsFaults: Bool,
+        _ change: (inout MembershipChangeOperator) -> Void
     ) {
         let text = "sees a change: \(kind.rawValue)" + (injectsFaults ? ", among faults" : "")
         cluster.record(.custom(.members, text))
         involvedMachines = members
         self.injectsFaults = injectsFaults
-        remainingTargetedFaults = 1 + generator.below(3)
+        remainingTargetedFaults = 1 + generator.number(below: 3)
         // While clients keep writing, a machine that was cut off has an outdated log and cannot win
         // an election. Some changes therefore run without clients.
         cluster.areClientsIdle = generator.oneIn(3)
@@ -262,6 +265,10 @@ struct MembersOperator: Sendable {
         }
         // After a reverted change, the leader may still replace a member that it has not heard from
         // yet.
-        if hearsAll { cluster.report("the members change by themselves") } else { healAndSettle() }
+        if hearsAll {
+            cluster.reportViolation("the members change by themselves")
+        } else {
+            healAndSettle()
+        }
     }
 }

@@ -4,7 +4,7 @@ internal import RaftServer
 internal import RaftWire
 internal import RaftService
 
-extension Operator {
+extension SimulatedOperator {
     /// Schedules the next fault of this kind after a random delay.
     ///
     /// At the greatest strength, a kind of fault occurs `settings.pace` times per second on
@@ -12,7 +12,7 @@ extension Operator {
     mutating func scheduleNextFault(_ kind: FaultKind) {
         let mean = 1_000_000 * FaultMix.greatestStrength / settings.mix[kind] / settings.pace
         cluster.schedule(
-            after: Int64(1 + generator.below(2 * mean)),
+            after: Int64(1 + generator.number(below: 2 * mean)),
             Self.makeAction { $0.injectScheduledFault(kind) })
     }
 
@@ -45,10 +45,11 @@ extension Operator {
         where cluster.statistics[.elections] > 0 && peers.count > 1 && generator.oneIn(2):
             return crashAndDamageLog(of: victim)
         case .wipe where cluster.mayReplaceDisk(of: victim): crashAndWipeDisk(of: victim)
-        case .forgedRefusal: return forgeRefusal(victim)
+        case .forgedRefusal: return forgeConnectionRefused(victim)
         case .transfer: return requestRandomTransfer()
         case .cooldown where isRunning:
-            let duration = Duration.microseconds(generator.longTailed(from: 10_000, doublings: 6))
+            let duration = Duration.microseconds(
+                generator.longTailedNumber(from: 10_000, doublings: 6))
             cluster.handle(.event(.electionCooldown(for: duration)), at: victim)
         case .guardCrash where peers[victim].guardProcess != nil: injectGuardCrash(at: victim)
         case .guardPause: return cluster.suspendGuard(of: victim, for: randomFaultDuration())
@@ -76,23 +77,23 @@ extension Operator {
 
     /// Returns the index of a random peer, but deliberately chooses the leader one time in three.
     mutating func randomVictim() -> Int {
-        let victim = generator.below(peers.count)
+        let victim = generator.number(below: peers.count)
         return generator.oneIn(3) ? cluster.leader ?? victim : victim
     }
 
     /// Returns a random duration for a fault in microseconds, which is between 10 ms and about 10 s
     /// and is usually short.
     mutating func randomFaultDuration() -> Int64 {
-        generator.longTailed(from: 10_000, doublings: 9)
+        generator.longTailedNumber(from: 10_000, doublings: 9)
     }
 
     private mutating func randomCrashPoint() -> CrashPoint {
         generator.oneIn(2)
-            ? .writing(cluster.randomWriteExtent()) : .sending(generator.below(peers.count))
+            ? .writing(cluster.randomWriteExtent()) : .sending(generator.number(below: peers.count))
     }
 
     private mutating func changeClockDrift(of victim: Int) {
-        cluster.report(cluster.checker.checkLease(of: victim, peers, at: now), by: victim)
+        cluster.reportViolations(cluster.checker.checkLease(of: victim, peers, at: now), by: victim)
         cluster.peers[victim].clock.setDrift(to: cluster.randomDrift(), at: now)
         if peers[victim].isRunning { cluster.scheduleWakeUp(of: victim) }
     }
@@ -115,7 +116,7 @@ extension Operator {
     /// daemon had died.
     ///
     /// Returns whether any peer got the error.
-    private mutating func forgeRefusal(_ victim: Int) -> Bool {
+    private mutating func forgeConnectionRefused(_ victim: Int) -> Bool {
         let other = randomVictim()
         let text = "is told falsely that nobody listens at peer \(NodeID(at: other))"
         var isForged = false
@@ -133,7 +134,8 @@ extension Operator {
     mutating func scheduleNextProposal() {
         let mean = 1_000_000 / settings.proposalsPerSecond
         cluster.schedule(
-            after: Int64(1 + generator.below(2 * mean)), Self.makeAction { $0.proposeOrRead() })
+            after: Int64(1 + generator.number(below: 2 * mean)),
+            Self.makeAction { $0.proposeOrRead() })
     }
 
     /// Sends new commands or a read to a peer that considers itself the leader, and schedules the
@@ -141,18 +143,18 @@ extension Operator {
     private mutating func proposeOrRead() {
         guard cluster.isFaulty else { return }
         scheduleNextProposal()
-        let first = generator.below(peers.count)
+        let first = generator.number(below: peers.count)
         let order = peers.indices.map { (first + $0) % peers.count }
         guard let index = order.first(where: { peers[$0].isLeading }) else { return }
-        if generator.oneIn(4) { return read(at: index) }
+        if generator.oneIn(4) { return startClientRead(at: index) }
         let burst = settings.longestBurst
-        cluster.propose(burst > 1 ? 1 + generator.below(burst) : 1, at: index)
+        cluster.propose(burst > 1 ? 1 + generator.number(below: burst) : 1, at: index)
     }
 
-    private mutating func read(at index: Int) {
+    private mutating func startClientRead(at index: Int) {
         cluster.lastProposalNumber += 1
         cluster.statistics[.reads] += 1
-        let service = cluster.checker.service(of: index)
+        let service = cluster.checker.serviceIndex(ofMachine: index)
         cluster.checker.clusters[service].clients.recordReadStart(cluster.lastProposalTicket)
         cluster.handle(.read(ticket: cluster.lastProposalTicket), at: index)
     }

@@ -1,31 +1,31 @@
 internal import Raft
 
 // Assertions about the durations that the lessons mention, all of which are in milliseconds.
-extension Fact {
-    private static func timingFact(
-        _ text: String, _ holds: @escaping @Sendable (Scene) -> Bool
-    ) -> Fact {
-        Fact(text: text) { holds($0) ? $0.time : nil }
+extension LessonAssertion {
+    private static func timingAssertion(
+        _ text: String, _ holds: @escaping @Sendable (LessonScene) -> Bool
+    ) -> LessonAssertion {
+        LessonAssertion(text: text) { holds($0) ? $0.time : nil }
     }
 
-    static func electionTimeouts(between shortest: Int64, and longest: Int64) -> Fact {
-        timingFact("election timeouts are between \(shortest) and \(longest) ms") { scene in
+    static func electionTimeouts(between shortest: Int64, and longest: Int64) -> LessonAssertion {
+        timingAssertion("election timeouts are between \(shortest) and \(longest) ms") { scene in
             let timeout = scene.recording.timing.electionTimeout
             return timeout.lowerBound.milliseconds == shortest
                 && timeout.upperBound.milliseconds == longest
         }
     }
 
-    static func heartbeats(every interval: Int64) -> Fact {
-        timingFact("a leader sends a heartbeat every \(interval) ms") {
+    static func heartbeats(every interval: Int64) -> LessonAssertion {
+        timingAssertion("a leader sends a heartbeat every \(interval) ms") {
             $0.recording.timing.heartbeatInterval.milliseconds == interval
         }
     }
 
     /// Asserts that the election timer of `peer` expires before the timers of all `others`.
-    static func timer(of peer: Int, endsBefore others: [Int]) -> Fact {
+    static func timer(of peer: Int, endsBefore others: [Int]) -> LessonAssertion {
         let names = others.map { "peer \($0)" }.joined(separator: ", ")
-        return timingFact("the timer of peer \(peer) ends before that of \(names)") { scene in
+        return timingAssertion("the timer of peer \(peer) ends before that of \(names)") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
             return others.allSatisfy { other in
                 let otherEnd = scene.state(of: other)?.electionDeadline ?? .zero
@@ -37,8 +37,9 @@ extension Fact {
     /// Asserts that one of `peers` is starting a pre-vote well ahead of all other peers.
     ///
     /// No other peer's election timer may expire within the given number of milliseconds.
-    static func oneStartsPreVote(among peers: [Int], aheadBy duration: Int64) -> Fact {
-        timingFact("one candidate asks again, \(duration) ms or more before any other peer") {
+    static func onePeerStartsPreVote(among peers: [Int], aheadBy duration: Int64) -> LessonAssertion
+    {
+        timingAssertion("one candidate asks again, \(duration) ms or more before any other peer") {
             scene in
             guard let first = scene.peer, peers.contains(first),
                 scene.event.hasObservation(.preVoteStarted)
@@ -52,16 +53,16 @@ extension Fact {
 
     /// Asserts that a peer's election timer expires in the given number of milliseconds, with a
     /// tolerance of 20 percent.
-    static func electionSlot(of peer: Int, isIn duration: Int64) -> Fact {
-        timingFact("the turn of peer \(peer) is in about \(duration) ms") { scene in
+    static func electionTimer(of peer: Int, expiresIn duration: Int64) -> LessonAssertion {
+        timingAssertion("the turn of peer \(peer) is in about \(duration) ms") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
             return abs(end - scene.time - duration * 1_000) <= duration * 200
         }
     }
 
     /// Asserts that a peer won its last election the given number of milliseconds ago.
-    static func wonElection(_ peer: Int, millisecondsAgo duration: Int64) -> Fact {
-        timingFact("peer \(peer) won its election \(duration) ms ago") { scene in
+    static func wonElection(_ peer: Int, millisecondsAgo duration: Int64) -> LessonAssertion {
+        timingAssertion("peer \(peer) won its election \(duration) ms ago") { scene in
             let win = scene.lastEvent(of: peer) { $0.hasObservation(.leadershipWon) }
             return win.map { (scene.time - $0.time) / 1_000 } == duration
         }
@@ -69,8 +70,9 @@ extension Fact {
 
     /// Asserts that a peer's last lease lasts exactly this many milliseconds, counted from the
     /// sending of a heartbeat.
-    static func lease(of peer: Int, lasts duration: Int64) -> Fact {
-        timingFact("the lease of peer \(peer) lasts for \(duration) ms from a heartbeat") { scene in
+    static func lease(of peer: Int, lasts duration: Int64) -> LessonAssertion {
+        timingAssertion("the lease of peer \(peer) lasts for \(duration) ms from a heartbeat") {
+            scene in
             scene.recording.datagrams.contains {
                 $0.sender + 1 == peer && $0.isRPC("AppendEntries")
                     && $0.departure + duration * 1_000 == scene.leaseEnd(of: peer)
@@ -80,8 +82,8 @@ extension Fact {
 
     /// Asserts that links were last cut the given number of milliseconds ago, with a tolerance of
     /// one heartbeat interval.
-    static func linksCut(millisecondsAgo duration: Int64) -> Fact {
-        timingFact("the network was cut about \(duration) ms ago") { scene in
+    static func linksCut(millisecondsAgo duration: Int64) -> LessonAssertion {
+        timingAssertion("the network was cut about \(duration) ms ago") { scene in
             guard let cut = scene.lastEvent(of: nil, where: { $0.cause.kind == .linksCut }) else {
                 return false
             }

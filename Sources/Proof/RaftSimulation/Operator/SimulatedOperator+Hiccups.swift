@@ -19,7 +19,7 @@ enum Hiccup: String, CaseIterable {
 
 // The tests of `raftsim --hiccups`. The cluster must wait out a leader that is merely silent for a
 // moment, but must act at once when it has proof that the leader is gone.
-extension Operator {
+extension SimulatedOperator {
     /// The index of the machine on which the service works, or `nil` if it works nowhere.
     var serviceHost: Int? { peers.indices.first(where: cluster.hasWorkingService) }
 
@@ -30,7 +30,9 @@ extension Operator {
         cluster.network.heal()
         cluster.reachSteadyState()
         cluster.run(for: settings.timing.electionTimeout.lowerBound)
-        if hasNoViolations, serviceHost == nil { cluster.report("the service does not start") }
+        if hasNoViolations, serviceHost == nil {
+            cluster.reportViolation("the service does not start")
+        }
     }
 
     /// Checks that the service survives each kind of brief disturbance, but moves promptly when the
@@ -61,7 +63,8 @@ extension Operator {
         let startsBefore = serviceStartCount
         let limit = settings.timing.survivableOutage.microseconds
         let outage =
-            generator.oneIn(2) ? limit : generator.number(in: 0...limit >> generator.below(5))
+            generator.oneIn(2)
+            ? limit : generator.number(in: 0...limit >> generator.number(below: 5))
         let duration = hiccup == .narrowPath ? 2 * settings.longestTimeout : outage
         // A health check is so short that a suspension at a random time would rarely interrupt one,
         // so sometimes wait for a check to start.
@@ -76,9 +79,9 @@ extension Operator {
         cluster.run(for: .microseconds(duration + generator.number(in: 2_000_000...3_000_000)))
         guard hasNoViolations else { return }
         if self.serviceHost != serviceHost || serviceStartCount != startsBefore {
-            cluster.report("\(text) ends the service")
+            cluster.reportViolation("\(text) ends the service")
         } else if cluster.highestTerm != term {
-            cluster.report("\(text) causes an election")
+            cluster.reportViolation("\(text) causes an election")
         }
     }
 
@@ -92,7 +95,7 @@ extension Operator {
         switch hiccup {
         case .network:
             let fault = generator.pick([\Link.cutUntil, \.cloggedUntil])
-            for index in peers.indices { setLinks(of: index, fault, to: end) }
+            for index in peers.indices { applyFaultToLinks(of: index, fault, until: end) }
         case .machine: suspendMachine(leader, for: duration)
         case .daemon: cluster.suspend(leader, for: duration)
         case .guardian: _ = cluster.suspendGuard(of: leader, for: duration)
@@ -101,10 +104,12 @@ extension Operator {
                 suspendMachine(index, for: duration)
             }
         case .interface:
-            if generator.oneIn(2) { setLinks(of: leader, \.cutUntil, to: end) }
-            if cluster.guardPlan.holdsAddress { cluster.loseNetwork(at: leader, until: end) }
+            if generator.oneIn(2) { applyFaultToLinks(of: leader, \.cutUntil, until: end) }
+            if cluster.guardPlan.holdsAddress {
+                cluster.takeAddressNetworkDown(at: leader, until: end)
+            }
         case .narrowPath:
-            setLinks(of: leader, \.narrowUntil, to: end)
+            applyFaultToLinks(of: leader, \.narrowUntil, until: end)
             let command =
                 cluster.nextProposalPrefix() + Array(repeating: 0, count: 2 * Link.narrowBytes)
             cluster.handle(.command(command, ticket: cluster.lastProposalTicket), at: leader)
@@ -114,8 +119,8 @@ extension Operator {
     /// Applies a fault until `end` to all links to and from a machine.
     ///
     /// `fault` selects the property of `Link` that holds the end time of that kind of fault.
-    mutating func setLinks(
-        of index: Int, _ fault: WritableKeyPath<Link, TrueTime>, to end: TrueTime
+    mutating func applyFaultToLinks(
+        of index: Int, _ fault: WritableKeyPath<Link, TrueTime>, until end: TrueTime
     ) {
         for other in peers.indices {
             cluster.network[index, other][keyPath: fault] = end
@@ -132,7 +137,7 @@ extension Operator {
         cluster.suspend(index, for: durations[0])
         _ = cluster.suspendGuard(of: index, for: durations[1])
         cluster.suspendShellProcess(of: index, for: durations[2])
-        if generator.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + duration) }
+        if generator.oneIn(2) { applyFaultToLinks(of: index, \.cutUntil, until: now + duration) }
     }
 
     /// Ends the current leadership, and checks that the service works on another machine within one
@@ -141,7 +146,7 @@ extension Operator {
     /// The trial is a crash, a transfer or a power loss. After a power loss, the limit also
     /// includes the time for the lease to expire. The limit applies even if a monitor has just
     /// asked for the lease, and the service needs up to half a second to exit.
-    mutating func verifyServiceMoves(after trial: Trial) {
+    mutating func verifyServiceMoves(after trial: LeadershipTrial) {
         guard hasNoViolations, let old = serviceHost else { return }
         let exitDelay = generator.number(in: 0...500_000)
         cluster.peers[old].command?.killDelay = exitDelay
@@ -155,6 +160,7 @@ extension Operator {
             cluster.peers.indices.contains { $0 != old && cluster.hasWorkingService($0) }
         }
         guard hasNoViolations, !hasMoved else { return }
-        cluster.report("the trial \(trial) does not move the service within \(limit / 1_000) ms")
+        cluster.reportViolation(
+            "the trial \(trial) does not move the service within \(limit / 1_000) ms")
     }
 }

@@ -4,7 +4,7 @@ internal import Raft
 /// events.
 ///
 /// Methods identify peers by their ids, which begin at 1.
-struct Scene {
+struct LessonScene {
     let recording: Recording
 
     /// The index in `recording.events` of the last event that has happened by this moment.
@@ -32,7 +32,9 @@ struct Scene {
 
     /// Returns a peer's state in this scene, or `nil` if no state has been recorded for the peer
     /// yet.
-    func state(of peer: Int) -> Recording.State? { lastEvent(of: peer) { $0.state != nil }?.state }
+    func state(of peer: Int) -> Recording.RecordedPeerState? {
+        lastEvent(of: peer) { $0.state != nil }?.state
+    }
 
     /// Returns the time at which a peer's most recent lease expires, or `nil` if the peer has not
     /// had a lease.
@@ -55,15 +57,15 @@ struct SceneFinder: Sendable {
     ///
     /// `last` is the scene of the previous passage, or `nil` to search from the beginning of the
     /// run.
-    let find: @Sendable (Recording, _ last: Scene?) -> Scene?
+    let find: @Sendable (Recording, _ last: LessonScene?) -> LessonScene?
 
     static let beginning = SceneFinder.first { _ in true }
 
     /// Returns a finder for the next event whose scene satisfies a predicate.
-    private static func first(_ matches: @escaping @Sendable (Scene) -> Bool) -> SceneFinder {
+    private static func first(_ matches: @escaping @Sendable (LessonScene) -> Bool) -> SceneFinder {
         SceneFinder { recording, last in
             recording.events.indices.dropFirst(last.map { $0.eventIndex + 1 } ?? 0).lazy
-                .map { Scene(recording: recording, eventIndex: $0) }.first(where: matches)
+                .map { LessonScene(recording: recording, eventIndex: $0) }.first(where: matches)
         }
     }
 
@@ -77,7 +79,7 @@ struct SceneFinder: Sendable {
             guard time <= recording.end,
                 let index = recording.events.lastIndex(where: { $0.time <= time })
             else { return nil }
-            return Scene(
+            return LessonScene(
                 recording: recording, eventIndex: index, delay: time - recording.events[index].time)
         }
     }
@@ -93,12 +95,14 @@ struct SceneFinder: Sendable {
 
     /// Returns a finder for the next event of this kind that happens to a peer or, if `peer` is
     /// `nil`, to the network.
-    static func event(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> SceneFinder {
+    static func event(_ kind: Recording.Cause.EventKind, to peer: Int? = nil) -> SceneFinder {
         first { $0.peer == peer && $0.event.cause.kind == kind }
     }
 
     /// Returns a finder for the next event at which this assertion holds.
-    static func once(_ fact: Fact) -> SceneFinder { first { fact.check($0) != nil } }
+    static func firstSatisfying(_ fact: LessonAssertion) -> SceneFinder {
+        first { fact.check($0) != nil }
+    }
 }
 
 /// A short label that a lesson's page writes next to the timeline of a peer.
@@ -113,12 +117,12 @@ struct TimelineLabel: ExpressibleByStringInterpolation, Sendable {
 
     init(stringLiteral text: String) { self.text = text }
 
-    func resolvedText(for peer: Int, in scene: Scene) -> String {
+    func resolvedText(for peer: Int, in scene: LessonScene) -> String {
         let state = scene.state(of: peer)
         if text == nil, state?.inspection.votes != nil { return "timer has run out" }
         // In a recording that is simplified for beginners, times count from the start of the
         // picture.
-        let origin = scene.recording.isPlain ? scene.recording.begin : .zero
+        let origin = scene.recording.isSimplified ? scene.recording.begin : .zero
         let end = state?.electionDeadline.map { ($0 - origin) / 1_000 }
         return text ?? end.map { "timer ends at \($0) ms" } ?? "no timer"
     }

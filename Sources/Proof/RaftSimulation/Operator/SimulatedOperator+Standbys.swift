@@ -4,7 +4,7 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-extension Operator {
+extension SimulatedOperator {
     /// The time that a standby may take to become ready after the healing, in microseconds.
     ///
     /// It covers the longest backoff before the standby is restarted, and the standby's warm-up.
@@ -27,7 +27,7 @@ extension Operator {
         awaitReadiness(of: [ready])
         if let leader = cluster.leader, let other = others.first(where: { $0 != leader }) {
             cluster.sendQuery(.transfer(to: NodeID(at: other)), to: leader)
-            cluster.run(for: .microseconds(settings.limit(of: .transfer).leaderlessTime))
+            cluster.run(for: .microseconds(settings.failoverLimits(for: .transfer).leaderlessTime))
         }
         awaitServiceOnLeader()
         for index in others { cluster.peers[index].keepsStandbyWarming = false }
@@ -39,7 +39,9 @@ extension Operator {
         let isReady = cluster.run(within: Self.standbyReadyTimeout) { cluster in
             indices.allSatisfy { cluster.peers[$0].node.fitness.readiness == .ready }
         }
-        if !isReady, hasNoViolations { cluster.report("a healed standby never gets ready") }
+        if !isReady, hasNoViolations {
+            cluster.reportViolation("a healed standby never gets ready")
+        }
     }
 
     /// Checks that the service starts working on the leader in time.
@@ -52,7 +54,7 @@ extension Operator {
             cluster.agreedLeader.flatMap { cluster.peers[$0.peer].command }?.isWorking == true
         }
         guard !works, hasNoViolations else { return }
-        cluster.report(
+        cluster.reportViolation(
             "a peer is ready, but no service works within \(recoveryTimeLimit / 1_000) ms")
     }
 }

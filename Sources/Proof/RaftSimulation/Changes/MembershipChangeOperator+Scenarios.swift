@@ -6,12 +6,12 @@ internal import RaftWire
 // Chains of four or five precisely timed faults, which independent random faults would hardly ever
 // form. Each chain confronts an old disk, an old election or an old leader with a new membership
 // record. The victims and the delays are random.
-extension MembersOperator {
+extension MembershipChangeOperator {
     /// Decides at random whether the current membership change gets a scripted chain of faults
     /// instead of independent faults.
     ///
     /// If the result is `true`, independent faults are switched off for the rest of the change.
-    mutating func chooseFaultChain() -> Bool {
+    mutating func decideToUseScriptedFaults() -> Bool {
         guard injectsFaults, isEnabled(.partition), members.count > 2, generator.oneIn(3) else {
             return false
         }
@@ -27,7 +27,7 @@ extension MembersOperator {
     /// on one side and never see that record, so they can elect the old peer 3. On the other side,
     /// peer 1 hands over to the new peer 3. If the votes of peer 1 and the new peer 3 were enough
     /// to win, the term would have two leaders.
-    mutating func raceDuplicateCandidates(replacing old: Int) {
+    mutating func raceCandidatesWithSameID(replacing old: Int) {
         let leader = leader
         let id = id(of: old)
         cluster.areClientsIdle = true
@@ -37,7 +37,7 @@ extension MembersOperator {
         let successor = cluster.findOrAddMachine(id, in: targetFile)
         let rest = members.filter { $0 != leader && $0 != successor }
         for other in rest { cutLink(successor, other) }
-        guard awaitRecord(.joint, among: [leader]) else { return }
+        guard awaitMembershipRecord(.joint, among: [leader]) else { return }
         cluster.network.endAllCuts()
         partition(isolating: [leader, successor])
         for other in rest where !generator.oneIn(8) {
@@ -97,7 +97,7 @@ extension MembersOperator {
         let leader = leader
         let old = members
         rollOut(file)
-        guard awaitRecord(.joint, among: [leader]) else { return }
+        guard awaitMembershipRecord(.joint, among: [leader]) else { return }
         partition(isolating: [leader] + members.filter { !old.contains($0) })
         cluster.appendEntry(at: leader)
         run(forMilliseconds: 10...150)
@@ -105,9 +105,9 @@ extension MembersOperator {
         run(forMilliseconds: 300...900)
         cluster.network.endAllCuts()
         partition(isolating: [leader])
-        let version = cluster.recordInUse(at: leader)?.version.number ?? 0
+        let version = cluster.currentMembershipRecord(at: leader)?.version.number ?? 0
         let others = members.filter { $0 != leader }
-        guard awaitRecord(.settled, after: version, among: others) else { return }
+        guard awaitMembershipRecord(.settled, after: version, among: others) else { return }
         cluster.network.endAllCuts()
         run(forMilliseconds: 10...50)
         cluster.resume(leader)
@@ -119,7 +119,7 @@ extension MembersOperator {
     /// Only records with a version number above `number` count. The run stops before that machine
     /// has sent any datagram about the record. The result is `false` if no such record appears
     /// within 4 s.
-    private mutating func awaitRecord(
+    private mutating func awaitMembershipRecord(
         _ phase: MembershipRecord.Phase, after number: UInt64 = 0, among machines: [Int]
     ) -> Bool {
         runEventByEvent(withinMilliseconds: 4_000) { this in

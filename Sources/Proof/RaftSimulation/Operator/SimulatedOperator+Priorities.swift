@@ -3,7 +3,7 @@ internal import RaftService
 internal import RaftServer
 
 // Checks of priorities in a healthy cluster.
-extension Operator {
+extension SimulatedOperator {
     /// The time that a leader may take to yield to a peer of higher priority, in microseconds.
     ///
     /// The leader first observes that peer for 30 s, and the peer might have avoided the leadership
@@ -21,10 +21,10 @@ extension Operator {
         var moves = 0
         var end = now + yieldTimeout
         while hasNoViolations, now < end {
-            cluster.advance()
+            cluster.runNextAction()
             guard let next = cluster.agreedLeader?.peer, next != leader else { continue }
             guard settings.priority(of: next) > settings.priority(of: leader) else {
-                return cluster.report(
+                return cluster.reportViolation(
                     "the leadership moved from \(describeWithPriority(leader)) to \(describeWithPriority(next)) in a healthy cluster"
                 )
             }
@@ -35,11 +35,11 @@ extension Operator {
         guard hasNoViolations else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
         if mustYieldByPriority(leader) {
-            cluster.report(
+            cluster.reportViolation(
                 "peer \(NodeID(at: leader)) still leads although its priority is only "
                     + "\(settings.priority(of: leader))")
-        } else if terms > moves * settings.limit(of: .transfer).terms {
-            cluster.report(
+        } else if terms > moves * settings.failoverLimits(for: .transfer).terms {
+            cluster.reportViolation(
                 "the leadership moved \(moves) times because of priorities, in \(terms) terms")
         }
     }

@@ -1,15 +1,15 @@
 internal import Raft
 
-extension Operator {
+extension SimulatedOperator {
     /// Injects a fault into the link between `victim` and a random peer, and returns `false` if
     /// that peer happens to be `victim` itself.
     ///
     /// Every kind of fault except `oneWayCut` affects both directions.
     mutating func injectLinkFault(_ kind: FaultKind, at victim: Int) -> Bool {
-        let other = generator.below(peers.count)
+        let other = generator.number(below: peers.count)
         guard other != victim else { return false }
         let end = now + randomFaultDuration()
-        let flapInterval = generator.longTailed(from: 5_000, doublings: 6)
+        let flapInterval = generator.longTailedNumber(from: 5_000, doublings: 6)
         var directions = [(victim, other)]
         if kind != .oneWayCut { directions.append((other, victim)) }
         for (sender, receiver) in directions {
@@ -32,7 +32,7 @@ extension Operator {
     private enum PartitionShape: CaseIterable { case halves, isolation, chain, bridge, deafness }
 
     mutating func injectPartition() {
-        let end = now + generator.longTailed(from: 50_000, doublings: 8)
+        let end = now + generator.longTailedNumber(from: 50_000, doublings: 8)
         let shape = generator.pick(PartitionShape.allCases)
         var order = Array(peers.indices).shuffled(using: &generator)
         // The first position is the one that is cut off, and it often goes to the leader.

@@ -2,7 +2,7 @@
 ///
 /// The simulator injects the event, and measures the time without a leader and the number of
 /// elections.
-package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
+package enum LeadershipTrial: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
     /// All peers start for the first time.
     case firstStart = "first-start"
     /// The leader's daemon is killed, so its host refuses datagrams.
