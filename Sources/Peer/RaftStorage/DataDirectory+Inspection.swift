@@ -70,7 +70,7 @@ extension DataDirectory {
         }
         do throws(StorageError) {
             let lost = try withStorageErrors { () throws(SystemError) in try lostFiles() }
-            if !lost.isEmpty { try reclaimDirectory() }
+            if !lost.isEmpty { try recreateDirectoryIfDeleted() }
             staleFiles.formUnion(lost)
             try withStorageErrors { () throws(SystemError) in try rewriteStaleFiles() }
             rewrittenFiles += lost.map(\.rawValue)
@@ -118,7 +118,7 @@ extension DataDirectory {
     ///
     /// A directory that was only moved or unmounted is not recreated. Its files may be used again
     /// later, and they would be outdated if the peer had saved anything elsewhere in the meantime.
-    private mutating func reclaimDirectory() throws(StorageError) {
+    private mutating func recreateDirectoryIfDeleted() throws(StorageError) {
         var opener = self.opener
         let isAtPath = try withStorageErrors { () throws(SystemError) in
             try opener.files.status(of: opener.path)?.id == opener.directory.status().id

@@ -13,7 +13,7 @@ extension DataDirectory {
     /// - Returns: The path of the copy, or `nil` if the log is empty.
     func copyLog() throws(StorageError) -> String? {
         guard log.last != .zero else { return nil }
-        let bytes = LogFileFormat(owner: opener.owner).encodeCopy(of: snapshot, log)
+        let bytes = LogFileFormat(owner: opener.owner).encodeBackup(of: snapshot, log)
         return try withStorageErrors { () throws(SystemError) in
             let name = try findOrWriteLogCopy(bytes)
             // Flush even if the copy already existed, because the process that wrote it may have

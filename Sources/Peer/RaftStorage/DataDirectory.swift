@@ -264,7 +264,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// - Returns: The error if the disk has no space for the log, or `nil` if everything was
     ///   written.
     private mutating func writeLog(_ change: DurableChange) throws(SystemError) -> SystemError? {
-        let needsNewFile = logFile?.needsReplacement(for: change) ?? (change.log != nil)
+        let needsNewFile = logFile?.needsNewFile(for: change) ?? (change.log != nil)
         if needsNewFile {
             return try replaceLog(with: change.snapshot ?? snapshot, log.applying(change))
         }

@@ -102,7 +102,7 @@ struct LogFile<Handle: File> {
     ///
     /// A new snapshot always needs a new file. New entries need one if this file has format version
     /// 1.
-    func needsReplacement(for change: DurableChange) -> Bool {
+    func needsNewFile(for change: DurableChange) -> Bool {
         if change.snapshot != nil { return true }
         let addsEntries = change.log?.entries.isEmpty == false
         return addsEntries && !layout.hasPreallocatedSpace
@@ -163,7 +163,7 @@ struct LogFile<Handle: File> {
             return try handle.write(bytes, at: usedSize)
         }
         try handle.write(batch, at: usedSize)
-        try handle.writeFinalZero(fileSize: fileSize)
+        try handle.writeZeroToLastByte(fileSize: fileSize)
     }
 
     /// Erases the remains of a failed write of `count` bytes.
@@ -182,5 +182,7 @@ extension File {
     /// the size of the file.
     ///
     /// Many releases of ZFS do not save a size that was only set with `fallocate`.
-    func writeFinalZero(fileSize size: Int) throws(SystemError) { try write([0], at: size - 1) }
+    func writeZeroToLastByte(fileSize size: Int) throws(SystemError) {
+        try write([0], at: size - 1)
+    }
 }

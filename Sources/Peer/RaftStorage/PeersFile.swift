@@ -20,7 +20,7 @@ struct PeersFile<Folder: Directory> {
         format = PeersFileFormat(owner: owner)
         handle = (try? directory.open(FileName.peers.rawValue)) ?? nil
         let bytes = (try? handle?.read(atMost: 2 * PeersFileFormat.slotSize)) ?? []
-        newest = format.newest(in: bytes) ?? .init(sequence: 0, memory: ClusterMemory())
+        newest = format.newestRevision(in: bytes) ?? .init(sequence: 0, memory: ClusterMemory())
     }
 
     /// Writes a new revision over the older of the two revisions in the file.
@@ -83,7 +83,7 @@ struct PeersFileFormat {
     }
 
     /// Returns the newest readable revision in the file, or `nil` if neither slot is readable.
-    func newest(in bytes: [UInt8]) -> Revision? {
+    func newestRevision(in bytes: [UInt8]) -> Revision? {
         let slots = [bytes.prefix(Self.slotSize), bytes.dropFirst(Self.slotSize)]
         return slots.compactMap(revision).max { $0.sequence < $1.sequence }
     }
@@ -107,11 +107,13 @@ struct PeersFileFormat {
             lastReplies: (0..<answers).map { index in
                 let offset = answersStart + 16 * index
                 return .init(id(offset), in: Term(slot.number(at: offset + 8)))
-            }, leadership: leadership(in: slot))
+            }, leadership: decodeObservedLeadership(in: slot))
         return Revision(sequence: slot.number(at: 96), memory: memory)
     }
 
-    private func leadership(in slot: ArraySlice<UInt8>) -> ClusterMemory.ObservedLeadership? {
+    private func decodeObservedLeadership(in slot: ArraySlice<UInt8>) -> ClusterMemory
+        .ObservedLeadership?
+    {
         let term = Term(slot.number(at: 104))
         guard term > .zero else { return nil }
         return .init(of: NodeID(slot.number(at: 112)), in: term, sequence: slot.number(at: 120))

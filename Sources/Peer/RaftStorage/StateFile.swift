@@ -227,7 +227,7 @@ struct StateFileFormat {
         for start in [0, Self.slotSize] {
             var copies: [StateRevision] = []
             for offset in [start, start + Self.copySpacing] {
-                if let copy = try readCopy(at: offset, of: bytes, file) {
+                if let copy = try decodeRevisionCopy(at: offset, of: bytes, file) {
                     copies.append(copy)
                 } else {
                     unreadable.append(offset)
@@ -246,13 +246,13 @@ struct StateFileFormat {
     /// That is the case if any readable revision has a term, a vote or voting rights.
     func hasNonEmptyState(_ bytes: [UInt8], of file: String) throws(StorageError) -> Bool {
         for offset in stride(from: 0, to: bytes.count, by: Self.copySpacing) {
-            let revision = try readCopy(at: offset, of: bytes, file)
+            let revision = try decodeRevisionCopy(at: offset, of: bytes, file)
             if let revision, revision.state != .empty { return true }
         }
         return false
     }
 
-    private func readCopy(
+    private func decodeRevisionCopy(
         at offset: Int, of bytes: [UInt8], _ file: String
     ) throws(StorageError) -> StateRevision? {
         let copy = bytes[offset...].prefix(StateRevision.size)

@@ -88,7 +88,7 @@ extension Preflight {
                 runScript(
                     Self.isOtherDirectoryScript, path, runOptions.daemonOptions.directory,
                     runOptions.configurationPath),
-                (try? Storage.examine(path, of: owner, in: LocalFileSystem())) != nil
+                (try? Storage.directoryStatus(path, of: owner, in: LocalFileSystem())) != nil
             else { continue }
             report.add(
                 .doubtful,

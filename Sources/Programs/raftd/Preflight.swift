@@ -119,7 +119,7 @@ struct Preflight {
 
     private mutating func examineDirectory(_ path: String) -> Bool {
         do throws(StorageError) {
-            let occupancy = try Storage.examine(path, of: owner, in: LocalFileSystem())
+            let occupancy = try Storage.directoryStatus(path, of: owner, in: LocalFileSystem())
             let name = "data directory \(path.printable)"
             switch occupancy {
             case .blank: report.add(.good, "\(name): empty, a new peer")

@@ -15,7 +15,7 @@ struct ExaminationTests {
     private func examine(
         _ files: SimulatedFiles, _ owner: DataDirectoryOwner = owner
     ) throws(StorageError) -> DataDirectoryStatus {
-        try DataDirectory.examine(path, of: owner, in: files)
+        try DataDirectory.directoryStatus(path, of: owner, in: files)
     }
 
     /// Examines the directory after `change` has modified it.

@@ -167,7 +167,9 @@ final class InspectionTests {
             try storage.save(memory)
             try FileManager.default.removeItem(atPath: root)
             try storage.save(Self.change)
-            #expect(try Storage.examine("\(root)/data", of: owner, in: LocalFileSystem()) == .inUse)
+            #expect(
+                try Storage.directoryStatus("\(root)/data", of: owner, in: LocalFileSystem())
+                    == .inUse)
             storage.checkAndRestoreFiles()
         }
         let storage = try openStorage("\(root)/data")
@@ -196,7 +198,7 @@ final class InspectionTests {
         _ = try Storage.open("\(root)/data", of: other, in: LocalFileSystem()).state
         #expect(throws: StorageError.self) { try storage.save(script[1]) }
         #expect(throws: Never.self) {
-            try Storage.examine("\(root)/data", of: other, in: LocalFileSystem())
+            try Storage.directoryStatus("\(root)/data", of: other, in: LocalFileSystem())
         }
     }
 

@@ -84,6 +84,6 @@ struct PeersFileTests {
             owner: DataDirectoryOwner(cluster: String(repeating: "x", count: 64), id: ids[0]))
         let slot = image.encodeSlot(with: .init(sequence: 1, memory: memory))
         #expect(slot.count <= PeersFileFormat.slotSize)
-        #expect(image.newest(in: slot)?.memory == memory)
+        #expect(image.newestRevision(in: slot)?.memory == memory)
     }
 }

@@ -9,7 +9,7 @@ import Raft
 struct FileHeader {
     /// The kinds of data file, each with the magic string that fills the first eight bytes of the
     /// file.
-    enum Kind: String {
+    enum FileKind: String {
         case identity = "RAFTIDEN"
         case state = "RAFTSTAT"
         case log = "RAFTLOGS"
@@ -27,7 +27,7 @@ struct FileHeader {
     }
 
     static let size = 96
-    let kind: Kind
+    let kind: FileKind
     let owner: DataDirectoryOwner
     var version: UInt32 = 1
 

@@ -24,7 +24,8 @@ struct IdentityFileFormat {
     ///
     /// - Returns: The record, or `nil` if the file has version 1, which has no record.
     /// - Throws: ``StorageError`` if the file is damaged or belongs to another peer.
-    func record(in bytes: [UInt8], of file: String) throws(StorageError) -> [UInt8]? {
+    func decodeMembershipRecord(in bytes: [UInt8], of file: String) throws(StorageError) -> [UInt8]?
+    {
         let header = FileHeader(kind: .identity, owner: owner)
         guard let version = try header.version(in: bytes[...], of: file) else {
             throw .damaged(file: file, offset: 0, .header)

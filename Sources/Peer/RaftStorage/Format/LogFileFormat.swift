@@ -41,7 +41,7 @@ struct LogFileFormat {
     /// Encodes a snapshot and a log as the contents of a backup file (`log.replaced`).
     ///
     /// The file has no preallocated zeros, and the same log always produces the same bytes.
-    func encodeCopy(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
+    func encodeBackup(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
         var (bytes, layout) = LogLayout.encode(snapshot, after: Self.copyPosition, of: owner)
         LogBatch.append(log.entries, to: &bytes, layout)
         return bytes

@@ -71,7 +71,7 @@ struct LogLayout: Hashable {
     /// Reads from a log file's header the total size of the earlier files that it replaced.
     ///
     /// No checksum is verified.
-    static func precedingBytes(in start: [UInt8]) -> Int {
+    static func sizeOfEarlierLogFiles(in start: [UInt8]) -> Int {
         guard start.count >= FileHeader.size + 8, start[...].number(at: 8) as UInt32 > 1 else {
             return 0
         }

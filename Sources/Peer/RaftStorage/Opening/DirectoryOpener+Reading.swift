@@ -10,7 +10,7 @@ extension DirectoryOpener {
     func load(
         isNew: Bool, keepingDamagedLog: Bool, newDisk: UInt64?
     ) throws(StorageError) -> DataDirectory<Files> {
-        let record = try checkIdentity()
+        let record = try verifyOwnerAndReadMembership()
         try withStorageErrors(directory.flush)
         var (stateFile, repairs) = try recoverState()
         let newest = stateFile.newest
@@ -36,7 +36,7 @@ extension DirectoryOpener {
         }
         repairs =
             (isNew ? [.createdDirectory(directory: path)] : []) + repairs
-            + tornTailNotes(for: recovery)
+            + tornWriteRepairNotes(for: recovery)
         return DataDirectory(
             self, record, state: stateFile, log: logFile, logDamage: nil, repairs: repairs)
     }
@@ -67,8 +67,8 @@ extension DirectoryOpener {
     /// Checks that the directory belongs to the expected peer, and returns its membership record if
     /// it has one.
     @discardableResult
-    func checkIdentity() throws(StorageError) -> [UInt8]? {
-        try IdentityFileFormat(owner: owner).record(
+    func verifyOwnerAndReadMembership() throws(StorageError) -> [UInt8]? {
+        try IdentityFileFormat(owner: owner).decodeMembershipRecord(
             in: readRequiredFile(.identity).bytes, of: path(of: .identity))
     }
 
@@ -98,13 +98,13 @@ extension DirectoryOpener {
             }
             try log.write(Array(bytes[last]), at: last.lowerBound)
             if recovery.layout.hasPreallocatedSpace, bytes.count > recovery.end {
-                try log.writeFinalZero(fileSize: bytes.count)
+                try log.writeZeroToLastByte(fileSize: bytes.count)
             }
             try log.flush()
         }
     }
 
-    private func tornTailNotes(for recovery: LogFileFormat.RecoveredLog) -> [RepairNote] {
+    private func tornWriteRepairNotes(for recovery: LogFileFormat.RecoveredLog) -> [RepairNote] {
         let bytes = recovery.writtenSize - recovery.end
         return bytes > 0
             ? [.tornTail(file: path(of: .log), offset: recovery.end, bytes: bytes)] : []

@@ -57,13 +57,13 @@ struct DirectoryOpener<Files: FileSystem> {
             }
             // A newer format may allow larger files. Check the header first, so that such a file is
             // reported as newer and not as damaged.
-            if let kind = FileHeader.Kind(
+            if let kind = FileHeader.FileKind(
                 rawValue: String(decoding: start.prefix(8), as: UTF8.self))
             {
                 _ = try FileHeader(kind: kind, owner: owner).version(
                     in: start[...], of: path(of: name))
             }
-            let expectedSize = max(0, savedLogSize - LogLayout.precedingBytes(in: start))
+            let expectedSize = max(0, savedLogSize - LogLayout.sizeOfEarlierLogFiles(in: start))
             guard name == .log, size - expectedSize <= FormatLimits.maximumUnrecordedLogGrowth
             else {
                 throw .damaged(file: path(of: name), offset: 0, .size(size))
@@ -130,7 +130,7 @@ extension DirectoryOpener {
     /// directory lacks this file has therefore never voted or acknowledged an entry, so after an
     /// interruption the next start can simply begin again.
     func createFiles() throws(StorageError) {
-        try checkIdentityWasNotLost()
+        try throwIfIdentityFileWasLost()
         try withStorageErrors { () throws(SystemError) in
             _ = try directory.createAndFlush(
                 FileName.state.rawValue, contents: StateFileFormat(owner: owner).initialContents)
@@ -148,7 +148,7 @@ extension DirectoryOpener {
     ///
     /// If `state` shows that the peer has taken part in a cluster, somebody has removed `identity`.
     /// Initializing the directory again would erase the peer's term and vote.
-    func checkIdentityWasNotLost() throws(StorageError) {
+    func throwIfIdentityFileWasLost() throws(StorageError) {
         guard let state = try read(.state),
             try StateFileFormat(owner: owner).hasNonEmptyState(state.bytes, of: path(of: .state))
         else { return }
@@ -229,16 +229,16 @@ extension DataDirectory {
     ///
     /// If another process is using the directory, only the owner is checked, because the other
     /// files may be changing.
-    package static func examine(
+    package static func directoryStatus(
         _ path: String, of owner: DataDirectoryOwner, in files: Files
     ) throws(StorageError) -> DataDirectoryStatus {
         let opener = try DirectoryOpener(at: path, of: owner, in: files)
         let didLock = try withStorageErrors(opener.directory.lock)
         guard try opener.read(.identity) != nil else {
-            if didLock { try opener.checkIdentityWasNotLost() }
+            if didLock { try opener.throwIfIdentityFileWasLost() }
             return didLock ? .blank : .inUse
         }
-        try opener.checkIdentity()
+        try opener.verifyOwnerAndReadMembership()
         guard didLock else { return .inUse }
         _ = try opener.recoverLog(opener.recoverState().file.newest)
         return .idle
@@ -277,7 +277,8 @@ extension DataDirectory {
             let bytes = try? files.openDirectory(path).open(name)?.read(
                 atMost: FormatLimits.maximumIdentitySize),
             bytes.count > FileHeader.size, let owner = FileHeader.owner(in: bytes[...]),
-            let record = try? IdentityFileFormat(owner: owner).record(in: bytes, of: name)
+            let record = try? IdentityFileFormat(owner: owner).decodeMembershipRecord(
+                in: bytes, of: name)
         else { return nil }
         return (owner, record)
     }
