@@ -47,14 +47,14 @@ extension Store: StateMachine {
         for _ in try 0..<reader.readNumber() {
             let number = try reader.readNumber()
             let index = try reader.readIndex()
-            store.outcomes.add(
-                try reader.readByteString { StoreOutcome($0) }, of: number, at: index)
+            store.outcomes.recordOutcome(
+                try reader.readByteString { StoreOutcome($0) }, forToken: number, at: index)
         }
         while !reader.isAtEnd {
             let key = try reader.readKey()
             let revision = try reader.readIndex()
             let value = try reader.readByteString()
-            store.size += StoreLimits.cost(of: key, value)
+            store.size += StoreLimits.storageCost(of: key, value)
             store.entries[key] = Entry(value: value, revision: revision)
         }
         return store

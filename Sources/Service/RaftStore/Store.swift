@@ -73,7 +73,7 @@ package struct Store: Hashable, Sendable {
         }
         if let outcome = outcomes.outcome(of: token) { return outcome }
         let outcome = execute(transaction, at: position)
-        outcomes.add(outcome, of: token.number, at: position.index)
+        outcomes.recordOutcome(outcome, forToken: token.number, at: position.index)
         return outcome
     }
 
@@ -87,7 +87,7 @@ package struct Store: Hashable, Sendable {
             let found = entries[condition.key]?.revision ?? .zero
             guard condition.isMet(by: found) else { return .conflict(condition.key, found) }
         }
-        let growth = growth(by: transaction.changes)
+        let growth = growthInBytes(from: transaction.changes)
         guard growth <= 0 || size + growth <= StoreLimits.storeBytes else { return .full }
         for change in transaction.changes { applyChange(change, at: position.index) }
         return .done(revision)
@@ -95,11 +95,12 @@ package struct Store: Hashable, Sendable {
 
     /// Returns the number of bytes by which these changes would grow the store, which is negative
     /// if the store would shrink.
-    private func growth(by changes: [StoreChange]) -> Int {
+    private func growthInBytes(from changes: [StoreChange]) -> Int {
         changes.reduce(0) { growth, change in
-            let old = entries[change.key].map { StoreLimits.cost(of: change.key, $0.value) } ?? 0
+            let old =
+                entries[change.key].map { StoreLimits.storageCost(of: change.key, $0.value) } ?? 0
             guard case .put(let key, let value) = change else { return growth - old }
-            return growth - old + StoreLimits.cost(of: key, value)
+            return growth - old + StoreLimits.storageCost(of: key, value)
         }
     }
 
@@ -108,12 +109,12 @@ package struct Store: Hashable, Sendable {
         switch change {
         case .put(let key, let value):
             old = entries.updateValue(Entry(value: value, revision: index), forKey: key)
-            size += StoreLimits.cost(of: key, value)
+            size += StoreLimits.storageCost(of: key, value)
         case .delete(let key):
             old = entries.removeValue(forKey: key)
             guard old != nil else { return }
         }
-        if let old { size -= StoreLimits.cost(of: change.key, old.value) }
+        if let old { size -= StoreLimits.storageCost(of: change.key, old.value) }
         revision = index
     }
 }
@@ -171,7 +172,9 @@ struct RecentOutcomes: Hashable, Sendable {
 
     /// Remembers the outcome of a new transaction, and forgets the oldest transaction if the table
     /// is full.
-    mutating func add(_ outcome: StoreOutcome, of number: UInt64, at index: LogIndex) {
+    mutating func recordOutcome(
+        _ outcome: StoreOutcome, forToken number: UInt64, at index: LogIndex
+    ) {
         if transactions.count == Self.capacity {
             let oldest = transactions.removeFirst()
             outcomes[oldest.number] = nil

@@ -71,7 +71,7 @@ package enum StoreLimits {
     package static let overhead = 64
 
     /// Returns the number of bytes that a key and its value count against ``storeBytes``.
-    package static func cost(of key: StoreKey, _ value: [UInt8]) -> Int {
+    package static func storageCost(of key: StoreKey, _ value: [UInt8]) -> Int {
         key.bytes.count + value.count + overhead
     }
 }

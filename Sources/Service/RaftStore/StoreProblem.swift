@@ -59,7 +59,7 @@ package struct StoreProblem: Error, Hashable, Sendable {
 
 extension StoreProblem {
     /// Returns the error for a key that does not exist in the store.
-    package static func missing(_ key: StoreKey) -> StoreProblem {
+    package static func keyNotFound(_ key: StoreKey) -> StoreProblem {
         StoreProblem(.notFound, "the store has no key \("\(key)".quoted)", key: key)
     }
 

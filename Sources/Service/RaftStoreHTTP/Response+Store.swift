@@ -59,7 +59,7 @@ extension Response {
     /// precondition fails (RFC 9110, §13.2.2).
     init(_ key: StoreKey, in store: Store, for read: HTTPStoreRequest.Read) {
         guard let entry = store.entries[key] else {
-            var problem = StoreProblem.missing(key)
+            var problem = StoreProblem.keyNotFound(key)
             if let other = read.nameWithSpaces.flatMap({ StoreKey($0) }),
                 store.entries[other] != nil
             {

@@ -15,7 +15,7 @@ struct BackupLine: Hashable {
     static let countField = "exportedKeys"
 
     /// The number of bytes that this key and value count towards the store's size limit.
-    var cost: Int { StoreLimits.cost(of: key, value) }
+    var cost: Int { StoreLimits.storageCost(of: key, value) }
 
     /// The reason why a line of a backup is invalid, and where in the line the problem is.
     struct ParseError: Error, Hashable {

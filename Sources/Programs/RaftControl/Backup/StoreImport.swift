@@ -98,5 +98,5 @@ struct StoreImport {
 
 extension StoreListing.Element {
     /// The number of bytes that this key and value count towards the store's size limit.
-    fileprivate var cost: Int { StoreLimits.cost(of: key, value ?? []) }
+    fileprivate var cost: Int { StoreLimits.storageCost(of: key, value ?? []) }
 }

@@ -40,7 +40,7 @@ extension Command {
             throw StoreProblem.notUnderstood
         }
         guard let value = entry?.value ?? context.defaultValue else {
-            throw StoreProblem.missing(key)
+            throw StoreProblem.keyNotFound(key)
         }
         if context.isJSON {
             try context.printValueLine(key, value, entry?.revision ?? .zero)
