@@ -17,9 +17,9 @@ extension HTTPStoreRequest.Write {
         } catch {
             throw .invalidJSON("\(error.expected) is expected after \(error.offset) bytes")
         }
-        let fields = try value.fields("the content", allowing: ["if", "do"])
-        let conditions = try fields.list("if")
-        let changes = try fields.list("do")
+        let fields = try value.objectFields("the content", allowing: ["if", "do"])
+        let conditions = try fields.arrayField("if")
+        let changes = try fields.arrayField("do")
         guard conditions.count + changes.count <= StoreLimits.requestParts else {
             throw StoreProblem(
                 .tooLarge,
@@ -38,8 +38,9 @@ extension HTTPStoreRequest.Write {
 extension StoreCondition {
     /// Parses a condition of the form `{"key":"…","revision":3}`.
     fileprivate init(_ value: JSONValue) throws(StoreProblem) {
-        let fields = try value.fields("a condition", allowing: ["key", "revision"])
-        guard let key = try fields.text("key"), case .number(let number)? = fields["revision"],
+        let fields = try value.objectFields("a condition", allowing: ["key", "revision"])
+        guard let key = try fields.stringField("key"),
+            case .number(let number)? = fields["revision"],
             let revision = LogIndex(revision: number)
         else { throw .invalidJSON(#"a condition is {"key":"…","revision":3}"#) }
         self.init(try StoreKey(checking: Array(key.utf8)), .revision(revision))
@@ -50,12 +51,12 @@ extension StoreChange {
     /// Parses a change of the form `{"put":"…","value":"…"}`, `{"put":"…","value64":"…"}` or
     /// `{"delete":"…"}`.
     fileprivate init(_ value: JSONValue) throws(StoreProblem) {
-        let fields = try value.fields(
+        let fields = try value.objectFields(
             "a change", allowing: ["put", "value", "value64", "delete"])
-        let put = try fields.text("put")
-        let delete = try fields.text("delete")
-        let text = try fields.text("value")
-        let encoded = try fields.text("value64")
+        let put = try fields.stringField("put")
+        let delete = try fields.stringField("delete")
+        let text = try fields.stringField("value")
+        let encoded = try fields.stringField("value64")
         switch (put, delete, text, encoded) {
         case (nil, let name?, nil, nil): self = .delete(try StoreKey(checking: Array(name.utf8)))
         case (let name?, nil, let text?, nil):
@@ -75,7 +76,7 @@ extension StoreChange {
 
 extension JSONValue {
     /// Returns the fields of this JSON object, and throws if a field is unknown or appears twice.
-    fileprivate func fields(
+    fileprivate func objectFields(
         _ subject: String, allowing names: Set<String>
     ) throws(StoreProblem) -> [String: JSONValue] {
         guard case .object(let members) = self else {
@@ -97,7 +98,7 @@ extension JSONValue {
 extension [String: JSONValue] {
     /// Returns the elements of the JSON array in this field, or an empty array if the field is
     /// missing.
-    fileprivate func list(_ name: String) throws(StoreProblem) -> [JSONValue] {
+    fileprivate func arrayField(_ name: String) throws(StoreProblem) -> [JSONValue] {
         guard let value = self[name] else { return [] }
         guard case .list(let elements) = value else {
             throw .invalidJSON("\(name.quoted) is not a list")
@@ -106,7 +107,7 @@ extension [String: JSONValue] {
     }
 
     /// Returns the string in this field, or `nil` if the field is missing.
-    fileprivate func text(_ name: String) throws(StoreProblem) -> String? {
+    fileprivate func stringField(_ name: String) throws(StoreProblem) -> String? {
         guard let value = self[name] else { return nil }
         guard case .string(let text) = value else {
             throw .invalidJSON("\(name.quoted) is not a string")

@@ -40,16 +40,18 @@ struct Preconditions: Hashable, Sendable {
     }
 
     /// Returns whether `If-Match` is absent or accepts a key with this revision.
-    func matches(_ revision: LogIndex) -> Bool { match?.contains(revision) ?? true }
+    func ifMatchAccepts(_ revision: LogIndex) -> Bool { match?.contains(revision) ?? true }
 
     /// Returns whether `If-None-Match` rules out a key with this revision.
-    func excludes(_ revision: LogIndex) -> Bool {
+    func ifNoneMatchRejects(_ revision: LogIndex) -> Bool {
         revision > .zero && noneMatch?.contains(revision) == true
     }
 
     /// Returns whether `If-Match` and `If-None-Match` both allow a key with this revision to be
     /// changed.
-    func allows(_ revision: LogIndex) -> Bool { matches(revision) && !excludes(revision) }
+    func allows(_ revision: LogIndex) -> Bool {
+        ifMatchAccepts(revision) && !ifNoneMatchRejects(revision)
+    }
 
     /// The HTTP status to send if the preconditions rule out a key listing, or `nil` if they allow
     /// it.
@@ -144,7 +146,7 @@ extension Preconditions.EntityTags {
             guard !rest.isEmpty else { break }
             let isWeak = rest.hasPrefix("W/")
             rest = rest.dropFirst(isWeak ? 2 : 0)
-            guard let tag = rest.popTag() else { return nil }
+            guard let tag = rest.popEntityTag() else { return nil }
             count += 1
             let isComparable = acceptsWeak || !isWeak
             if isComparable, let revision = LogIndex(revision: tag) {
@@ -162,7 +164,7 @@ extension Substring {
     /// digits.
     ///
     /// Returns `nil` unless the tag is followed by a comma or by the end of the header.
-    fileprivate mutating func popTag() -> Substring? {
+    fileprivate mutating func popEntityTag() -> Substring? {
         let isQuoted = first == "\""
         let tag = isQuoted ? dropFirst().prefix { $0 != "\"" } : prefix { "0"..."9" ~= $0 }
         let isWellFormed = isQuoted ? tag.endIndex < endIndex : !tag.isEmpty

@@ -69,10 +69,10 @@ extension Response {
             self.init(problem)
             return
         }
-        if !read.preconditions.matches(entry.revision) {
+        if !read.preconditions.ifMatchAccepts(entry.revision) {
             let message = "the key \("\(key)".quoted) has revision \(entry.revision)"
             self.init(StoreProblem(.conflict, message, key: key, revision: entry.revision))
-        } else if read.preconditions.excludes(entry.revision) {
+        } else if read.preconditions.ifNoneMatchRejects(entry.revision) {
             self.init(.notModified)
         } else {
             self.init(.ok, .bytes, entry.value)
@@ -120,7 +120,7 @@ extension Status {
     /// Converts this HTTP error status into a store error.
     ///
     /// The HTTP server uses such a status to reject an invalid or incomplete request.
-    fileprivate func problem(of method: Request.Method?) -> StoreProblem {
+    fileprivate func storeProblem(for method: Request.Method?) -> StoreProblem {
         switch self {
         case .contentTooLarge:
             StoreProblem(
@@ -195,7 +195,7 @@ extension Limits {
         limits.lingerBytes = 1 << 26
         limits.allowedMethodsForPath = { HTTPStoreRequest.allowedMethods(for: $0) }
         limits.makeErrorResponse = { status, method in
-            let body = status.problem(of: method).json + [UInt8(ascii: "\n")]
+            let body = status.storeProblem(for: method).json + [UInt8(ascii: "\n")]
             return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
         }
         return limits

@@ -16,7 +16,7 @@ extension StoreHTTPHandler {
 
     /// Validates a `POST /lead` request, and keeps it waiting for
     /// ``respondToLeadRequests(with:at:)``.
-    mutating func acceptLeadRequest(
+    mutating func acceptRequestToLead(
         _ request: Request, of number: Int, isFromCommand: Bool
     ) throws(StoreProblem) {
         guard request.method == .post else {
@@ -40,7 +40,7 @@ extension StoreHTTPHandler {
     }
 
     /// Returns the inputs that tell `ServiceServer` about new or withdrawn requests to lead.
-    mutating func takeLeadInputs() -> [ServiceInput] {
+    mutating func takeLeadRequestUpdates() -> [ServiceInput] {
         guard hasLeadStateChanged else { return hasNewLeadRequest ? [.peer(.tick)] : [] }
         hasReportedLeadRequest.toggle()
         return [.asksToLead(hasReportedLeadRequest, run: run)]

@@ -150,7 +150,7 @@ package struct StoreHTTPHandler: Sendable {
                 guard request.path != Self.leadPath else {
                     let isFromService = isFromCommandCache[number] ?? isFromCommand(number)
                     isFromCommandCache[number] = isFromService
-                    try acceptLeadRequest(request, of: number, isFromCommand: isFromService)
+                    try acceptRequestToLead(request, of: number, isFromCommand: isFromService)
                     continue
                 }
                 switch try HTTPStoreRequest(request) {
@@ -171,7 +171,7 @@ package struct StoreHTTPHandler: Sendable {
         if hasReads {
             inputs.append(term == nil ? .readStale(ticket: readTicket) : .read(ticket: readTicket))
         }
-        return inputs + takeLeadInputs()
+        return inputs + takeLeadRequestUpdates()
     }
 
     /// Returns the transaction for a write, restricted to this handler's term.
