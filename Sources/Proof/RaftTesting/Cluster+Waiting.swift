@@ -124,7 +124,7 @@ extension Cluster {
         where isWanted: (JSONLogLine) -> Bool = { _ in true }
     ) throws -> JSONLogLine {
         try wait(for: "the event \(event) of peer \(id)", upTo: limit) { _ in
-            self[id].logged(event).last(where: isWanted)
+            self[id].lines(forEvent: event).last(where: isWanted)
         }
     }
 

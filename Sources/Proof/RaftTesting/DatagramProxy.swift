@@ -60,11 +60,11 @@ package final class DatagramProxy {
     func addresses(seenBy observer: NodeID) -> [SocketAddress] {
         peers.map { id, address in
             id == observer
-                ? address : standIn(on: Route(from: observer, to: id)).socket.localAddress
+                ? address : standInSocket(on: Route(from: observer, to: id)).socket.localAddress
         }
     }
 
-    private func standIn(on route: Route) -> StandInSocket {
+    private func standInSocket(on route: Route) -> StandInSocket {
         guard let standIn = standIns.first(where: { $0.route == route }) else {
             preconditionFailure("there is no way from \(route.from) to \(route.to)")
         }
@@ -77,18 +77,18 @@ package final class DatagramProxy {
 
     /// Accesses the packet loss and delay of the route from one peer to another.
     package subscript(route: Route) -> LinkQuality {
-        get { standIn(on: route).quality }
-        set { standIn(on: route).quality = newValue }
+        get { standInSocket(on: route).quality }
+        set { standInSocket(on: route).quality = newValue }
     }
 
     /// Applies the same packet loss and delay to every route.
-    package func setAll(_ quality: LinkQuality) {
+    package func setQualityOfAllLinks(_ quality: LinkQuality) {
         for standIn in standIns { standIn.quality = quality }
     }
 
     /// Cuts all links of the given peers in both directions, and heals all other links.
     package func isolate(_ isolated: [NodeID]) {
-        setAll(.perfect)
+        setQualityOfAllLinks(.perfect)
         for id in isolated {
             cutIncoming(of: id)
             cutOutgoing(of: id)
@@ -151,7 +151,7 @@ extension DatagramProxy {
 
     /// Sends a datagram to the route's receiver, as if it came from the route's sender.
     package func inject(_ bytes: [UInt8], on route: Route) {
-        let sender = standIn(on: Route(from: route.to, to: route.from))
+        let sender = standInSocket(on: Route(from: route.to, to: route.from))
         // If the system refuses to send the datagram, the datagram is lost, as it would be without
         // a proxy.
         if let receiver = address(of: route.to) { _ = sender.socket.send(bytes, to: receiver) }

@@ -114,5 +114,7 @@ package final class PeerProcess {
     }
 
     /// Returns all lines in which the peer has logged the given event, across all restarts.
-    package func logged(_ event: String) -> [JSONLogLine] { logLines.filter { $0.event == event } }
+    package func lines(forEvent event: String) -> [JSONLogLine] {
+        logLines.filter { $0.event == event }
+    }
 }

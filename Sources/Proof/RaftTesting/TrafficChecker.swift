@@ -28,14 +28,14 @@ package struct TrafficChecker: Sendable {
     /// The time at which each vote was first observed.
     ///
     /// From then on, the voter must remember the vote.
-    private var voteFirstSeenTimes: [Ballot: Instant] = [:]
+    private var voteFirstSeenTimes: [VoterAndTerm: Instant] = [:]
     /// The term of the latest message that was checked on each route.
     private var lastSentTerms: [Route: Term] = [:]
     /// The term in the latest state report of each peer.
     private var lastReportedTerms: [NodeID: Term] = [:]
 
     /// A voter and a term, which together identify at most one legitimate vote.
-    private struct Ballot: Hashable {
+    private struct VoterAndTerm: Hashable {
         let voter: NodeID
         let term: Term
     }
@@ -86,7 +86,7 @@ package struct TrafficChecker: Sendable {
         if let vote = report.votedFor {
             recordVote(for: vote, by: report.id, in: report.term, at: .now)
         } else if let vote = elections.vote(of: report.id, in: report.term),
-            let firstSeen = voteFirstSeenTimes[Ballot(voter: report.id, term: report.term)],
+            let firstSeen = voteFirstSeenTimes[VoterAndTerm(voter: report.id, term: report.term)],
             firstSeen < requestTime
         {
             addViolation("peer \(report.id) forgot its vote for \(vote) in term \(report.term)")
@@ -103,7 +103,7 @@ package struct TrafficChecker: Sendable {
     private mutating func recordVote(
         for candidate: NodeID, by voter: NodeID, in term: Term, at time: Instant
     ) {
-        let ballot = Ballot(voter: voter, term: term)
+        let ballot = VoterAndTerm(voter: voter, term: term)
         if voteFirstSeenTimes[ballot] == nil { voteFirstSeenTimes[ballot] = time }
         for violation in elections.recordVote(for: candidate, by: voter, in: term) {
             addViolation(violation)

@@ -111,7 +111,7 @@ enum Fault: Equatable {
     func heal(_ id: NodeID, of cluster: Cluster) throws {
         switch self {
         case .signal(let signal, _): try cluster.revive(id, after: signal)
-        case .incomingTrafficLoss: cluster.proxy?.setAll(.perfect)
+        case .incomingTrafficLoss: cluster.proxy?.setQualityOfAllLinks(.perfect)
         }
     }
 }

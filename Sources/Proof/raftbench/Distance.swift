@@ -44,7 +44,7 @@ private func measureDistance(
     for number in 0..<62 { _ = try put(number) }
     let maxDelayMilliseconds =
         Duration.milliseconds(25) ... .milliseconds(25 + options.maxDelayMilliseconds)
-    cluster.proxy?.setAll(
+    cluster.proxy?.setQualityOfAllLinks(
         LinkQuality(loss: Double(options.lossPercent) / 100, delay: maxDelayMilliseconds))
     var changes: [Duration] = []
     var catchUps: [Duration] = []

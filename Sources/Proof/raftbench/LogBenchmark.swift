@@ -240,11 +240,11 @@ struct LogBenchmark {
         var durations: [Duration] = []
         try progress.runRounds(10, "a start, round") {
             try cluster[follower].kill()
-            let before = cluster[follower].logged("listening").count
+            let before = cluster[follower].lines(forEvent: "listening").count
             let start = Instant.now
             try cluster[follower].start()
             _ = try cluster.poll(for: .seconds(10), asking: []) { _ in
-                cluster[follower].logged("listening").count > before ? () : nil
+                cluster[follower].lines(forEvent: "listening").count > before ? () : nil
             }
             durations.append(Instant.now - start)
         }

@@ -73,7 +73,7 @@ struct StabilityBenchmark {
         latestLeader = initialLeader
         highestTerm = initialLeader.term
         cluster.proxy?.isRecording = false
-        cluster.proxy?.setAll(
+        cluster.proxy?.setQualityOfAllLinks(
             LinkQuality(
                 loss: Double(options.lossPercent) / 100,
                 delay: .zero ... .milliseconds(options.maxDelayMilliseconds)))

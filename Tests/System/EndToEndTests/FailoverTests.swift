@@ -130,7 +130,7 @@ extension RealProcesses {
             try cluster.wait(for: "the deaf leader to step down", upTo: .seconds(5)) { reports in
                 reports[first.leader].map { $0.isLeader ? nil : true } ?? nil
             }
-            cluster.proxy?.setAll(.perfect)
+            cluster.proxy?.setQualityOfAllLinks(.perfect)
             #expect(try cluster.waitForLeader() == second)
         }
 
@@ -158,7 +158,7 @@ extension RealProcesses {
             disturb(proxy, follower)
             try cluster.expectUnchanged(
                 leadership, for: .seconds(3), among: cluster.others(than: follower))
-            proxy.setAll(.perfect)
+            proxy.setQualityOfAllLinks(.perfect)
             #expect(try cluster.waitForLeader() == leadership)
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }

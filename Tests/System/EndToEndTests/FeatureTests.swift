@@ -66,9 +66,9 @@ extension RealProcesses {
 
         private func run(
             _ arguments: [String], in cluster: Cluster, timeout: String = "10s"
-        ) throws -> ProgramRun {
+        ) throws -> CompletedProgram {
             let options = ["--config", cluster.configurationPath, "--timeout", timeout]
-            return try ProgramRun(raftctl, arguments + options)
+            return try CompletedProgram(raftctl, arguments + options)
         }
     }
 }

@@ -149,7 +149,7 @@ extension ServiceStage {
     }
 
     private func repair(_ victim: NodeID) throws {
-        cluster.proxy?.setAll(.perfect)
+        cluster.proxy?.setQualityOfAllLinks(.perfect)
         cluster[victim].send(.resume)
         try cluster.watch(for: .milliseconds(300)) { _ in }
         try cluster[victim].reap()

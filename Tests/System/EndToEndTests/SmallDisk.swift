@@ -18,13 +18,13 @@ final class SmallDisk: Sendable {
 
     /// Writes until nothing more fits.
     func fill() throws {
-        _ = try ProgramRun("dd", ["if=/dev/zero", "of=\(path)/filler", "bs=4k"])
+        _ = try CompletedProgram("dd", ["if=/dev/zero", "of=\(path)/filler", "bs=4k"])
     }
 
     func makeRoom() throws { try Self.run("rm", "\(path)/filler") }
 
     private static func run(_ program: String, _ arguments: String...) throws {
-        let run = try ProgramRun(program, arguments)
+        let run = try CompletedProgram(program, arguments)
         guard run.exit == .status(0) else { throw Timeout("\(program): \(run.error)") }
     }
 

@@ -9,8 +9,8 @@ import Testing
 extension RealProcesses {
     @Suite("Data files that are removed or damaged")
     struct AgingDiskTests {
-        private func run(_ cluster: Cluster, _ line: String...) throws -> ProgramRun {
-            try ProgramRun(
+        private func run(_ cluster: Cluster, _ line: String...) throws -> CompletedProgram {
+            try CompletedProgram(
                 raftctl, ["--config", cluster.configurationPath, "--timeout", "10s"] + line)
         }
 

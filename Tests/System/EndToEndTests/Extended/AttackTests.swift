@@ -201,11 +201,11 @@ extension RealProcesses {
             let lines = cluster.directory.read("cluster.json").split(separator: "\n")
             let plain = try cluster.directory.write(
                 lines.filter { !$0.contains("keyFile") }.joined(separator: "\n"), to: "plain.json")
-            let without = try ProgramRun(raftctl, ["transfer", "--config", plain])
+            let without = try CompletedProgram(raftctl, ["transfer", "--config", plain])
             #expect(without.exit == .status(1))
             #expect(without.error.contains("did not answer"))
             try cluster.expectUnchanged(old, for: .milliseconds(300))
-            let with = try ProgramRun(
+            let with = try CompletedProgram(
                 raftctl, ["transfer", "--config", cluster.configurationPath, "--timeout", "5000"])
             #expect(with.exit == .status(0), "\(with.error)")
             #expect(try cluster.waitForLeader(after: old.term).leader != old.leader)

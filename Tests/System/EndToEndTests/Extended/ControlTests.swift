@@ -7,13 +7,13 @@ import Testing
 extension RealProcesses {
     @Suite("raftctl")
     struct ControlTests {
-        private func run(_ cluster: Cluster, _ arguments: [String]) throws -> ProgramRun {
-            try ProgramRun(
+        private func run(_ cluster: Cluster, _ arguments: [String]) throws -> CompletedProgram {
+            try CompletedProgram(
                 raftctl, arguments + ["--config", cluster.configurationPath, "--timeout", "5000"])
         }
 
-        private func shell(_ script: String, _ cluster: Cluster) throws -> ProgramRun {
-            try ProgramRun(
+        private func shell(_ script: String, _ cluster: Cluster) throws -> CompletedProgram {
+            try CompletedProgram(
                 "/bin/bash", ["-c", script, "bash", raftctl, cluster.configurationPath])
         }
 
@@ -34,7 +34,7 @@ extension RealProcesses {
             ] {
                 let run =
                     command[0] == "help" || command[0] == "completions"
-                    ? try ProgramRun(raftctl, command) : try self.run(cluster, command)
+                    ? try CompletedProgram(raftctl, command) : try self.run(cluster, command)
                 #expect(run.exit == .status(0), "\(command): \(run.error)")
                 #expect(!run.output.isEmpty || command.prefix(2) == ["leader", "--here"])
                 #expect(run.error == "")
@@ -78,8 +78,8 @@ extension RealProcesses {
         func narrowPath() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
-            func ask(_ command: String) throws -> ProgramRun {
-                try ProgramRun(
+            func ask(_ command: String) throws -> CompletedProgram {
+                try CompletedProgram(
                     "python3",
                     ["-c", Self.narrowPath, raftctl, cluster.configurationPath, command])
             }
@@ -104,7 +104,7 @@ extension RealProcesses {
             for id in cluster.ids.dropFirst() { try cluster[id].kill() }
             try cluster.expectNoLeader(for: .milliseconds(1))
             for command in [["state"], ["leader"], ["leader", "--here", "1"], ["transfer"]] {
-                let run = try ProgramRun(
+                let run = try CompletedProgram(
                     raftctl, command + ["--config", cluster.configurationPath])
                 #expect(run.exit == .status(1), "\(command)")
                 #expect((run.output + run.error).contains("only 1 of 3 peers answers"))
@@ -121,7 +121,8 @@ extension RealProcesses {
             let path = try cluster.directory.write(
                 #"{"cluster": "other", "peers": [\#(peers.joined(separator: ","))]}"#,
                 to: "other.json")
-            let run = try ProgramRun(raftctl, ["leader", "--config", path, "--timeout", "200"])
+            let run = try CompletedProgram(
+                raftctl, ["leader", "--config", path, "--timeout", "200"])
             #expect(run.exit == .status(1))
             #expect(run.error.contains(#"check that they are in cluster "other","#))
         }
@@ -175,7 +176,8 @@ extension RealProcesses {
                 od -An -tx1 out; rm -rf "$dir"
                 """#
             let port = try UDPSocket(boundTo: .loopback(.ipv4, port: 0)).localAddress.port
-            let run = try ProgramRun("/bin/bash", ["-c", check, "bash", raftd, "-", "\(port)"])
+            let run = try CompletedProgram(
+                "/bin/bash", ["-c", check, "bash", raftd, "-", "\(port)"])
             #expect(run.output == " 61 80 ff fe\n")
         }
     }

@@ -15,14 +15,15 @@ extension RealProcesses {
         /// Runs `raftctl`, on another thread if the cluster has a proxy.
         ///
         /// The proxy forwards datagrams only while the test's thread waits.
-        private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> ProgramRun {
+        private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> CompletedProgram
+        {
             let arguments = arguments + ["--config", cluster.configurationPath]
             guard cluster.proxy != nil else {
-                return try ProgramRun(EndToEndTests.raftctl, arguments)
+                return try CompletedProgram(EndToEndTests.raftctl, arguments)
             }
-            let outcome = Mutex<Result<ProgramRun, any Error>?>(nil)
+            let outcome = Mutex<Result<CompletedProgram, any Error>?>(nil)
             Thread.detachNewThread {
-                let run = Result { try ProgramRun(EndToEndTests.raftctl, arguments) }
+                let run = Result { try CompletedProgram(EndToEndTests.raftctl, arguments) }
                 outcome.withLock { $0 = run }
             }
             return try cluster.wait(for: "raftctl", upTo: .seconds(20)) { _ in
@@ -160,7 +161,7 @@ extension RealProcesses {
             #expect(hasMetric)
             guard name == "cannot-start" else { return }
             for id in cluster.ids {
-                let warnings = cluster[id].logged("commandMissing")
+                let warnings = cluster[id].lines(forEvent: "commandMissing")
                 #expect(warnings.map { $0.text("command") } == ["/nowhere"])
             }
         }

@@ -29,7 +29,7 @@ extension RealProcesses {
                     try: s.bind(("\(host)", \(address.port))); print("stolen")
                     except OSError as e: print(errno.errorcode[e.errno])
                     """
-                let run = try ProgramRun("python3", ["-c", script])
+                let run = try CompletedProgram("python3", ["-c", script])
                 #expect(run.output == "EADDRINUSE\n", "\(sharing): \(run.error)")
             }
         }

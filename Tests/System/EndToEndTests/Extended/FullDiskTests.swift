@@ -20,7 +20,7 @@ extension RealProcesses {
                 "--config", cluster.configurationPath, "--id", "1",
                 "--data-dir", disk.path + "/data",
             ]
-            let run = try ProgramRun(raftd, arguments)
+            let run = try CompletedProgram(raftd, arguments)
             #expect(run.exit == .status(74))
             #expect(run.output == "")
             #expect(
@@ -29,7 +29,7 @@ extension RealProcesses {
             #expect(run.error.split(separator: "\n").count == 1)
 
             try disk.makeRoom()
-            let secondRun = try ProgramRun(
+            let secondRun = try CompletedProgram(
                 "timeout", ["--preserve-status", "1", raftd, "--log-format", "json"] + arguments)
             #expect(secondRun.exit == .status(0))
             let won = #""event":"leadershipWon","cluster":"test","peer":1,"term":1,"votes":1,"#

@@ -202,7 +202,7 @@ extension RealProcesses {
         func name() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.wait(for: "it to be ready") { $0.reports == [.ready] }
-            let run = try ProgramRun("ps", ["-o", "comm=,args=", "-p", "\(stage.process)"])
+            let run = try CompletedProgram("ps", ["-o", "comm=,args=", "-p", "\(stage.process)"])
             #expect(run.output.hasPrefix("raftd-guard     raftd-guard --guard "))
         }
 

@@ -47,7 +47,7 @@ final class PreloadedLibrary {
     init(_ source: String) throws {
         directory = try TemporaryDirectory()
         let file = try directory.write(source, to: "library.c")
-        let run = try ProgramRun("clang", ["-shared", "-fPIC", "-o", path, file])
+        let run = try CompletedProgram("clang", ["-shared", "-fPIC", "-o", path, file])
         try #require(run.exit == .status(0), "\(run.error)")
     }
 

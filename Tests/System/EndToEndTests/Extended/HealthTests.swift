@@ -46,7 +46,7 @@ extension RealProcesses {
             #expect((nextPeer == first.leader) == (policy == "restart"))
             #expect(try cluster.waitForLeader().leader == nextPeer)
             try waitForCommand(.running, of: nextPeer, in: cluster)
-            let failing = cluster[first.leader].logged("commandUnhealthy")
+            let failing = cluster[first.leader].lines(forEvent: "commandUnhealthy")
             #expect(failing.map { $0.text("command") }.contains("/bin/bash"))
         }
 
@@ -64,7 +64,7 @@ extension RealProcesses {
             }
             for life in 1...2 {
                 let before = steps().count
-                let logged = peer.logged("listening").count
+                let logged = peer.lines(forEvent: "listening").count
                 try peer.start()
                 try cluster.wait(for: "the clean-up to begin", upTo: .seconds(5)) { _ in
                     steps().count > before ? true : nil
@@ -73,7 +73,7 @@ extension RealProcesses {
                     #expect(reports.isEmpty, "it answers before it is clean")
                 }
                 #expect(steps().last == "begun")
-                #expect(peer.logged("listening").count == logged)
+                #expect(peer.lines(forEvent: "listening").count == logged)
                 try cluster.directory.write("", to: "go")
                 try waitForCommand(.running, of: peer.id, in: cluster)
                 try cluster.wait(for: "the command to write", upTo: .seconds(5)) { _ in
@@ -111,7 +111,7 @@ extension RealProcesses {
         func cleanupOfAnother() throws {
             let cluster = try cluster(of: 1, "--cleanup", "echo begun >>steps")
             let holder = try UDPSocket(boundTo: cluster.peers[0].address)
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 raftd,
                 [
                     "--config", cluster.configurationPath, "--id", "\(cluster.ids[0])",
@@ -142,7 +142,7 @@ extension RealProcesses {
             let cluster = try cluster(of: 1, "--cleanup", "exit 3")
             try cluster.startAll()
             _ = try cluster.waitForLeader()
-            let failures = cluster.peers[0].logged("cleanupFailed")
+            let failures = cluster.peers[0].lines(forEvent: "cleanupFailed")
             #expect(failures.map(\.level) == ["error"])
         }
     }

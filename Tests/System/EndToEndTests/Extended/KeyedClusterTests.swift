@@ -9,10 +9,10 @@ extension Cluster {
     /// Sends SIGHUP to a peer, and waits until it has logged one more event of this kind.
     @discardableResult
     func reload(_ id: NodeID, until event: String) throws -> JSONLogLine {
-        let count = self[id].logged(event).count
+        let count = self[id].lines(forEvent: event).count
         self[id].send(.hangUp)
         return try wait(for: "peer \(id) to log \(event)", upTo: .seconds(5)) { _ in
-            let lines = self[id].logged(event)
+            let lines = self[id].lines(forEvent: event)
             return lines.count > count ? lines.last : nil
         }
     }
@@ -27,7 +27,9 @@ extension Cluster {
 extension PeerProcess {
     /// The log messages about missing, unexpected or unknown signatures.
     fileprivate var signatureWarnings: [String] {
-        ["peerUnsigned", "peerSigned", "peerKeyUnknown"].flatMap { logged($0).map(\.message) }
+        ["peerUnsigned", "peerSigned", "peerKeyUnknown"].flatMap {
+            lines(forEvent: $0).map(\.message)
+        }
     }
 }
 
@@ -120,7 +122,7 @@ extension RealProcesses {
         }
 
         private func generatedKey() throws -> String {
-            String(try ProgramRun(raftctl, ["keygen"]).output.dropLast())
+            String(try CompletedProgram(raftctl, ["keygen"]).output.dropLast())
         }
 
         /// Expects that all peers sign with the same key, and returns its name, or `nil` if no peer
@@ -137,7 +139,9 @@ extension RealProcesses {
         /// before any timeout makes it suspect the leader. It must also report the leader's death
         /// as the cause of the election.
         private func killLeader(_ old: LeaderAndTerm, in cluster: Cluster) throws -> LeaderAndTerm {
-            func suspicions(of id: NodeID) -> Int { cluster[id].logged("leaderSuspected").count }
+            func suspicions(of id: NodeID) -> Int {
+                cluster[id].lines(forEvent: "leaderSuspected").count
+            }
             let before = cluster.others(than: old.leader).map { ($0, suspicions(of: $0)) }
             try cluster[old.leader].kill()
             let next = try cluster.waitForLeader(after: old.term)
@@ -181,10 +185,12 @@ extension RealProcesses {
             }
             let plain = [NodeID(1), NodeID(2)]
             let signing = NodeID(3)
-            #expect(Set(cluster[signing].logged("peerUnsigned").map(\.otherPeer)) == Set(plain))
+            #expect(
+                Set(cluster[signing].lines(forEvent: "peerUnsigned").map(\.otherPeer)) == Set(plain)
+            )
             #expect(cluster[signing].signatureWarnings.count == 2)
             for id in plain {
-                #expect(cluster[id].logged("peerSigned").map(\.otherPeer) == [signing])
+                #expect(cluster[id].lines(forEvent: "peerSigned").map(\.otherPeer) == [signing])
                 #expect(cluster[id].signatureWarnings.count == 1)
             }
         }
@@ -231,18 +237,18 @@ extension RealProcesses {
             let refusal =
                 "\(path): line 1: expected a key of 64 hexadecimal digits (raftctl keygen prints "
                 + "one), found 2 digits"
-            let run = try ProgramRun(raftd, arguments)
+            let run = try CompletedProgram(raftd, arguments)
             #expect(run.exit == .status(78))
             #expect(run.error == "raftd: \(refusal)\n")
-            let check = try ProgramRun(raftd, arguments + ["--check"])
+            let check = try CompletedProgram(raftd, arguments + ["--check"])
             #expect(check.exit == .status(78))
             #expect(check.output.contains("✗ key file \(refusal)\n"))
             let other = try cluster.directory.write(TestKey.new, to: "other.key", isSecret: true)
-            let named = try ProgramRun(raftd, arguments + ["--key-file", other, "--check"])
+            let named = try CompletedProgram(raftd, arguments + ["--key-file", other, "--check"])
             #expect(named.exit == .status(0))
             #expect(named.output.contains("✓ key file \(other): signs with key "))
             try cluster.writeKeys([TestKey.old], of: NodeID(1))
-            let good = try ProgramRun(raftd, arguments + ["--check"])
+            let good = try CompletedProgram(raftd, arguments + ["--check"])
             #expect(good.exit == .status(0))
             #expect(good.output.contains("✓ key file \(path): signs with key "))
         }
@@ -265,12 +271,12 @@ extension RealProcesses {
                 try cluster.startAll()
                 try cluster.waitForLeader()
                 let process = try #require(cluster.peers[0].processID)
-                let run = try ProgramRun("stat", ["-c", "%u", "/proc/\(process)/mem"])
+                let run = try CompletedProgram("stat", ["-c", "%u", "/proc/\(process)/mem"])
                 #expect(run.output == "\(owner)\n")
                 // The guard process, which starts the service, has no key, so its memory is not
                 // protected.
                 let guardian = try #require(process.children.first)
-                let other = try ProgramRun("stat", ["-c", "%u", "/proc/\(guardian)/mem"])
+                let other = try CompletedProgram("stat", ["-c", "%u", "/proc/\(guardian)/mem"])
                 #expect(other.output == "65534\n")
             }
         }

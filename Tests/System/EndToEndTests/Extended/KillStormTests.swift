@@ -55,9 +55,9 @@ private struct KillStorm {
     /// recovers.
     mutating func run() throws {
         try cluster.startAll()
-        proxy.setAll(LinkQuality(loss: 0.05, delay: .zero ... .milliseconds(3)))
+        proxy.setQualityOfAllLinks(LinkQuality(loss: 0.05, delay: .zero ... .milliseconds(3)))
         while kills < targetKills { try holdElection() }
-        proxy.setAll(.perfect)
+        proxy.setQualityOfAllLinks(.perfect)
         try cluster.startAll()
         try cluster.waitForLeader(upTo: .seconds(10))
         try serve(for: .milliseconds(200))

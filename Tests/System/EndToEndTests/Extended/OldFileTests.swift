@@ -55,7 +55,8 @@ extension RealProcesses {
             }
             let before = try cluster.wait(for: "the leader of three", upTo: .seconds(10)) { _ in
                 cluster.peers.prefix(3).allSatisfy { peer in
-                    !(peer.logged("following") + peer.logged("leadershipWon")).isEmpty
+                    !(peer.lines(forEvent: "following") + peer.lines(forEvent: "leadershipWon"))
+                        .isEmpty
                 } ? true : nil
             }
             #expect(before)

@@ -9,8 +9,9 @@ import Testing
 extension RealProcesses {
     @Suite("Draining, priorities, resigning and reloading")
     struct OperatingTests {
-        private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> ProgramRun {
-            try ProgramRun(
+        private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> CompletedProgram
+        {
+            try CompletedProgram(
                 EndToEndTests.raftctl,
                 arguments + ["--config", cluster.configurationPath, "--timeout", "5000"])
         }
@@ -73,9 +74,9 @@ extension RealProcesses {
                 }
                 return leadership
             }
-            func run(_ leadership: LeaderAndTerm, _ more: String...) throws -> ProgramRun {
+            func run(_ leadership: LeaderAndTerm, _ more: String...) throws -> CompletedProgram {
                 let id = command == ["drain"] ? ["\(leadership.leader)"] : []
-                return try ProgramRun(
+                return try CompletedProgram(
                     EndToEndTests.raftctl,
                     command + id + ["--config", cluster.configurationPath] + more)
             }
@@ -96,7 +97,7 @@ extension RealProcesses {
                 #expect(try raftctl(cluster, "drain", "\(id)").exit == .status(0))
             }
             try cluster.watch(for: .milliseconds(300)) { _ in }
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 EndToEndTests.raftctl,
                 [
                     "drain", "\(leadership.leader)", "--config", cluster.configurationPath,

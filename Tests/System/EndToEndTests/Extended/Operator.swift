@@ -55,9 +55,9 @@ final class Operator {
 
     init(of cluster: Cluster) { self.cluster = cluster }
 
-    func run(_ arguments: String..., on id: NodeID) throws -> ProgramRun {
+    func run(_ arguments: String..., on id: NodeID) throws -> CompletedProgram {
         let file = cluster.directory.file("cluster-\(id).json")
-        return try ProgramRun(raftctl, arguments + ["--config", file], upTo: .seconds(60))
+        return try CompletedProgram(raftctl, arguments + ["--config", file], upTo: .seconds(60))
     }
 
     func state(on id: NodeID) throws -> [Peer] {

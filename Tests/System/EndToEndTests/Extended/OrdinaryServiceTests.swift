@@ -52,7 +52,7 @@ extension RealProcesses {
             stage.peer.send(.terminate)
             #expect(try stage.waitForExit() == .status(0))
             #expect(!second.exists)
-            #expect(stage.peer.logged("commandLingers").isEmpty)
+            #expect(stage.peer.lines(forEvent: "commandLingers").isEmpty)
         }
 
         @Test(

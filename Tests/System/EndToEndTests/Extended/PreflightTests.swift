@@ -26,7 +26,7 @@ extension RealProcesses {
             let holder = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             let path = try configure(at: "\(holder.localAddress)")
             let data = directory.file("data")
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 raftd,
                 ["--config", path, "--id", "1", "--data-dir", data, "--check", "--", "./no-such"])
             #expect(run.exit == .status(78))
@@ -57,7 +57,7 @@ extension RealProcesses {
             func check(_ variable: String) throws -> String {
                 let check = "exec \(raftd) --config \(path) --check"
                 let script = "cd \(directory.file("")) && \(variable) \(check)"
-                return try ProgramRun("/bin/sh", ["-c", script]).output
+                return try CompletedProgram("/bin/sh", ["-c", script]).output
             }
             let own = directory.file("raft/demo")
             let isNew = "data directory \(own): can be made, a new peer"
@@ -87,7 +87,7 @@ extension RealProcesses {
             let path = try configure()
             for flag in ["--cleanup", "--on-change"] {
                 let line = line.replacing("--cleanup", with: flag)
-                let run = try ProgramRun(
+                let run = try CompletedProgram(
                     raftd,
                     [
                         "--config", path, "--data-dir", directory.file("data"), "--check",
@@ -105,7 +105,7 @@ extension RealProcesses {
         )
         func commandInOneWord() throws {
             let path = try configure()
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 raftd,
                 [
                     "--config", path, "--data-dir", directory.file("data"), "--check", "--",
@@ -125,10 +125,11 @@ extension RealProcesses {
             let path = try configure(fields: #""electionTimeoutMilliseconds": [200, 300], "#)
             let arguments = ["--config", path, "--data-dir", directory.file("data"), "--check"]
             let warning = #"set "electionTimeoutMilliseconds": [410, 820]"#
-            let cleaned = try ProgramRun(raftd, arguments + ["--cleanup", "true", "--", "true"])
+            let cleaned = try CompletedProgram(
+                raftd, arguments + ["--cleanup", "true", "--", "true"])
             #expect(cleaned.exit == .status(0))
             #expect(cleaned.output.contains(warning))
-            let plain = try ProgramRun(raftd, arguments + ["--", "true"])
+            let plain = try CompletedProgram(raftd, arguments + ["--", "true"])
             #expect(!plain.output.contains(warning))
         }
 
@@ -138,11 +139,12 @@ extension RealProcesses {
         func checkedDirectory() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 2))
             let data = cluster.directory.file("data-1")
-            func check(_ id: Int, _ change: (String) -> String = { $0 }) throws -> ProgramRun {
+            func check(_ id: Int, _ change: (String) -> String = { $0 }) throws -> CompletedProgram
+            {
                 let file = cluster.directory.file("checked.json")
                 try cluster.directory.write(
                     change(cluster.directory.read("cluster.json")), to: "checked.json")
-                return try ProgramRun(
+                return try CompletedProgram(
                     raftd, ["--config", file, "--id", "\(id)", "--data-dir", data, "--check"])
             }
             try cluster.startAll()

@@ -56,7 +56,7 @@ extension RealProcesses {
             try cluster.startAll()
             let leadership = try cluster.waitForLeader()
             try cluster.expectUnchanged(leadership, for: .seconds(2))
-            let lines = cluster[leadership.leader].logged("commandCannotStart")
+            let lines = cluster[leadership.leader].lines(forEvent: "commandCannotStart")
             #expect(lines.map { $0.text("command") } == ["/nowhere/to/be/found"])
         }
 
@@ -169,7 +169,7 @@ extension RealProcesses {
             let next = try stage.process("child")
             #expect(next != child)
             #expect(!child.exists)
-            #expect(stage.peer.logged("guardLost").count == 1)
+            #expect(stage.peer.lines(forEvent: "guardLost").count == 1)
             #expect(try stage.guardian() != guardian)
         }
 
@@ -186,11 +186,11 @@ extension RealProcesses {
             try stage.cluster.watch(for: .seconds(1)) { _ in }
             #expect(child.exists, "the test itself: its end was not held up")
             #expect(stage.cluster.directory.read("child") == "")
-            #expect(stage.peer.logged("guardLost").isEmpty)
+            #expect(stage.peer.lines(forEvent: "guardLost").isEmpty)
             holder.release()
             #expect(try stage.process("child") != child)
             #expect(!child.exists)
-            #expect(stage.peer.logged("guardLost").count == 1)
+            #expect(stage.peer.lines(forEvent: "guardLost").count == 1)
         }
 
         @Test(

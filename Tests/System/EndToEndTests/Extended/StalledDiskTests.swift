@@ -26,8 +26,8 @@ extension RealProcesses {
             try cluster.startAll()
             try cluster.waitUntilAllMayVote()
             let leadership = try cluster.waitForLeader()
-            func run(_ line: String..., within limit: String = "30s") throws -> ProgramRun {
-                try ProgramRun(
+            func run(_ line: String..., within limit: String = "30s") throws -> CompletedProgram {
+                try CompletedProgram(
                     raftctl, line + ["--config", cluster.configurationPath, "--timeout", limit])
             }
             #expect(try run("put", "a", "1").exit == .status(0))

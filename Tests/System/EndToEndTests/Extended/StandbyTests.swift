@@ -75,11 +75,11 @@ private final class StandbyStage {
     }
 
     /// Runs a shell command with the environment of a peer's standby.
-    func shell(_ text: String, asStandbyOf id: NodeID) throws -> ProgramRun {
+    func shell(_ text: String, asStandbyOf id: NodeID) throws -> CompletedProgram {
         let variables =
             "RAFT_SOCKET=\(try standby(id)[1]) RAFT_STANDBY=1 "
             + "RAFT_CLUSTER=\(cluster.configuration.cluster)"
-        return try ProgramRun(
+        return try CompletedProgram(
             "/bin/sh", ["-c", "export \(variables); \(text)"], upTo: .seconds(30))
     }
 }
@@ -103,7 +103,8 @@ extension RealProcesses {
             #expect(one.id == first.number)
             try stage.warm(second)
             try stage.wait(until: second, is: .ready)
-            let table = try ProgramRun(raftctl, ["state", "--config", cluster.configurationPath])
+            let table = try CompletedProgram(
+                raftctl, ["state", "--config", cluster.configurationPath])
             #expect(table.output.contains("ready for"))
             #expect(table.output.contains("warming for"))
             try cluster[first].kill()
@@ -170,8 +171,8 @@ extension RealProcesses {
         func cold() throws {
             let stage = try StandbyStage(peers: 1, warm: [1], flags: [])
             #expect(try stage.run(1).term == stage.cluster.waitForLeader().term.number)
-            #expect(try ProgramRun(raftctl, ["lead"]).exit == .status(64))
-            #expect(try ProgramRun(raftd, ["--standby"]).exit == .status(64))
+            #expect(try CompletedProgram(raftctl, ["lead"]).exit == .status(64))
+            #expect(try CompletedProgram(raftd, ["--standby"]).exit == .status(64))
         }
     }
 }

@@ -14,7 +14,7 @@ extension RealProcesses {
             "raftd --help and --version print to standard output, in at most 80 columns",
             arguments: ["--help", "--version"])
         func information(flag: String) throws {
-            let run = try ProgramRun(raftd, [flag])
+            let run = try CompletedProgram(raftd, [flag])
             #expect(run.exit == .status(0))
             let start = flag == "--help" ? "usage: raftd [--config FILE]" : "raftd 0."
             #expect(run.output.hasPrefix(start))
@@ -61,7 +61,7 @@ extension RealProcesses {
                 ),
             ])
         func usage(arguments: [String], reason: String) throws {
-            let run = try ProgramRun(raftd, arguments)
+            let run = try CompletedProgram(raftd, arguments)
             #expect(run.exit == .status(64))
             #expect(run.output == "")
             #expect(run.error == "raftd: \(reason) (usage: raftd --help)\n")
@@ -77,16 +77,16 @@ extension RealProcesses {
             let data = directory.file("~/raft")
             let arguments = ["--config", path, "--data-dir=\(data)", "--check"]
             let problem = "\(data): no shell replaced ~; write the whole path"
-            let refused = try ProgramRun(raftd, arguments)
+            let refused = try CompletedProgram(raftd, arguments)
             #expect(refused.exit == .status(64))
             #expect(refused.error == "raftd: --data-dir \(problem) (usage: raftd --help)\n")
             for part in ["~", "~/raft"] {
                 try LocalFileSystem().makeDirectory(directory.file(part))
             }
-            let checked = try ProgramRun(raftd, arguments)
+            let checked = try CompletedProgram(raftd, arguments)
             #expect(checked.exit == .status(78))
             #expect(checked.output.contains("✗ \(problem)\n"))
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 "timeout", ["--preserve-status", "1", raftd] + arguments.dropLast())
             #expect(run.exit == .status(0))
             #expect(run.error.contains(" warning peer 1: \(problem)\n"))
@@ -94,7 +94,7 @@ extension RealProcesses {
 
         @Test("without --id, raftd runs as the peer whose address belongs to this machine")
         func defaultID() throws {
-            func run(_ addresses: [String], _ flags: String...) throws -> ProgramRun {
+            func run(_ addresses: [String], _ flags: String...) throws -> CompletedProgram {
                 let peers = addresses.enumerated().map {
                     #"{"id": \#($0), "address": "\#($1)"}"#
                 }
@@ -102,7 +102,7 @@ extension RealProcesses {
                     #"{"cluster": "demo", "peers": [\#(peers.joined(separator: ","))]}"#,
                     to: "cluster.json")
                 let arguments = ["--config", path, "--data-dir", directory.file("data")]
-                return try ProgramRun(raftd, arguments + flags)
+                return try CompletedProgram(raftd, arguments + flags)
             }
             let one = try run(
                 ["198.51.100.1:7001", "127.0.0.1:7999", "198.51.100.2:7001"], "--check")
@@ -137,10 +137,10 @@ extension RealProcesses {
                 #"{"cluster": "demo", "peers": [{"id": 1, "address": "[fe80::1%nosuch0]:7001"}]}"#,
                 to: "cluster.json")
             let arguments = ["--config", path, "--id", "1", "--data-dir", directory.file("data")]
-            let started = try ProgramRun("timeout", ["10", raftd] + arguments)
+            let started = try CompletedProgram("timeout", ["10", raftd] + arguments)
             #expect(started.exit == .status(71))
             #expect(started.error.contains("nosuch0"))
-            let checked = try ProgramRun(raftd, arguments + ["--check"])
+            let checked = try CompletedProgram(raftd, arguments + ["--check"])
             #expect(checked.exit == .status(78))
             #expect(checked.output.contains("✗ peer 1: "))
             #expect(checked.output.contains("nosuch0"))
@@ -148,7 +148,7 @@ extension RealProcesses {
 
         @Test("raftd prints a fatal error as JSON if the log format is JSON")
         func lastLine() throws {
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 raftd, ["--log-format", "json", "--config", directory.file("none.json")])
             #expect(run.exit == .status(78))
             #expect(run.error.hasPrefix(#"{"time":""#))
@@ -177,7 +177,8 @@ extension RealProcesses {
         func configuration(json: String, problem: String) throws {
             let path = try directory.write(json, to: "cluster.json")
             expectRefusal(
-                try ProgramRun(raftd, ["--config", path, "--id", "2"]), 78, "\(path): \(problem)")
+                try CompletedProgram(raftd, ["--config", path, "--id", "2"]), 78,
+                "\(path): \(problem)")
         }
 
         @Test(
@@ -185,7 +186,7 @@ extension RealProcesses {
         func noConfiguration() throws {
             let path = directory.file("missing.json")
             expectRefusal(
-                try ProgramRun(raftd, ["--config", path, "--id", "2"]), 78,
+                try CompletedProgram(raftd, ["--config", path, "--id", "2"]), 78,
                 "\(path): no such file; name another file with --config or RAFT_CONFIG")
         }
 
@@ -194,7 +195,7 @@ extension RealProcesses {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
             let other = try UDPSocket(boundTo: cluster.peers[0].address)
             expectRefusal(
-                try ProgramRun(raftd, arguments(cluster)), 71,
+                try CompletedProgram(raftd, arguments(cluster)), 71,
                 "bind \(other.localAddress): Address already in use; is this peer running already? "
                     + "Stop what has the address, or choose another")
         }
@@ -204,7 +205,7 @@ extension RealProcesses {
             let cluster = try startedCluster(1)
             try cluster.waitForLeader()
             expectRefusal(
-                try ProgramRun(raftd, arguments(cluster) + ["--listen", "127.0.0.1:0"]), 71,
+                try CompletedProgram(raftd, arguments(cluster) + ["--listen", "127.0.0.1:0"]), 71,
                 "\(cluster.directory.file("data-1")) is in use by another process; stop that one "
                     + "first, or give this peer another data directory")
         }
@@ -215,7 +216,7 @@ extension RealProcesses {
             try cluster.waitForLeader()
             try cluster.peers[0].kill()
             try cluster.peers[1].kill()
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 raftd,
                 [
                     "--config", cluster.configurationPath, "--id", "2",
@@ -232,7 +233,7 @@ extension RealProcesses {
         )
         func silentOutput() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
-            let run = try ProgramRun(
+            let run = try CompletedProgram(
                 "timeout", ["--preserve-status", "1", raftd] + arguments(cluster))
             #expect(run.exit == .status(0))
             #expect(run.output == "")
@@ -248,7 +249,7 @@ extension RealProcesses {
             ]
         }
 
-        private func expectRefusal(_ run: ProgramRun, _ status: CInt, _ reason: String) {
+        private func expectRefusal(_ run: CompletedProgram, _ status: CInt, _ reason: String) {
             #expect(run.exit == .status(status))
             #expect(run.output == "")
             #expect(run.error == "raftd: \(reason)\n")

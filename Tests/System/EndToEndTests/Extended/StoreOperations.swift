@@ -192,8 +192,8 @@ final class SocketStoreAccess: StoreAccess {
         raftctl("put", key, value)?.exit == .status(0) ? .done : .unknown
     }
 
-    private func raftctl(_ arguments: String...) -> ProgramRun? {
-        try? ProgramRun(
+    private func raftctl(_ arguments: String...) -> CompletedProgram? {
+        try? CompletedProgram(
             "/usr/bin/env", ["RAFT_SOCKET=\(socket)", EndToEndTests.raftctl] + arguments)
     }
 }

@@ -141,7 +141,7 @@ extension Cluster {
             try waitForLeader(among: others(than: leader), after: leadership.term)
             try watch(for: .milliseconds(100)) { _ in }
         }
-        proxy?.setAll(.perfect)
+        proxy?.setQualityOfAllLinks(.perfect)
         self[leader].send(.resume)
         try startAll()
         try waitForLeader(after: leadership.term)

@@ -74,11 +74,11 @@ extension RealProcesses {
                 directory.read("socket").split(separator: "\n").first.map(String.init)
             }
             #expect(directory.read("own") == "200")
-            let unrelatedProcess = try ProgramRun(
+            let unrelatedProcess = try CompletedProgram(
                 "/bin/sh", ["-c", "RAFT_SOCKET=\(path); \(ask) http://raft/store"])
             #expect(unrelatedProcess.exit == .status(0))
             #expect(unrelatedProcess.output.hasPrefix(#"{"error":"forbidden""#))
-            let root = try ProgramRun(
+            let root = try CompletedProgram(
                 "curl", ["-s", "--unix-socket", path, "http://raft/store/a"])
             #expect(root.output.hasPrefix(#"{"error":"notFound""#))
             let peer = stage.cluster[NodeID(1)]

@@ -77,8 +77,8 @@ extension RealProcesses {
     struct StoreTests {
         private func run(
             _ cluster: Cluster, _ line: String..., input: String? = nil
-        ) throws -> ProgramRun {
-            try ProgramRun(raftctl, line + ["--config", cluster.configurationPath])
+        ) throws -> CompletedProgram {
+            try CompletedProgram(raftctl, line + ["--config", cluster.configurationPath])
         }
 
         @Test(
@@ -140,9 +140,9 @@ extension RealProcesses {
             let cluster = try startedKeyedCluster(3, timing: .slowTimeouts)
             _ = try cluster.waitForLeader()
             // A debug build takes seconds of processor time to sign the datagrams of this value.
-            func runWithLongTimeout(_ line: String...) throws -> ProgramRun {
+            func runWithLongTimeout(_ line: String...) throws -> CompletedProgram {
                 let flags = ["--timeout", "60s", "--config", cluster.configurationPath]
-                return try ProgramRun(raftctl, line + flags, upTo: .seconds(70))
+                return try CompletedProgram(raftctl, line + flags, upTo: .seconds(70))
             }
             let value = String(repeating: "0123456789abcdef", count: 4_096)
             #expect(try runWithLongTimeout("put", "big", value).exit == .status(0))

@@ -7,7 +7,7 @@ import RaftWire
 struct SystemCallTrace {
     /// Whether this machine has an `strace` that may trace processes.
     static let isAvailable =
-        (try? ProgramRun("strace", ["-D", "-o", "/dev/null", "true"]))?.exit == .status(0)
+        (try? CompletedProgram("strace", ["-D", "-o", "/dev/null", "true"]))?.exit == .status(0)
 
     private static let calls = "trace=recvfrom,recvmmsg,pwrite64,fdatasync,fsync,sendto,sendmmsg"
 

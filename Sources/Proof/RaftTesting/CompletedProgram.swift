@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftClient
 
 /// The exit status and output of a program that has run to completion.
-package struct ProgramRun: Hashable, Sendable {
+package struct CompletedProgram: Hashable, Sendable {
     package let exit: ChildExit
     package let output: String
     package let error: String
