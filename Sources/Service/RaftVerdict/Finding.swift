@@ -244,7 +244,7 @@ package struct Finding: Hashable, Sendable {
     ///
     /// Callers use this for a warning that keeps the service from moving. The fault also holds up a
     /// rolling restart.
-    func asFault(if isFault: Bool) -> Finding {
+    func escalatedToFault(if isFault: Bool) -> Finding {
         var finding = self
         if isFault {
             finding.severity = .fault

@@ -54,19 +54,21 @@ package struct MachineNames {
     }
 
     /// Lists the peers' machines with the given conjunction, as in `db-1, db-2 or db-3`.
-    package func list(_ ids: [NodeID], _ conjunction: String) -> String {
+    package func joinedNames(_ ids: [NodeID], conjunction: String) -> String {
         ids.map(name).listed(with: conjunction)
     }
 
     /// Lists the peers for use in a sentence, as in `db-1 and db-3`.
     ///
     /// If the hosts have no names, the ids are used, as in `peers 1 and 3`.
-    package func names(_ ids: [NodeID]) -> String { usesHostNames ? list(ids, "and") : ids.asPeers }
+    package func names(_ ids: [NodeID]) -> String {
+        usesHostNames ? joinedNames(ids, conjunction: "and") : ids.asPeers
+    }
 
     /// Lists the peers as alternatives, as in `db-1 or db-3` or `peer 1 or peer 3`.
     ///
     /// The names are the same as in ``names(_:)``.
-    func alternatives(_ ids: [NodeID]) -> String { ids.map { names([$0]) }.listed(with: "or") }
+    func namesJoinedByOr(_ ids: [NodeID]) -> String { ids.map { names([$0]) }.listed(with: "or") }
 
     /// Describes a leader and its term, as in `db-2 leads term 4` or `peer 2 leads term 4`.
     package func describe(_ leadership: LeaderAndTerm) -> String {

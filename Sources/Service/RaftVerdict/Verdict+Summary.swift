@@ -15,12 +15,13 @@ extension Verdict: CustomStringConvertible {
         guard let agreedLeader = view.agreement.agreedLeader else {
             let majority = "a leader needs \(view.quorum) of the \(view.members.count) peers"
             let lacksMajority = worstFinding(among: [.noMajority]) != nil && view.members.count > 1
-            return Self.joined(serviceSummary, Self.noLeaderText, lacksMajority ? majority : nil)
+            return Self.joinedBySemicolons(
+                serviceSummary, Self.noLeaderText, lacksMajority ? majority : nil)
         }
         // "nginx runs on db2" already says who leads.
         let namesLeader = serviceSummary != nil && serviceHosts == [agreedLeader.leader]
         let leader = namesLeader ? nil : view.machines.describe(agreedLeader)
-        return Self.joined(
+        return Self.joinedBySemicolons(
             serviceSummary, leader, agreementSummary, redundancySummary(unlessStatedIn: printed))
     }
 
@@ -29,9 +30,10 @@ extension Verdict: CustomStringConvertible {
     /// The last line of `raftctl check` is an example.
     package var summaryWithCause: String {
         guard view.agreement.agreedLeader == nil else {
-            return Self.joined(summary(printedAfter: Array(findings.prefix(1))), worstCause)
+            return Self.joinedBySemicolons(
+                summary(printedAfter: Array(findings.prefix(1))), worstCause)
         }
-        return Self.joined(serviceSummary, "\(Self.noLeaderText): \(worstCause ?? "")")
+        return Self.joinedBySemicolons(serviceSummary, "\(Self.noLeaderText): \(worstCause ?? "")")
     }
 
     /// A line with the leader, the worst finding and the next step to take.
@@ -43,14 +45,14 @@ extension Verdict: CustomStringConvertible {
             return "\(Self.noLeaderText): \(worstCause ?? "")\(remedy)"
         }
         let spare = redundancySummary(unlessStatedIn: Array(findings.prefix(1)))
-        return Self.joined(
+        return Self.joinedBySemicolons(
             view.machines.describe(agreedLeader), agreementSummary, spare, worstCause)
             + remedy
     }
 
     private static let noLeaderText = "no agreed leader"
 
-    private static func joined(_ parts: String?...) -> String {
+    private static func joinedBySemicolons(_ parts: String?...) -> String {
         parts.compactMap(\.self).joined(separator: "; ")
     }
 

@@ -99,15 +99,16 @@ extension ClusterView {
     /// Returns a single finding about all peers whose reports satisfy a condition.
     ///
     /// The list is empty if there are no such peers.
-    func detect(_ code: Finding.Code, where isFound: (StateReport) -> Bool) -> [Finding] {
-        detect(code, groupedBy: { isFound($0) ? "" : nil })
+    func makeFindings(_ code: Finding.Code, where isFound: (StateReport) -> Bool) -> [Finding] {
+        makeFindings(code, groupedBy: { isFound($0) ? "" : nil })
     }
 
     /// Groups the peers by the detail that the closure returns, and returns one finding for each
     /// group.
     ///
     /// Peers for which the closure returns `nil` are skipped.
-    func detect(_ code: Finding.Code, groupedBy detail: (StateReport) -> String?) -> [Finding] {
+    func makeFindings(_ code: Finding.Code, groupedBy detail: (StateReport) -> String?) -> [Finding]
+    {
         reports.compactMap(detail).distinct.map { text in
             Finding(code, ids { detail($0) == text }, detail: text)
         }

@@ -93,7 +93,7 @@ extension ClusterView {
     func noMajorityRemedy(absent: [NodeID]) -> String {
         for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
         guard absent.count == members.count else {
-            let advice = "bring back \(describeNeededForMajority(among: absent))"
+            let advice = "bring back \(describePeersNeededForMajority(among: absent))"
             if let script {
                 let command = ids(unreachableBecause: .refused).isEmpty ? "thaw" : "restart"
                 return "\(advice) with \(script) \(command) ID"
@@ -130,10 +130,10 @@ extension ClusterView {
 
     /// Describes how many of the absent members must return to form a majority, as in `db1 or db3`
     /// or `2 of db1, db2 and db3`.
-    package func describeNeededForMajority(among absent: [NodeID]) -> String {
+    package func describePeersNeededForMajority(among absent: [NodeID]) -> String {
         let missing = quorum - (members.count - absent.count)
         return missing == 1
-            ? machines.alternatives(absent) : "\(missing) of \(machines.names(absent))"
+            ? machines.namesJoinedByOr(absent) : "\(missing) of \(machines.names(absent))"
     }
 
     /// Returns the message for peers that are all unreachable for the same reason.
@@ -144,7 +144,7 @@ extension ClusterView {
         let checkMachine = "check the power, the network and the firewall there"
         let checkProcess = "see if raftd is frozen or too busy"
         return switch reason {
-        case .refused: ("\(silence) (\(text(of: reason)))", startAdvice(for: ids))
+        case .refused: ("\(silence) (\(text(of: reason)))", adviceToStartPeers(ids))
         case .noAnswer: (silence + replyTimeoutPhrase, isLoopback ? checkProcess : checkMachine)
         case .noRoute:
             (
@@ -156,7 +156,7 @@ extension ClusterView {
         }
     }
 
-    private func startAdvice(for ids: [NodeID]) -> String {
+    private func adviceToStartPeers(_ ids: [NodeID]) -> String {
         if let script { return "run \(script) restart \(ids.count == 1 ? "\(ids[0])" : "ID")" }
         return machines.areLoopback(ids)
             ? "start raftd again" : "start raftd there, or open its port in the firewall"
@@ -169,7 +169,7 @@ extension ClusterView {
     /// restart is the one that gives the new timing a majority. Suppose that peer 1 leads peers 2
     /// and 3. The advice is to restart peer 2, then peer 1, then peer 3. If peer 1 went first, the
     /// service would move to a peer with the old timing, and would have to stop a second time.
-    func otherTimingSentence(for ids: [NodeID]) -> Verdict.Sentence {
+    func timingMismatchSentence(for ids: [NodeID]) -> Verdict.Sentence {
         let leader = leaderReport?.id
         let restarted = members.count { report(of: $0) != nil && !ids.contains($0) }
         let isLeaderNext = restarted + 1 >= quorum

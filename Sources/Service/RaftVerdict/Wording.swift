@@ -122,7 +122,7 @@ extension Verdict {
                 "\(names) \(have) refused a reload" + (detail.isEmpty ? "" : " (\(detail))"),
                 "correct the file, and reload"
             )
-        case .otherTiming: view.otherTimingSentence(for: ids)
+        case .otherTiming: view.timingMismatchSentence(for: ids)
         case .awaitsReload:
             (
                 "\(names) \(have) other ids than this machine's \(file)",

@@ -176,7 +176,8 @@ struct HeadlineBuilderTests {
         let machines = MachineNames(try cluster(of: 3))
         #expect(machines.nameWithAddress(of: NodeID(2)) == "peer 2 (127.0.0.1:7002)")
         #expect(machines.sentenceInitialName(of: NodeID(2)) == "Peer 2")
-        #expect(machines.list([NodeID(1), NodeID(3)], "or") == "peer 1 or peer 3")
+        #expect(
+            machines.joinedNames([NodeID(1), NodeID(3)], conjunction: "or") == "peer 1 or peer 3")
     }
 
     @Test("network jitter does not shift the time from which the headline counts its duration")

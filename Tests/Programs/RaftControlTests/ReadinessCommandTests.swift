@@ -63,7 +63,7 @@ struct ReadinessCommandTests {
             $0[0].command?.timeInState = .seconds(seconds)
             $0[0].command?.isUnchecked = isUnchecked
         }
-        #expect((view.reasonServiceIsUnproven(without: [NodeID(2)]) == nil) == mayGo)
+        #expect((view.reasonServiceMoveIsUnconfirmed(awayFrom: [NodeID(2)]) == nil) == mayGo)
     }
 
     @Test(
@@ -75,7 +75,7 @@ struct ReadinessCommandTests {
             $0[0].command?.failing = .run
             for index in 1...2 { $0[index].command?.failing = .check }
         }
-        #expect(view.reasonServiceIsUnproven(without: [NodeID(2)]) != nil)
+        #expect(view.reasonServiceMoveIsUnconfirmed(awayFrom: [NodeID(2)]) != nil)
         #expect(view.drainBlocker(for: [NodeID(1)])?.code == .checkFails)
     }
 

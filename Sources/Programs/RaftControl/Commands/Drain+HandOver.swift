@@ -195,7 +195,7 @@ struct Drain {
             let view = try currentView()
             wait.extendIfNeeded(for: view)
             if let leader = view.leaderReport?.id {
-                if view.reasonServiceIsUnproven(without: []) == nil { return leader }
+                if view.reasonServiceMoveIsUnconfirmed(awayFrom: []) == nil { return leader }
                 if leader == host {
                     hasLed = true
                 } else if hasLed {
@@ -260,7 +260,7 @@ extension Drain {
 
     /// Returns the reason why the service does not work without the drained peers.
     private func serviceFailureReason(in view: ClusterView) -> String {
-        view.reasonServiceIsUnproven(without: ids) ?? view.verdict.summaryWithCause
+        view.reasonServiceMoveIsUnconfirmed(awayFrom: ids) ?? view.verdict.summaryWithCause
     }
 
     /// Returns an error saying that the peers stay drained, but the service does not work on any

@@ -138,7 +138,8 @@ struct CommandContext {
             let ids = client.configuration.peers.map(\.id)
             let known =
                 UInt64(argument) == nil
-                ? MachineNames(client.configuration).list(ids, "and") : ids.asPeers
+                ? MachineNames(client.configuration).joinedNames(ids, conjunction: "and")
+                : ids.asPeers
             throw arguments.usageError(
                 "there is no peer \(argument.printable) in \(configurationPath.printable), only \(known)"
             )

@@ -124,12 +124,12 @@ struct HeadlineBuilder {
         let refusing = view.ids(unreachableBecause: .refused).filter(absent.contains)
         guard view.members.count - refusing.count >= view.quorum else {
             return outageHeadline(
-                verdict, "start raftd on \(view.describeNeededForMajority(among: absent))")
+                verdict, "start raftd on \(view.describePeersNeededForMajority(among: absent))")
         }
         return StatusHeadline(
             text: view.reports.isEmpty
                 ? "No peer of \(view.cluster) answers: check the network of this machine"
-                : "No majority of \(view.cluster) answers: bring back \(view.describeNeededForMajority(among: absent))",
+                : "No majority of \(view.cluster) answers: bring back \(view.describePeersNeededForMajority(among: absent))",
             tone: tone,
             details: ["the service is down, unless a majority is only out of this machine's reach"])
     }

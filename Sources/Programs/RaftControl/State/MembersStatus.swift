@@ -107,7 +107,8 @@ struct MembersStatus {
         let misplaced = moved.filter { desiredMembers.contains($0.id) }.map {
             "\(machineName($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
         }
-        let foreignPeers = ForeignPeer.findings(relevantReports.map { ($0.id, $0.foreignPeer) })
+        let foreignPeers = ForeignPeer.foreignPeerFindings(
+            relevantReports.map { ($0.id, $0.foreignPeer) })
         let view = ClusterView(of: states, in: file)
         return foreignPeers.map(view.verdict.text) + reasonsChangeIsIncomplete(ignoring: uninvited)
             + misplaced

@@ -25,7 +25,7 @@ extension ClusterView {
     ///
     /// The result is `nil` once another peer leads and the service has run there without problems
     /// for a short while.
-    package func reasonServiceIsUnproven(without ids: [NodeID]) -> String? {
+    package func reasonServiceMoveIsUnconfirmed(awayFrom ids: [NodeID]) -> String? {
         guard let leader = leaderReport, !ids.contains(leader.id) else {
             return reasonNotToStop(ids)
         }

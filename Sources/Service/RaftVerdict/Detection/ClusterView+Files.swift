@@ -7,8 +7,8 @@ internal import RaftWire
 extension ClusterView {
     /// The findings about the cluster files, such as a rejected reload or files that differ.
     var clusterFileFindings: [Finding] {
-        detect(.reloadRefused, groupedBy: \.reloadError)
-            + detect(.needsRestart, groupedBy: \.restartKeys) + fileMismatchFindings
+        makeFindings(.reloadRefused, groupedBy: \.reloadError)
+            + makeFindings(.needsRestart, groupedBy: \.restartKeys) + fileMismatchFindings
             + mixedBootstrapFindings + sharedHostFindings
     }
 
@@ -27,9 +27,9 @@ extension ClusterView {
         let new =
             old.flatMap { old in ([reference] + files).first { !$0.hasSameTiming(as: old) } }
             ?? reference
-        return detect(.otherTiming) { $0.configuration?.hasSameTiming(as: new) == false }
-            + detect(.awaitsReload) { $0.configuration?.hasSameIDs(as: reference) == false }
-            + detect(.otherLayout) {
+        return makeFindings(.otherTiming) { $0.configuration?.hasSameTiming(as: new) == false }
+            + makeFindings(.awaitsReload) { $0.configuration?.hasSameIDs(as: reference) == false }
+            + makeFindings(.otherLayout) {
                 $0.configuration?.safety == reference.safety
                     && $0.configuration?.layout != reference.layout
             }

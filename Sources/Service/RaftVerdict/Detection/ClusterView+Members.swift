@@ -13,7 +13,7 @@ extension ClusterView {
         if let leader = leaderReport {
             return leader.holdsLease ? [] : [Finding(.noLease, [leader.id])]
         }
-        let exhausted = detect(.termsExhausted) { $0.term == .last }
+        let exhausted = makeFindings(.termsExhausted) { $0.term == .last }
         if let found = exhausted.first ?? electionBlocker { return [found] }
         if reports.count >= quorum, !reports.contains(where: \.isWillingToLead) {
             return [Finding(.noEligiblePeer, reports.map(\.id))]
@@ -54,8 +54,8 @@ extension ClusterView {
             ($0.id, $0.foreignPeer)
         }
         var found =
-            ForeignPeer.findings(heard) + splitClusterFindings
-            + detect(.waitsToJoin, where: \.isWaitingToJoin)
+            ForeignPeer.foreignPeerFindings(heard) + splitClusterFindings
+            + makeFindings(.waitsToJoin, where: \.isWaitingToJoin)
         if membersDifferFromFile { found.append(Finding(.otherMembers, members)) }
         if leaderReport?.isChangingMembers == true { found.append(Finding(.membersChanging)) }
         let earlier = ids(where: \.predatesMembershipRecords)
@@ -98,7 +98,9 @@ extension ForeignPeer {
     /// Returns one finding for each kind of foreign peer that the given peers report.
     ///
     /// A foreign peer uses this cluster's name, but is not accepted as a member.
-    package static func findings(_ heard: [(peer: NodeID, stranger: ForeignPeer?)]) -> [Finding] {
+    package static func foreignPeerFindings(_ heard: [(peer: NodeID, stranger: ForeignPeer?)])
+        -> [Finding]
+    {
         let codes: [Finding.Code] = [.secondCluster, .memberHeard, .clusterExists]
         return zip([Kind.foreign, .member, .elder], codes).compactMap { kind, code in
             let hearing = heard.filter { $0.stranger?.kind == kind }

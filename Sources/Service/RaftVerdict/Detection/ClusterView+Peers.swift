@@ -13,19 +13,20 @@ extension ClusterView {
             peers.compactMap(\.unreachableReason).distinct.map {
                 Finding(.unreachable, ids(unreachableBecause: $0))
             },
-            detect(.outdated) { outdatedPeers.contains($0.id) },
-            detect(.logDamaged) { $0.diskFault == .damaged },
-            detect(.diskReadOnly) { $0.diskFault == .readOnly },
-            detect(.diskUnwritable) { $0.diskFault == .unwritable },
-            detect(.filesRewritten) { $0.diskFault == .rewritten },
-            detect(.diskHung, where: \.isDiskHung), detect(.diskFull, where: \.isDiskFull),
-            detect(.replyShortened, where: \.isShortened),
-            detect(.tooFar) { distantPeers.contains($0.id) }.map {
-                $0.asFault(if: sparePeerCount == 0)
+            makeFindings(.outdated) { outdatedPeers.contains($0.id) },
+            makeFindings(.logDamaged) { $0.diskFault == .damaged },
+            makeFindings(.diskReadOnly) { $0.diskFault == .readOnly },
+            makeFindings(.diskUnwritable) { $0.diskFault == .unwritable },
+            makeFindings(.filesRewritten) { $0.diskFault == .rewritten },
+            makeFindings(.diskHung, where: \.isDiskHung),
+            makeFindings(.diskFull, where: \.isDiskFull),
+            makeFindings(.replyShortened, where: \.isShortened),
+            makeFindings(.tooFar) { distantPeers.contains($0.id) }.map {
+                $0.escalatedToFault(if: sparePeerCount == 0)
             },
-            detect(.drained, where: \.isDrained),
-            detect(.catchingUp, groupedBy: \.catchUp?.remainingDescription),
-            detect(.noVote) { peer -> String? in
+            makeFindings(.drained, where: \.isDrained),
+            makeFindings(.catchingUp, groupedBy: \.catchUp?.remainingDescription),
+            makeFindings(.noVote) { peer -> String? in
                 guard peer.mayVote == false, members.contains(peer.id) else { return nil }
                 return peer.awaitedPeers.isEmpty ? "" : machines.names(peer.awaitedPeers)
             },
@@ -87,7 +88,9 @@ extension ClusterView {
     /// report until the peer leads again.
     func reasonNotReady(_ peer: PeerView) -> NotReadyReason? {
         if let reason = reasonNotInQuorum(peer) { return reason }
-        if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {
+        if let cut = cutPathFinding(afterLossOf: ids(where: \.isLeader)),
+            cut.peers.contains(peer.id)
+        {
             return .pathToFollowerCut
         }
         guard let own = peer.report, own.isWillingToLead else { return nil }
@@ -107,7 +110,7 @@ extension ClusterView {
         guard let leader = leaderReport, own.leaderAndTerm == leader.leaderAndTerm else {
             return .notFollowingAgreedLeader
         }
-        if leader.suspectsRevert(of: own.id) { return .revertedToSnapshot }
+        if leader.suspectsVMRollback(of: own.id) { return .revertedToSnapshot }
         guard !own.silentMembers.contains(leader.id), !leader.silentMembers.contains(own.id) else {
             return .pathToLeaderCut
         }

@@ -13,29 +13,29 @@ extension ClusterView {
         let parts: [[Finding]] = [
             leaderServiceFindings, missingCommandFindings,
             noSuccessorFindings.filter { $0.code != .commandMissing },
-            detect(.gateLost) { $0.command?.lacksGate == true },
-            detect(.gateOutdated) { $0.command?.hasOutdatedGate == true },
-            detect(.gateExposesRoot, groupedBy: \.command?.pathThatExposesRoot),
-            detect(.ungatedUnit, groupedBy: \.command?.ungatedUnit),
-            detect(.paused, where: \.isPaused),
-            detect(.stillStopping) {
+            makeFindings(.gateLost) { $0.command?.lacksGate == true },
+            makeFindings(.gateOutdated) { $0.command?.hasOutdatedGate == true },
+            makeFindings(.gateExposesRoot, groupedBy: \.command?.pathThatExposesRoot),
+            makeFindings(.ungatedUnit, groupedBy: \.command?.ungatedUnit),
+            makeFindings(.paused, where: \.isPaused),
+            makeFindings(.stillStopping) {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
             },
-            detect(.cleanupFailed, groupedBy: \.command?.cleanupFailure),
-            detect(.checkFails) { $0.id != leader && $0.failsHealthCheck },
-            detect(.cannotStart) { peer -> String? in
+            makeFindings(.cleanupFailed, groupedBy: \.command?.cleanupFailure),
+            makeFindings(.checkFails) { $0.id != leader && $0.failsHealthCheck },
+            makeFindings(.cannotStart) { peer -> String? in
                 guard peer.id != leader, !peer.isUnfit, !peer.failsHealthCheck else { return nil }
                 return peer.command?.startError
             },
             earlierFailureFindings, stateMachineFindings,
-            detect(
+            makeFindings(
                 .interrupted,
                 groupedBy: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
             // This is only advice, because the service may never use its right to switch to another
             // user.
-            detect(.mayEscape) { $0.command?.mayEscape == true },
+            makeFindings(.mayEscape) { $0.command?.mayEscape == true },
             reports.contains { $0.command?.standby != nil }
-                ? detect(.mixedStandbys) { mayLead($0) && $0.command?.standby == nil } : [],
+                ? makeFindings(.mixedStandbys) { mayLead($0) && $0.command?.standby == nil } : [],
         ]
         return parts.flatMap(\.self)
     }
@@ -43,18 +43,19 @@ extension ClusterView {
     /// The findings about the floating IP addresses, which move to whichever machine runs the
     /// service.
     var addressFindings: [Finding] {
-        let unfit = detect(.networkUnfit) { peer -> String? in
+        let unfit = makeFindings(.networkUnfit) { peer -> String? in
             guard peer.isUnfit, mayLead(peer), peer.id != leaderReport?.id else { return nil }
             return peer.command?.reason ?? "it cannot have the floating address"
         }
-        let groups = detect(.addressesDiffer) { peer -> String? in
+        let groups = makeFindings(.addressesDiffer) { peer -> String? in
             mayLead(peer) ? peer.command.map { $0.addresses ?? "none" } : nil
         }
         let all = groups.map { "\($0.detail) on \(machines.names($0.peers))" }
         let differ = Finding(
             .addressesDiffer, groups.flatMap(\.peers), detail: all.joined(separator: "; "))
-        return unfit.map { $0.asFault(if: successors.isEmpty) } + (groups.count > 1 ? [differ] : [])
-            + detect(
+        return unfit.map { $0.escalatedToFault(if: successors.isEmpty) }
+            + (groups.count > 1 ? [differ] : [])
+            + makeFindings(
                 .strayAddress,
                 groupedBy: { $0.command.flatMap { $0.hasStrayAddress ? $0.addresses : nil } })
     }
@@ -91,7 +92,7 @@ extension ClusterView {
     /// hour, provided that some electable follower has no such failure.
     private var earlierFailureFindings: [Finding] {
         let hasHealthySuccessor = successors.contains { $0.command?.hasFailed != true }
-        return detect(.failedBefore) { peer in
+        return makeFindings(.failedBefore) { peer in
             guard peer.id != leaderReport?.id, let command = peer.command else { return false }
             guard command.hasFailed else { return false }
             return !hasHealthySuccessor || command.timeInState < .seconds(3_600)
@@ -103,13 +104,13 @@ extension ClusterView {
     /// A slow state machine is an outage on the leader, and a fault if every possible successor is
     /// slow.
     private var stateMachineFindings: [Finding] {
-        let warming = detect(.stateMachineWarming) {
+        let warming = makeFindings(.stateMachineWarming) {
             $0.stateMachineFault == .warming && $0.isWillingToLead
         }
-        let slow = detect(.stateMachineBlocked) { $0.stateMachineFault == .blocked } + warming
-        return detect(.snapshotFails) { $0.stateMachineFault == .snapshotFails }
+        let slow = makeFindings(.stateMachineBlocked) { $0.stateMachineFault == .blocked } + warming
+        return makeFindings(.snapshotFails) { $0.stateMachineFault == .snapshotFails }
             + slow.map {
-                var finding = $0.asFault(if: successors.allSatisfy(\.hasSlowStateMachine))
+                var finding = $0.escalatedToFault(if: successors.allSatisfy(\.hasSlowStateMachine))
                 if leaderReport.map({ finding.peers.contains($0.id) }) == true {
                     finding.severity = .outage
                 }
@@ -144,7 +145,7 @@ extension ClusterView {
         guard reports.contains(where: { $0.command != nil && $0.priority != 0 }) else { return [] }
         func isMissingCommand(_ peer: StateReport) -> Bool { peer.lacksCommand && mayLead(peer) }
         let isMissingOnLeader = leaderReport.map(isMissingCommand) == true
-        return detect(
+        return makeFindings(
             isMissingOnLeader ? .leaderLacksCommand : .commandMissing, where: isMissingCommand)
     }
 
@@ -187,7 +188,7 @@ extension ClusterView {
     /// Draining is unsafe if the remaining peers could not elect a leader, or could not take over
     /// the service immediately.
     package func drainBlocker(for ids: [NodeID]) -> Finding? {
-        cutPath(afterLossOf: ids) ?? handOverBlocker(from: ids)
+        cutPathFinding(afterLossOf: ids) ?? handOverBlocker(from: ids)
     }
 
     /// Returns the finding that keeps the other peers from taking over the service immediately.

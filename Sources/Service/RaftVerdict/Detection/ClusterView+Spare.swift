@@ -37,7 +37,7 @@ extension ClusterView {
                 && members.contains(report.id) && !uncounted.contains(report.id)
         }
         func rank(_ report: StateReport) -> (cuts: Int, Int) {
-            (voters.count { report.isCut(from: $0) }, report.isWillingToLead ? 0 : 1)
+            (voters.count { report.isCutOff(from: $0) }, report.isWillingToLead ? 0 : 1)
         }
         while let worst = voters.filter({ !$0.isLeader }).max(by: { rank($0) < rank($1) }),
             rank(worst).cuts > 0
@@ -58,11 +58,11 @@ extension ClusterView {
         // If all other members are witnesses, which only vote, the leader was never meant to be
         // replaced.
         guard isFault || others.contains(where: { $0.priority != 0 }) else { return [] }
-        let drained = detect(.successorsDrained) {
+        let drained = makeFindings(.successorsDrained) {
             $0.isDrained && $0.id != leader.id && mayLead($0)
         }
         if !isFault, successors.isEmpty, !drained.isEmpty { return drained }
-        return [Finding(.noSpare).asFault(if: isFault)]
+        return [Finding(.noSpare).escalatedToFault(if: isFault)]
     }
 
     /// The findings about network paths between members that are cut or are still being probed.
@@ -71,7 +71,7 @@ extension ClusterView {
         let trying = all.filter { report in
             all.contains { report.membersBeingProbed.contains($0.id) }
         }
-        return cutPaths(among: all) + detect(.pathsUntried, where: trying.contains)
+        return cutPathFindings(among: all) + makeFindings(.pathsUntried, where: trying.contains)
     }
 
     /// Returns a finding if a broken network path would prevent a majority once the given peers are
@@ -79,9 +79,9 @@ extension ClusterView {
     ///
     /// The result is `nil` if a majority would remain, or if the remaining members can all reach
     /// each other.
-    func cutPath(afterLossOf lost: [NodeID]) -> Finding? {
+    func cutPathFinding(afterLossOf lost: [NodeID]) -> Finding? {
         guard workingVoters(without: lost).count < quorum else { return nil }
-        return cutPaths(among: communicatingMembers.filter { !lost.contains($0.id) }).first
+        return cutPathFindings(among: communicatingMembers.filter { !lost.contains($0.id) }).first
     }
 
     /// The members that are expected to reply to other peers.
@@ -93,14 +93,16 @@ extension ClusterView {
     }
 
     /// Returns findings about peers that reply to the client, but cannot reach each other.
-    private func cutPaths(among peers: [StateReport]) -> [Finding] {
+    private func cutPathFindings(among peers: [StateReport]) -> [Finding] {
         // A peer that was reverted to a VM snapshot seems silent although the network works. It
         // gets a finding of its own, so that the operator does not blame a firewall.
-        let reverted = peers.map(\.id).filter { id in peers.contains { $0.suspectsRevert(of: id) } }
+        let reverted = peers.map(\.id).filter { id in
+            peers.contains { $0.suspectsVMRollback(of: id) }
+        }
         var remaining = peers.filter { !reverted.contains($0.id) }
         var findings = reverted.isEmpty ? [] : [Finding(.reverted, reverted)]
         func cuts(of report: StateReport) -> [NodeID] {
-            remaining.filter { report.isCut(from: $0) }.map(\.id)
+            remaining.filter { report.isCutOff(from: $0) }.map(\.id)
         }
         while let worst = remaining.max(by: { cuts(of: $0).count < cuts(of: $1).count }),
             case let others = cuts(of: worst), !others.isEmpty
@@ -108,7 +110,7 @@ extension ClusterView {
             // A peer that is cut off from the leader is as good as down.
             let ids = [worst.id] + others
             let isFault = spareVoterCount == 0 || ids.contains { $0 == leaderReport?.id }
-            findings.append(Finding(.pathCut, ids).asFault(if: isFault))
+            findings.append(Finding(.pathCut, ids).escalatedToFault(if: isFault))
             remaining.removeAll { $0.id == worst.id }
         }
         return findings
@@ -127,11 +129,11 @@ extension StateReport {
     /// The symptom is that the other peer's datagrams arrive, but are all dropped as replays, so
     /// that the peer seems silent. Replays alone prove nothing, because anybody can record
     /// datagrams and send them again.
-    func suspectsRevert(of other: NodeID) -> Bool {
+    func suspectsVMRollback(of other: NodeID) -> Bool {
         silentMembers.contains(other) && replayingPeers.contains(other)
     }
 
-    fileprivate func isCut(from other: StateReport) -> Bool {
+    fileprivate func isCutOff(from other: StateReport) -> Bool {
         silentMembers.contains(other.id) || other.silentMembers.contains(id)
     }
 }

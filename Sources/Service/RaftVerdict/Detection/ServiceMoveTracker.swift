@@ -65,7 +65,9 @@ package struct ServiceMoveTracker {
         let hasLostReply = previouslyReachablePeers.contains { view.report(of: $0) == nil }
         previouslyReachablePeers = view.reports.map(\.id)
 
-        guard view.reasonServiceIsUnproven(without: drainedPeers) != nil else { return .works }
+        guard view.reasonServiceMoveIsUnconfirmed(awayFrom: drainedPeers) != nil else {
+            return .works
+        }
         guard let leader = view.leaderReport, !drainedPeers.contains(leader.id) else {
             return .undecided
         }
@@ -73,7 +75,9 @@ package struct ServiceMoveTracker {
         let hasUntriedPeer = others.contains { peer in
             !failedPeers.contains(peer.id) && view.mayLead(peer) && peer.couldReceiveService
         }
-        if failedPeers.contains(leader.id), !hasUntriedPeer, !hasLostReply, !isRecovering(leader) {
+        if failedPeers.contains(leader.id), !hasUntriedPeer, !hasLostReply,
+            !isServiceRecovering(on: leader)
+        {
             return .failed
         }
         guard isDown else { return .starting }
@@ -87,7 +91,7 @@ package struct ServiceMoveTracker {
     /// since the drain.
     ///
     /// After one exit, a second attempt may well succeed. A third attempt is unlikely to.
-    private func isRecovering(_ leader: StateReport) -> Bool {
+    private func isServiceRecovering(on leader: StateReport) -> Bool {
         leader.command?.state == .running && exitsSinceDrain(on: leader) < 2
     }
 
