@@ -30,9 +30,10 @@ extension DatagramCodec {
         if count > 1, count < changes.count, changes[count - 1].leader == nil { count -= 1 }
         var included = Array(changes.prefix(count))
         var page: LeaderChangePage { .init(changes: included, hasMore: count < changes.count) }
-        while count == 1, !included[0].gaps.isEmpty, try bytes(of: reply(page)).count > maximumBytes
+        while count == 1, !included[0].downtimes.isEmpty,
+            try bytes(of: reply(page)).count > maximumBytes
         {
-            included[0].gaps.removeFirst()
+            included[0].downtimes.removeFirst()
         }
         return try encode(reply(page), maximumBytes: maximumBytes)
     }

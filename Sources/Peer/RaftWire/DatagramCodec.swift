@@ -34,7 +34,7 @@ package struct DatagramCodec: Hashable, Sendable {
 
     /// The limits on how much of the log fits into one AppendEntries datagram.
     package var replicationLimits: ReplicationLimits {
-        Limits.replication(datagramBytes: datagramBytes)
+        Limits.replicationLimits(datagramBytes: datagramBytes)
     }
 
     /// Decodes a datagram.
@@ -127,7 +127,7 @@ package enum Datagram: Hashable, Sendable {
         configuration: ConfigurationDigest? = nil)
 
     /// A piece of the sender's membership record, which it passes on to another peer.
-    case record(Piece, from: NodeID, to: NodeID, configuration: ConfigurationDigest)
+    case record(PayloadPiece, from: NodeID, to: NodeID, configuration: ConfigurationDigest)
 
     /// A client's query to a peer.
     case query(Query, sequence: UInt64)

@@ -66,14 +66,14 @@ package enum Limits {
     static let entryOverheadBytes = 64
 
     /// The limits on how much of the log fits into an AppendEntries datagram of the standard size.
-    package static let replication = replication(datagramBytes: datagramBytes)
+    package static let replication = replicationLimits(datagramBytes: datagramBytes)
 
     /// Returns the limits on how much of the log fits into an AppendEntries datagram of the given
     /// size.
     ///
     /// The limits count the bytes of commands before encoding. Base64 turns three bytes into four,
     /// and its padding may cost two more bytes for each command.
-    static func replication(datagramBytes: Int) -> ReplicationLimits {
+    static func replicationLimits(datagramBytes: Int) -> ReplicationLimits {
         ReplicationLimits(
             requestBytes: (datagramBytes - appendEntriesOverheadBytes) / 4 * 3,
             entryBytes: entryOverheadBytes / 4 * 3 + 2)

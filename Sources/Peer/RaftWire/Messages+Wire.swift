@@ -61,7 +61,7 @@ extension AppendEntries: WireObject {
                 .map { min($0, Limits.maximumRoundTrip) },
             snapshot: try fields.contains("snapshot")
                 ? SnapshotPiece(fields.object("snapshot")) : nil)
-        guard hasValidEntries else { throw fields.malformed("entries") }
+        guard hasValidEntries else { throw fields.malformedError("entries") }
     }
 
     /// Whether the request's entries could be part of a valid Raft log.
@@ -141,7 +141,7 @@ extension SnapshotPiece: WireObject {
         let total: UInt64 = try fields.number("bytes")
         let bytes = try fields.bytes("data")
         guard total <= Limits.snapshotBytes, offset + UInt64(bytes.count) <= total else {
-            throw fields.malformed("bytes")
+            throw fields.malformedError("bytes")
         }
         self.init(offset: Int(offset), total: Int(total), bytes: bytes)
     }

@@ -6,25 +6,25 @@ package enum Reply: Hashable, Sendable {
     case state(StateReport)
 
     /// The reply to ``Query/transfer(to:)``.
-    case transfer(ControlReport)
+    case transfer(ControlReply)
 
     /// The reply to ``Query/drain``.
-    case drain(ControlReport)
+    case drain(ControlReply)
 
     /// The reply to ``Query/undrain``.
-    case undrain(ControlReport)
+    case undrain(ControlReply)
 
     /// The reply to ``Query/pause(_:)``.
-    case pause(ControlReport)
+    case pause(ControlReply)
 
     /// The reply to ``Query/vouch``.
-    case vouch(ControlReport)
+    case vouch(ControlReply)
 
     /// The reply to ``Query/members(from:)``.
     case members(MembersPage)
 
     /// The reply to ``Query/recover(gone:)``.
-    case recover(ControlReport)
+    case recover(ControlReply)
 
     /// The reply to ``Query/leaderChanges(after:)``.
     case leaderChanges(LeaderChangePage)
@@ -51,7 +51,7 @@ package enum Reply: Hashable, Sendable {
     /// The outcome of a control request such as Transfer, Drain or Pause.
     ///
     /// It is `nil` in the reply to any other query.
-    package var controlReport: ControlReport? { wireForm.report as? ControlReport }
+    package var controlReply: ControlReply? { wireForm.report as? ControlReply }
 
     /// The RPC that carries this reply, and the object that encodes the reply's fields.
     var wireForm: (rpc: RPC, report: any ReplyBody) {

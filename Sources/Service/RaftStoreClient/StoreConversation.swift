@@ -23,7 +23,7 @@ struct StoreConversation: Sendable {
     /// A datagram that the client has to send, and to repeat until it gets a reply.
     private struct OutgoingDatagram {
         let peer: Int
-        let content: StoreDatagram.Part
+        let content: StoreDatagram.PieceOperation
         var attempt = 0
         var firstSendTime = Instant.zero
         var nextSendTime = Instant.zero
@@ -64,7 +64,7 @@ struct StoreConversation: Sendable {
     private var inFlight: [Int] = []
     /// The index of the first datagram that has not been sent yet.
     private var nextUnsentIndex = 0
-    private var response: PieceAssembler?
+    private var response: PayloadAssembler?
 
     /// The most recently measured round-trip time.
     private var roundTrip = Duration.zero
@@ -91,14 +91,14 @@ struct StoreConversation: Sendable {
     init(
         _ request: [UInt8], to peers: [Int], using generator: inout some RandomNumberGenerator
     ) {
-        let offsets = Piece.offsets(of: request.count)
+        let offsets = PayloadPiece.offsets(of: request.count)
         precondition(peers.count == 1 || offsets.count == 1, "a long question has one receiver")
         number = .random(in: 1..<1 << 52, using: &generator)
         firstSequence = .random(in: 1..<1 << 52, using: &generator)
         isSearching = peers.count > 1
         datagrams = peers.flatMap { peer in
             offsets.map {
-                OutgoingDatagram(peer: peer, content: .request(Piece(of: request, at: $0)))
+                OutgoingDatagram(peer: peer, content: .request(PayloadPiece(of: request, at: $0)))
             }
         }
     }
@@ -199,7 +199,7 @@ struct StoreConversation: Sendable {
     /// Stores a piece of the response.
     ///
     /// After the first piece, the remaining pieces are requested from the same peer.
-    private mutating func addResponsePiece(_ piece: Piece, from peer: Int) {
+    private mutating func addResponsePiece(_ piece: PayloadPiece, from peer: Int) {
         if response == nil {
             leader = peer
             // An oversized response is replaced by an empty one, which the caller treats as not
@@ -207,9 +207,9 @@ struct StoreConversation: Sendable {
             guard piece.totalBytes <= Limits.storeResponseBytes else {
                 return outcome = .response([])
             }
-            response = PieceAssembler(totalBytes: piece.totalBytes)
+            response = PayloadAssembler(totalBytes: piece.totalBytes)
             firstSequence += UInt64(datagrams.count)
-            datagrams = Piece.offsets(of: piece.totalBytes).filter { $0 != piece.offset }
+            datagrams = PayloadPiece.offsets(of: piece.totalBytes).filter { $0 != piece.offset }
                 .map { OutgoingDatagram(peer: peer, content: .response(from: $0)) }
             inFlight = []
             nextUnsentIndex = 0

@@ -19,8 +19,9 @@ struct MembershipRecordExchangeTests {
         var file = Rig.settings().digest
         file.membershipHeader = MembershipHeader(
             disk: Rig.disk(2), clusterID: 78, version: record.version)
-        for offset in Piece.offsets(of: record.bytes.count, in: MembershipRecord.pieceBytes) {
-            let piece = Piece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes)
+        for offset in PayloadPiece.offsets(of: record.bytes.count, in: MembershipRecord.pieceBytes)
+        {
+            let piece = PayloadPiece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes)
             let bytes = try Rig.codec.encode(
                 .record(piece, from: NodeID(2), to: NodeID(1), configuration: file))
             rig.take(.datagram(IncomingDatagram(bytes, from: source)))

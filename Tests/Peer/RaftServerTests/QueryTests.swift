@@ -7,7 +7,7 @@ import Testing
 @Suite("Client queries")
 struct QueryTests {
     private func transfer(_ rig: inout Rig, to id: UInt64?, from client: SocketAddress = Rig.client)
-        -> ControlReport?
+        -> ControlReply?
     {
         guard
             case .transfer(let report)? = rig.ask(.transfer(to: id.map(NodeID.init)), from: client)
@@ -63,7 +63,8 @@ struct QueryTests {
         rig.lead()
         _ = rig.ask(.transfer(to: NodeID(2)), at: .ipv6)
         #expect(rig.server.node.lease(at: rig.now) != nil)
-        let request = Query.store(StoreDatagram(requestID: 1, .request(Piece(of: [0], at: 0))))
+        let request = Query.store(
+            StoreDatagram(requestID: 1, .request(PayloadPiece(of: [0], at: 0))))
         #expect(rig.ask(request, at: .ipv6) == .store(.forbidden))
         #expect(rig.ask(request, at: .ipv4) != .store(.forbidden))
     }

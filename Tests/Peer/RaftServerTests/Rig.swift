@@ -183,7 +183,7 @@ struct Rig {
 
     /// Sends an operator's request, and returns the reply.
     mutating func sendControlRequest(_ query: Query = .drain, from client: SocketAddress = client)
-        -> ControlReport?
+        -> ControlReply?
     {
         switch ask(query, from: client) {
         case .drain(let report)?, .undrain(let report)?, .pause(let report)?, .vouch(let report)?:

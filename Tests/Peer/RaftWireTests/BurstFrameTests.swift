@@ -17,9 +17,10 @@ struct BurstFrameTests {
     }
 
     /// Returns the burst frame that is made from a request with this entry.
-    private func frame(of first: LogEntry) throws -> BurstFrame {
+    private func frame(of first: LogEntry) throws -> AppendEntriesBurstCodec {
         let previous = entry(first.term.number, first.index.number - 1)
-        return try #require(BurstFrame(of: codec.encode(datagram([first], after: previous))))
+        return try #require(
+            AppendEntriesBurstCodec(of: codec.encode(datagram([first], after: previous))))
     }
 
     @Test(
@@ -33,7 +34,7 @@ struct BurstFrameTests {
         #expect(frame.datagram(with: next, after: first.position, limit: bytes.count) == bytes)
         #expect(frame.datagram(with: next, after: first.position, limit: bytes.count - 1) == nil)
         var entries = [first]
-        let isRead = frame.read(bytes, into: &entries, in: Term(5))
+        let isRead = frame.decodeEntries(bytes, into: &entries, in: Term(5))
         #expect(isRead)
         #expect(entries == [first] + next)
     }
@@ -51,7 +52,8 @@ struct BurstFrameTests {
         ]
         for other in others {
             var entries = [first]
-            let isRead = try frame(of: first).read(codec.encode(other), into: &entries, in: Term(5))
+            let isRead = try frame(of: first).decodeEntries(
+                codec.encode(other), into: &entries, in: Term(5))
             #expect(!isRead, "\(other)")
             #expect(entries == [first], "\(other)")
         }
@@ -73,7 +75,7 @@ struct BurstFrameTests {
         var understood = 0
         for bytes in mutations {
             var entries = [first]
-            guard frame.read(bytes, into: &entries, in: Term(5)) else {
+            guard frame.decodeEntries(bytes, into: &entries, in: Term(5)) else {
                 #expect(entries == [first])
                 continue
             }

@@ -113,7 +113,7 @@ struct LimitTests {
         "the largest fragment of a key-value store message leaves room in its datagram for a signature"
     )
     func longestPiece() throws {
-        let piece = Piece(
+        let piece = PayloadPiece(
             offset: Int(maximumNumber) / Limits.pieceBytes * Limits.pieceBytes - Limits.pieceBytes,
             totalBytes: Int(maximumNumber),
             data: [UInt8](repeating: 255, count: Limits.pieceBytes))

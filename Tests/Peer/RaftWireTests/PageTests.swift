@@ -70,14 +70,14 @@ struct PageTests {
     )
     func longChange() throws {
         var change = changes[0]
-        change.gaps = (1...8).map { ServiceGap(.failed, from: .seconds($0 * 10_000_000)) }
+        change.downtimes = (1...8).map { ServiceDowntime(.failed, from: .seconds($0 * 10_000_000)) }
         let bytes = try codec.encode([change], from: NodeID(1), sequence: 2, maximumBytes: 400)
         guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
             Issue.record("no history")
             return
         }
-        #expect(page.changes[0].gaps.count < 8)
-        #expect(page.changes[0].gaps.last == change.gaps.last)
+        #expect(page.changes[0].downtimes.count < 8)
+        #expect(page.changes[0].downtimes.last == change.downtimes.last)
     }
 
     @Test("an empty history gives an empty page")

@@ -174,7 +174,7 @@ extension FakePeers.State {
         guard hasStore else { return nil }
         guard !isLibrary else { return .store(.noStore) }
         guard leader == peer else { return .store(.notLeader(leader.map { NodeID($0) })) }
-        guard case .request(let piece) = datagram.part, let request = StoreRequest(piece.data)
+        guard case .request(let piece) = datagram.operation, let request = StoreRequest(piece.data)
         else { return .store(.unknownRequest) }
         var answer = store.response(to: request)
         if case .change(let transaction) = request {
@@ -184,7 +184,7 @@ extension FakePeers.State {
             lostReplies -= 1
             guard lostReplies < 0, !losesRepliesToChanges else { return nil }
         }
-        return .store(.response(Piece(of: answer.encoded, at: 0)))
+        return .store(.response(PayloadPiece(of: answer.encoded, at: 0)))
     }
 
     private func report(of peer: UInt64, includesLeaseDuration: Bool) -> StateReport {
@@ -216,10 +216,10 @@ extension FakePeers.State {
         age = .zero
     }
 
-    private mutating func change(_ body: (inout Self) -> Void) -> ControlReport {
+    private mutating func change(_ body: (inout Self) -> Void) -> ControlReply {
         let before = (leader: leader.map { NodeID($0) }, term: Term(term))
         if refusal == nil { body(&self) }
-        return ControlReport(
+        return ControlReply(
             isAccepted: refusal == nil, leader: before.leader, term: before.term, reason: refusal)
     }
 }

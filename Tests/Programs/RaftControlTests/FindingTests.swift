@@ -46,7 +46,7 @@ struct FindingTests {
         [view.verdict.passesCheck, view.verdict.isReady]
     }
 
-    private func standbys(_ states: CommandReport.Standby..., reason: String? = nil) throws
+    private func standbys(_ states: CommandReport.StandbyState..., reason: String? = nil) throws
         -> ClusterView
     {
         try servingView { reports in

@@ -20,7 +20,7 @@ struct OutageTests {
     /// its service after 10 ms.
     private func leader(
         _ id: UInt64, from: UInt64, to: UInt64? = nil, starts: Bool = true,
-        _ gaps: [ServiceGap] = []
+        _ gaps: [ServiceDowntime] = []
     ) -> ReportedLeaderChanges {
         var changes = [
             ReportedLeaderChanges.Change(
@@ -47,7 +47,7 @@ struct OutageTests {
         "if a service failure causes a hand-over, the history names the machine and measures downtime from the failure"
     )
     func failure() {
-        func timeline(_ cause: ServiceGap.Cause) -> LeaderTimeline {
+        func timeline(_ cause: ServiceDowntime.Cause) -> LeaderTimeline {
             LeaderTimeline([
                 leader(1, from: 0, to: 9_992, [.init(cause, from: .seconds(5))]),
                 leader(2, from: 10_000),
@@ -63,7 +63,7 @@ struct OutageTests {
 
     @Test("each service outage during one leader's tenure gets its own row in the history")
     func oneLeader() {
-        let lapse = ServiceGap(.lease, from: .seconds(2), until: .seconds(3))
+        let lapse = ServiceDowntime(.lease, from: .seconds(2), until: .seconds(3))
         let timeline = LeaderTimeline([
             leader(1, from: 0, [lapse, .init(.failed, from: .seconds(15))])
         ])

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("How raftctl reports standbys, which are services started ahead of time on followers")
 struct StandbyViewTests {
-    private func view(_ standbys: [CommandReport.Standby?]) throws -> ClusterView {
+    private func view(_ standbys: [CommandReport.StandbyState?]) throws -> ClusterView {
         try changedView { reports in
             for (index, standby) in standbys.enumerated() {
                 reports[index].command = CommandReport(

@@ -112,11 +112,11 @@ struct TransferTests {
     )
     func refusalMessages() {
         func words(_ reason: String?) -> String {
-            ControlReport(isAccepted: false, leader: nil, term: Term(4), reason: reason)
+            ControlReply(isAccepted: false, leader: nil, term: Term(4), reason: reason)
                 .refusalMessage(peerHost: "10.0.1.12")
         }
         #expect(
-            words(ControlReport.notLocalReason)
+            words(ControlReply.notLocalReason)
                 == "accepted only from its own machine, over a loopback address; run this on "
                 + "10.0.1.12, its machine")
         #expect(words("it leads already") == "it leads already")

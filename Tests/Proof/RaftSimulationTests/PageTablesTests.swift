@@ -46,7 +46,7 @@ struct PageTablesTests {
         #expect(
             script.keys(of: "COMMAND_NEWS").isSubset(
                 of: CommandReport.State.allCases.map(\.rawValue)
-                    + CommandReport.Standby.allCases.map(\.rawValue)))
+                    + CommandReport.StandbyState.allCases.map(\.rawValue)))
     }
 
     @Test("the web page explains only election causes that exist in the Swift code")

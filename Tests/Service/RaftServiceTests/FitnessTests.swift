@@ -96,7 +96,7 @@ struct FitnessTests {
         #expect(
             rig.ask(.transfer(to: target))
                 == .transfer(
-                    ControlReport(
+                    ControlReply(
                         isAccepted: false, leader: NodeID(1), term: Term(5),
                         reason: "the check fails on peer 2")))
     }

@@ -8,9 +8,9 @@ import Testing
 
 @Suite("A leader records the periods in which its service was down")
 struct ServiceGapTests {
-    private func gaps(_ rig: inout Rig) -> [ServiceGap] {
+    private func gaps(_ rig: inout Rig) -> [ServiceDowntime] {
         guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else { return [] }
-        return page.changes.flatMap(\.gaps)
+        return page.changes.flatMap(\.downtimes)
     }
 
     private func restart(_ rig: inout Rig, because reason: CommandEnd.Reason) {

@@ -35,12 +35,13 @@ struct StoreRequestTests {
         _ request: StoreRequest, _ rig: inout Rig, _ number: UInt64 = 1, at offset: Int = 0,
         from client: SocketAddress = Rig.client
     ) -> StoreReply? {
-        let part = StoreDatagram.Part.request(Piece(of: request.encoded, at: offset))
+        let part = StoreDatagram.PieceOperation.request(
+            PayloadPiece(of: request.encoded, at: offset))
         return ask(part, &rig, number, from: client)
     }
 
     private func ask(
-        _ part: StoreDatagram.Part, _ rig: inout Rig, _ number: UInt64 = 1,
+        _ part: StoreDatagram.PieceOperation, _ rig: inout Rig, _ number: UInt64 = 1,
         from client: SocketAddress = Rig.client
     ) -> StoreReply? {
         let reply = rig.ask(.store(StoreDatagram(requestID: number, part)), from: client)
@@ -57,7 +58,7 @@ struct StoreRequestTests {
     }
 
     private func reply(_ response: StoreResponse) -> StoreReply {
-        .response(Piece(of: response.encoded, at: 0))
+        .response(PayloadPiece(of: response.encoded, at: 0))
     }
 
     private func done(_ index: UInt64) -> StoreReply { reply(.outcome(.done(LogIndex(index)))) }
@@ -165,11 +166,11 @@ struct StoreRequestTests {
             }
             if round.isMultiple(of: 7) { bytes.removeLast(bytes.count / 2) }
             let number = UInt64.random(in: 1...UInt64(round + 1), using: &generator)
-            let offset = Piece.offsets(of: bytes.count).randomElement(using: &generator) ?? 0
-            let part: StoreDatagram.Part =
+            let offset = PayloadPiece.offsets(of: bytes.count).randomElement(using: &generator) ?? 0
+            let part: StoreDatagram.PieceOperation =
                 round.isMultiple(of: 11)
                 ? .response(from: .random(in: 0..<2_000, using: &generator))
-                : .request(Piece(of: bytes, at: offset))
+                : .request(PayloadPiece(of: bytes, at: offset))
             kinds.insert(String("\(ask(part, &leader, number) ?? .pending)".prefix { $0 != "(" }))
             if let job = leader.jobs.popLast() { leader.take(job) }
             if round.isMultiple(of: 20) { leader.leadOn(for: .milliseconds(100)) }
@@ -188,7 +189,7 @@ struct StoreRequestTests {
         var leader = peer()
         let value = (0..<65_536).map { UInt8(truncatingIfNeeded: $0 / 7) }
         let request = put(value)
-        let offsets = Piece.offsets(of: request.encoded.count).reversed()
+        let offsets = PayloadPiece.offsets(of: request.encoded.count).reversed()
         for offset in offsets.dropLast() {
             #expect(ask(request, &leader, at: offset) == .incomplete)
             #expect(ask(request, &leader, at: offset) == .incomplete)
@@ -203,8 +204,8 @@ struct StoreRequestTests {
             Issue.record("no answer")
             return
         }
-        var joined = PieceAssembler(totalBytes: first.totalBytes)
-        for offset in Piece.offsets(of: first.totalBytes) {
+        var joined = PayloadAssembler(totalBytes: first.totalBytes)
+        for offset in PayloadPiece.offsets(of: first.totalBytes) {
             guard case .response(let piece)? = ask(.response(from: offset), &leader, 2) else {
                 continue
             }
@@ -249,7 +250,7 @@ struct StoreRequestTests {
         #expect(ask(.position, &leader, from: Self.outsider) == .forbidden)
         #expect(ask(.position, &leader, from: other) == reply(.position(.zero)))
         let datagram = StoreDatagram(
-            requestID: 9, .request(Piece(of: StoreRequest.position.encoded, at: 0)))
+            requestID: 9, .request(PayloadPiece(of: StoreRequest.position.encoded, at: 0)))
         #expect(leader.ask(.store(datagram), bytes: 120) == nil)
         #expect(leader.dropped(.shortQuery) == "1")
     }
@@ -265,7 +266,8 @@ struct StoreRequestTests {
             at: keyed.rig.now, using: &keyed.rig.generator)
         var client = keyed.client()
         func query(_ number: UInt64) -> [UInt8] {
-            let part = StoreDatagram.Part.request(Piece(of: StoreRequest.position.encoded, at: 0))
+            let part = StoreDatagram.PieceOperation.request(
+                PayloadPiece(of: StoreRequest.position.encoded, at: 0))
             let query = Datagram.query(.store(StoreDatagram(requestID: number, part)), sequence: 9)
             return (try? Rig.codec.encode(query)) ?? []
         }
@@ -303,9 +305,10 @@ struct StoreRequestTests {
     @Test("a malformed request is rejected and not appended to the log")
     func nonsense() {
         var leader = peer()
-        let piece = Piece(of: [9, 9], at: 0)
+        let piece = PayloadPiece(of: [9, 9], at: 0)
         #expect(ask(.request(piece), &leader) == reply(.notUnderstood))
-        let endless = Piece(offset: 0, totalBytes: 1 << 40, data: .init(repeating: 0, count: 624))
+        let endless = PayloadPiece(
+            offset: 0, totalBytes: 1 << 40, data: .init(repeating: 0, count: 624))
         #expect(ask(.request(endless), &leader, 2) == reply(.notUnderstood))
         #expect(leader.server.node.log.last == .zero)
     }

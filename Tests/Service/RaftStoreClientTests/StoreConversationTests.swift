@@ -29,7 +29,7 @@ struct StoreConversationTests {
         #expect(conversation.outcome == nil)
         #expect(conversation.requests(at: instant(26)).map(\.peerIndex) == [0, 2])
         conversation.handle(
-            reply(.response(Piece(of: [1, 2], at: 0)), to: first[1]), at: instant(27))
+            reply(.response(PayloadPiece(of: [1, 2], at: 0)), to: first[1]), at: instant(27))
         #expect(conversation.outcome == .response([1, 2]))
         #expect(conversation.leader == 1)
     }
@@ -39,7 +39,8 @@ struct StoreConversationTests {
         arguments: [(8 << 20) + 1, 1 << 52])
     mutating func enormous(bytes: Int) {
         var conversation = conversation(10, to: [0])
-        let piece = Piece(offset: 0, totalBytes: bytes, data: [UInt8](repeating: 1, count: 624))
+        let piece = PayloadPiece(
+            offset: 0, totalBytes: bytes, data: [UInt8](repeating: 1, count: 624))
         let request = conversation.requests(at: instant(0))[0]
         conversation.handle(reply(.response(piece), to: request), at: instant(1))
         #expect(conversation.outcome == .response([]))
@@ -51,7 +52,7 @@ struct StoreConversationTests {
     mutating func loss() {
         var conversation = conversation(100_000, to: [0])
         let answer = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 / 3) }
-        var assembler = PieceAssembler(totalBytes: 100_000)
+        var assembler = PayloadAssembler(totalBytes: 100_000)
         var now: UInt64 = 0
         while conversation.outcome == nil, now < 60_000 {
             now += 10
@@ -62,11 +63,13 @@ struct StoreConversationTests {
                 let copies = UInt64.random(in: 0..<3, using: &generator)
                 guard copies > 0 else { continue }
                 var report = StoreReply.incomplete
-                switch datagram.part {
+                switch datagram.operation {
                 case .request(let piece):
                     assembler.add(piece)
-                    if assembler.payload != nil { report = .response(Piece(of: answer, at: 0)) }
-                case .response(let from): report = .response(Piece(of: answer, at: from))
+                    if assembler.payload != nil {
+                        report = .response(PayloadPiece(of: answer, at: 0))
+                    }
+                case .response(let from): report = .response(PayloadPiece(of: answer, at: from))
                 }
                 for _ in 0..<copies {
                     conversation.handle(reply(report, to: request), at: instant(now))
@@ -93,10 +96,10 @@ struct StoreConversationTests {
             }
             for request in conversation.requests(at: instant(now)) {
                 guard case .store(let datagram) = request.query else { continue }
-                let offset = if case .response(let from) = datagram.part { from } else { 0 }
+                let offset = if case .response(let from) = datagram.operation { from } else { 0 }
                 linkFree = max(linkFree, now) + 5
                 longestQueue = max(longestQueue, linkFree - now)
-                let event = reply(.response(Piece(of: answer, at: offset)), to: request)
+                let event = reply(.response(PayloadPiece(of: answer, at: offset)), to: request)
                 replies.append((linkFree + roundTrip, event))
             }
         }

@@ -21,13 +21,14 @@ struct StoreExchangeTests {
         _ response: StoreResponse, to request: PeerQuery.Request
     ) -> PeerQuery.Event {
         .reply(
-            .store(.response(Piece(of: response.encoded, at: 0))), from: request.peerIndex,
+            .store(.response(PayloadPiece(of: response.encoded, at: 0))), from: request.peerIndex,
             sequence: request.sequence)
     }
 
     /// Returns the transaction that a request carries.
     private func change(in request: PeerQuery.Request) -> StoreTransaction? {
-        guard case .store(let datagram) = request.query, case .request(let piece) = datagram.part,
+        guard case .store(let datagram) = request.query,
+            case .request(let piece) = datagram.operation,
             case .change(let change)? = StoreRequest(piece.data)
         else { return nil }
         return change

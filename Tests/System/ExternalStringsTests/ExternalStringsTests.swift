@@ -173,12 +173,12 @@ private let pinnedStrings: [Strings] = [
             "mixedBootstrap", "mixedStandbys", "mayEscape", "unsignedWithoutKeys", "evenNumber",
             "singlePeer",
         ]),
-    Strings(CommandReport.Standby.self, ["warming", "ready", "answered"]),
+    Strings(CommandReport.StandbyState.self, ["warming", "ready", "answered"]),
     Strings(
         CommandReport.State.self,
         ["idle", "starting", "running", "stopping", "backing-off", "cannot-start", "failing-check"]),
     Strings(DiskFault.self, ["readOnly", "unwritable", "rewritten", "damaged"]),
-    Strings(ServiceGap.Cause.self, ["failed", "lease", "stopped"]),
+    Strings(ServiceDowntime.Cause.self, ["failed", "lease", "stopped"]),
     Strings(StateReport.Role.self, ["follower", "candidate", "leader"]),
     Strings(StateReport.StateMachineFault.self, ["blocked", "warming", "snapshotFails"]),
 ]

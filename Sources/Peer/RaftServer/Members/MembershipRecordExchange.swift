@@ -17,7 +17,7 @@ struct MembershipRecordExchange: Hashable, Sendable {
     struct PartialRecord: Hashable {
         let clusterID: UInt64?
         let version: MembershipRecord.Version?
-        var pieces: PieceAssembler
+        var pieces: PayloadAssembler
     }
 
     /// The state for talking to one foreign peer.
@@ -159,9 +159,9 @@ extension RaftServer {
     /// Encodes this peer's membership record as unsigned datagrams, one for each piece.
     mutating func encodeRecordAsDatagrams(for peer: NodeID) -> [[UInt8]] {
         guard let bytes = node.record?.bytes else { return [] }
-        return Piece.offsets(of: bytes.count, in: MembershipRecord.pieceBytes).compactMap {
+        return PayloadPiece.offsets(of: bytes.count, in: MembershipRecord.pieceBytes).compactMap {
             offset in
-            let piece = Piece(of: bytes, at: offset, in: MembershipRecord.pieceBytes)
+            let piece = PayloadPiece(of: bytes, at: offset, in: MembershipRecord.pieceBytes)
             let datagram = Datagram.record(
                 piece, from: node.id, to: peer, configuration: advertisedConfiguration)
             let plain = try? codec.encode(datagram, maximumBytes: maximumMessageBytes)
@@ -173,7 +173,7 @@ extension RaftServer {
     /// Adds a piece of another peer's membership record, and processes the record once all pieces
     /// have arrived.
     mutating func receiveRecordPiece(
-        _ piece: Piece, from peer: NodeID, _ membershipHeader: MembershipHeader?,
+        _ piece: PayloadPiece, from peer: NodeID, _ membershipHeader: MembershipHeader?,
         _ step: inout ServerStep
     ) {
         guard let membershipHeader, recordExchange.transfers[peer] != nil else { return }
@@ -184,7 +184,7 @@ extension RaftServer {
         {
             incoming = MembershipRecordExchange.PartialRecord(
                 clusterID: membershipHeader.clusterID, version: membershipHeader.version,
-                pieces: PieceAssembler(
+                pieces: PayloadAssembler(
                     totalBytes: piece.totalBytes, in: MembershipRecord.pieceBytes))
         }
         incoming?.pieces.add(piece)

@@ -213,6 +213,6 @@ extension RaftServer {
         let size = MembershipRecord.pieceBytes
         guard let bytes = node.record?.bytes, offset < bytes.count, offset.isMultiple(of: size)
         else { return nil }
-        return .piece(Piece(of: bytes, at: offset, in: size))
+        return .piece(PayloadPiece(of: bytes, at: offset, in: size))
     }
 }

@@ -156,27 +156,28 @@ struct LeaderChangeHistory: Hashable, Sendable {
         guard let index else { return }
         let entry = changes[index]
         changes[index].workStartTime = entry.workStartTime ?? now
-        if let last = entry.change.gaps.indices.last, entry.change.gaps[last].until == nil {
-            changes[index].change.gaps[last].until = now - entry.time
+        if let last = entry.change.downtimes.indices.last, entry.change.downtimes[last].until == nil
+        {
+            changes[index].change.downtimes[last].until = now - entry.time
         }
     }
 
     /// Records the start of an outage, because the leader's work has ended or could not start in
     /// the given term.
     mutating func recordServiceDowntime(
-        _ cause: ServiceGap.Cause, of id: NodeID, in term: Term, at end: Instant
+        _ cause: ServiceDowntime.Cause, of id: NodeID, in term: Term, at end: Instant
     ) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
-        var gaps = changes[index].change.gaps
+        var gaps = changes[index].change.downtimes
         var from = max(.zero, end - changes[index].time)
         if let last = gaps.last {
             guard let start = last.until else { return }
-            if cause == last.cause, from - start < ServiceGap.minimumUptime {
+            if cause == last.cause, from - start < ServiceDowntime.minimumUptime {
                 from = gaps.removeLast().from
             }
         }
-        changes[index].change.gaps =
+        changes[index].change.downtimes =
             gaps.suffix(Self.downtimeCapacity - 1) + [.init(cause, from: from)]
     }
 

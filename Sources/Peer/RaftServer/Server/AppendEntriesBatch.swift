@@ -26,7 +26,7 @@ struct AppendEntriesBatch {
     /// The bytes of `template` that a later datagram must share in order to skip full decoding.
     ///
     /// The value is computed when first needed.
-    private var frame: BurstFrame?
+    private var frame: AppendEntriesBurstCodec?
 
     init(
         _ request: AppendEntries, _ membershipHeader: MembershipHeader?, sequence: UInt64,
@@ -69,10 +69,10 @@ struct AppendEntriesBatch {
             return false
         }
         if frame == nil, let first = template?.datagram.bytes {
-            frame = BurstFrame(
+            frame = AppendEntriesBurstCodec(
                 of: first, signatureBytes: proof == .signed ? Authenticator.signatureBytes + 1 : 0)
         }
-        guard frame?.read(datagram.bytes, into: &entries, in: last.term) == true else {
+        guard frame?.decodeEntries(datagram.bytes, into: &entries, in: last.term) == true else {
             return false
         }
         self.inputIndex = inputIndex

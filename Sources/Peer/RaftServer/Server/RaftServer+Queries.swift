@@ -155,13 +155,13 @@ extension RaftServer {
     /// If the reply would be too long to send, nothing is changed and the result is `nil`, because
     /// the client would never learn the outcome.
     private mutating func executeControlRequest(
-        _ reply: (ControlReport) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
+        _ reply: (ControlReply) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
         _ step: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
     ) -> [UInt8]? {
         var changed = self
         var changedStep = step
-        let refusal = isAllowed ? change(&changed, &changedStep) : ControlReport.notLocalReason
-        let report = ControlReport(
+        let refusal = isAllowed ? change(&changed, &changedStep) : ControlReply.notLocalReason
+        let report = ControlReply(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal)
         guard let bytes = encode(reply(report), for: client) else { return nil }

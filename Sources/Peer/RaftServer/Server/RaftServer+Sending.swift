@@ -12,7 +12,7 @@ extension RaftServer {
     /// Sends the requests that the Raft node has produced.
     ///
     /// In a burst of AppendEntries requests that differ only in their entries, only the first is
-    /// fully encoded, and the rest reuse its `BurstFrame`.
+    /// fully encoded, and the rest reuse its `AppendEntriesBurstCodec`.
     mutating func send(_ requests: [Envelope], _ step: inout ServerStep) {
         guard !requests.isEmpty else { return }
         step.output.requests.reserveCapacity(step.output.requests.count + requests.count)
@@ -23,7 +23,7 @@ extension RaftServer {
             next += 1
             guard next < requests.count, first.appendEntriesOfSameBurst(in: requests[next]) != nil,
                 let sent,
-                let frame = BurstFrame(of: sent.bytes)
+                let frame = AppendEntriesBurstCodec(of: sent.bytes)
             else { continue }
             while next < requests.count, case let envelope = requests[next],
                 let request = first.appendEntriesOfSameBurst(in: envelope),

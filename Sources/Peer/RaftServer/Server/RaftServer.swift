@@ -403,8 +403,9 @@ extension RaftServer {
         leaderHistory.recordWorkStart(of: node.id, in: term, at: now)
     }
 
-    package mutating func recordWorkEnded(_ cause: ServiceGap.Cause, in term: Term, at end: Instant)
-    {
+    package mutating func recordWorkEnded(
+        _ cause: ServiceDowntime.Cause, in term: Term, at end: Instant
+    ) {
         leaderHistory.recordServiceDowntime(cause, of: node.id, in: term, at: end)
     }
 }

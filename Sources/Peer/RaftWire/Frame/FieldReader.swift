@@ -28,17 +28,19 @@ struct FieldReader {
     func contains(_ field: String) -> Bool { self[field] != nil }
 
     /// Returns the error that reports this field as missing or invalid.
-    func malformed(_ field: String) -> WireError {
+    func malformedError(_ field: String) -> WireError {
         .malformed(field: object == .root ? field : "\(document.path(to: object)).\(field)")
     }
 
     func object(_ field: String) throws(WireError) -> FieldReader {
-        guard let location = self[field] else { throw malformed(field) }
+        guard let location = self[field] else { throw malformedError(field) }
         return try FieldReader(document, at: location)
     }
 
     func list<Element: WireObject>(_ field: String) throws(WireError) -> [Element] {
-        guard let locations = self[field].flatMap(document.elements) else { throw malformed(field) }
+        guard let locations = self[field].flatMap(document.elements) else {
+            throw malformedError(field)
+        }
         return try locations.map { location throws(WireError) in
             try Element(FieldReader(document, at: location))
         }
@@ -50,7 +52,7 @@ extension FieldReader {
     ///
     /// It must be written in plain digits, so `1.0` and `1e3` are rejected.
     func number<Number: WireNumber>(_ field: String) throws(WireError) -> Number {
-        guard let number = try wholeNumber(field) else { throw malformed(field) }
+        guard let number = try wholeNumber(field) else { throw malformedError(field) }
         return Number(number)
     }
 
@@ -66,7 +68,7 @@ extension FieldReader {
         guard let number = document.number(at: location),
             number <= Limits.maximumNumber
         else {
-            throw malformed(field)
+            throw malformedError(field)
         }
         return number
     }
@@ -87,7 +89,7 @@ extension FieldReader {
         var numbers: [Number] = []
         for word in text.split(separator: ",", omittingEmptySubsequences: false) {
             guard let number = UInt64(word), number <= Limits.maximumNumber else {
-                throw malformed(field)
+                throw malformedError(field)
             }
             numbers.append(Number(number))
         }
@@ -100,7 +102,7 @@ extension FieldReader {
     }
 
     func flag(_ field: String) throws(WireError) -> Bool {
-        guard let isTrue = self[field].flatMap(document.bool) else { throw malformed(field) }
+        guard let isTrue = self[field].flatMap(document.bool) else { throw malformedError(field) }
         return isTrue
     }
 
@@ -110,7 +112,7 @@ extension FieldReader {
     }
 
     func text(_ field: String) throws(WireError) -> String {
-        guard let text = self[field].flatMap(document.text) else { throw malformed(field) }
+        guard let text = self[field].flatMap(document.text) else { throw malformedError(field) }
         return text
     }
 
@@ -121,7 +123,9 @@ extension FieldReader {
 
     /// Reads a Base64 string, and returns the decoded bytes.
     func bytes(_ field: String) throws(WireError) -> [UInt8] {
-        guard let bytes = self[field].flatMap(document.bytes(at:)) else { throw malformed(field) }
+        guard let bytes = self[field].flatMap(document.bytes(at:)) else {
+            throw malformedError(field)
+        }
         return bytes
     }
 
@@ -145,7 +149,7 @@ extension FieldReader {
 
     /// Reads a string, and returns the enum case that has it as its raw value.
     func enumCase<Name: RawRepresentable<String>>(_ field: String) throws(WireError) -> Name {
-        guard let name = Name(rawValue: try text(field)) else { throw malformed(field) }
+        guard let name = Name(rawValue: try text(field)) else { throw malformedError(field) }
         return name
     }
 }

@@ -81,7 +81,7 @@ struct FieldWriter {
         _ field: String, with write: (inout FieldWriter) throws(WireError) -> Void
     ) throws(WireError) {
         json.open("{", field)
-        do { try write(&self) } catch { throw error.nested(in: field) }
+        do { try write(&self) } catch { throw error.prefixingFieldPath(with: field) }
         json.close("}")
     }
 
@@ -93,7 +93,9 @@ struct FieldWriter {
         json.open("[", field)
         for element in elements {
             json.open("{")
-            do { try element.write(to: &self) } catch { throw error.nested(in: "\(field)[]") }
+            do { try element.write(to: &self) } catch {
+                throw error.prefixingFieldPath(with: "\(field)[]")
+            }
             json.close("}")
         }
         json.close("]")
@@ -103,7 +105,7 @@ struct FieldWriter {
 extension WireError {
     /// Returns this error with the enclosing object's name prepended to its field path, so that
     /// `term` becomes `args.term`.
-    fileprivate func nested(in object: String) -> WireError {
+    fileprivate func prefixingFieldPath(with object: String) -> WireError {
         if case .malformed(let field) = self {
             .malformed(field: "\(object).\(field)")
         } else {

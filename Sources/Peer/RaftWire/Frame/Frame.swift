@@ -60,17 +60,17 @@ extension DatagramCodec {
 extension Datagram {
     fileprivate init(_ rpc: RPC, in frame: FieldReader) throws(WireError) {
         let isReply = frame.contains("reply")
-        guard isReply != frame.contains("args") else { throw frame.malformed("args") }
+        guard isReply != frame.contains("args") else { throw frame.malformedError("args") }
         let sequence: UInt64 = try frame.number("seq")
         let fields = try frame.object(isReply ? "reply" : "args")
         switch try isReply ? rpc.decodeReply(fields) : rpc.decodeRequest(fields) {
         case .message(let message):
             self = .peer(
                 from: try frame.sender(of: message), to: try frame.number("to"), sequence: sequence,
-                message, configuration: try frame.configuration())
+                message, configuration: try frame.configurationDigest())
         case .record(let piece):
-            guard let configuration = try frame.configuration() else {
-                throw frame.malformed("configuration")
+            guard let configuration = try frame.configurationDigest() else {
+                throw frame.malformedError("configuration")
             }
             self = .record(
                 piece, from: try frame.number("from"), to: try frame.number("to"),
@@ -120,17 +120,17 @@ extension FieldReader {
     /// vote for one peer could count for another.
     fileprivate func sender(of message: Message) throws(WireError) -> NodeID {
         let sender: NodeID = try number("from")
-        if let claimed = message.claimedSender, claimed != sender { throw malformed("from") }
+        if let claimed = message.claimedSender, claimed != sender { throw malformedError("from") }
         return sender
     }
 
     /// Reads the digest of the sender's configuration, or returns `nil` if the sender did not
     /// include one.
-    func configuration() throws(WireError) -> ConfigurationDigest? {
+    func configurationDigest() throws(WireError) -> ConfigurationDigest? {
         guard let safety = try textIfPresent("configuration") else { return nil }
         let layout = try text("layout")
         guard var digest = ConfigurationDigest(safety: safety, layout: layout) else {
-            throw malformed("configuration")
+            throw malformedError("configuration")
         }
         digest.membershipHeader = try membershipHeader()
         return digest

@@ -9,7 +9,7 @@ struct RPC: Sendable {
         case message(Message)
         case query(Query)
         case reply(Reply)
-        case record(Piece)
+        case record(PayloadPiece)
     }
 
     /// All RPCs that this release knows.

@@ -11,7 +11,7 @@ package enum MembersPage: Hashable, Sendable {
     case first(ConfigurationDigest, waitingFor: String?, ForeignPeer?)
 
     /// A later page, which holds a piece of the peer's membership record.
-    case piece(Piece)
+    case piece(PayloadPiece)
 }
 
 extension RPC {
@@ -48,7 +48,7 @@ extension MembersPage: ReplyBody {
     }
 
     init(_ fields: FieldReader) throws(WireError) {
-        if let file = try fields.configuration() {
+        if let file = try fields.configurationDigest() {
             self = .first(
                 file, waitingFor: try fields.textIfPresent("waitingFor"), try fields.foreignPeer())
         } else {
@@ -78,9 +78,9 @@ extension MembershipRecord {
     /// It has room for the peers of three full cluster files with the longest addresses.
     private static let maximumBytes = 1 << 18
 
-    fileprivate static func readPiece(from fields: FieldReader) throws(WireError) -> Piece {
-        let piece = try Piece(fields, in: pieceBytes)
-        guard piece.totalBytes <= maximumBytes else { throw fields.malformed("bytes") }
+    fileprivate static func readPiece(from fields: FieldReader) throws(WireError) -> PayloadPiece {
+        let piece = try PayloadPiece(fields, in: pieceBytes)
+        guard piece.totalBytes <= maximumBytes else { throw fields.malformedError("bytes") }
         return piece
     }
 }

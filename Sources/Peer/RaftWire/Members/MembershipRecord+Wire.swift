@@ -26,7 +26,7 @@ extension MembershipRecord: WireObject {
             members: try fields.list("members"))
         ancestors = try fields.numbers("ancestors")
         phase = try fields.enumCase("phase")
-        guard isWellFormed, version.number < 1 << 48 else { throw fields.malformed("members") }
+        guard isWellFormed, version.number < 1 << 48 else { throw fields.malformedError("members") }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -43,7 +43,7 @@ extension MembershipRecord.Member: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         let priority: UInt64 = try fields.number("priority")
         guard priority <= Membership.priorityRange.upperBound else {
-            throw fields.malformed("priority")
+            throw fields.malformedError("priority")
         }
         self.init(
             try fields.number("id"), disk: try fields.number("disk"),

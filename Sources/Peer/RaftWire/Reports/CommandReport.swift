@@ -24,7 +24,7 @@ package struct CommandReport: Hashable, Sendable {
 
     /// The state of a standby, which is a service that `--standby` starts ahead of time so that it
     /// can take over quickly.
-    package enum Standby: String, Hashable, Sendable, CaseIterable {
+    package enum StandbyState: String, Hashable, Sendable, CaseIterable {
         /// The standby service cannot take over yet.
         ///
         /// Either it has not asked to lead, or its peer is unwilling to lead.
@@ -48,7 +48,7 @@ package struct CommandReport: Hashable, Sendable {
     ///
     /// It is `nil` if the peer runs without `--standby`, is a witness that never leads, or runs an
     /// earlier release.
-    package var standby: Standby?
+    package var standby: StandbyState?
 
     /// The process id of the service's command.
     ///
@@ -212,7 +212,7 @@ extension CommandReport: WireObject {
         hasStrayAddress = try fields.flagIfPresent("strayIP")
         isUnfit = try fields.flagIfPresent("unfit")
         failing = try fields.textIfPresent("failing").flatMap(Fitness.Reason.init)
-        standby = try fields.textIfPresent("standby").flatMap(Standby.init)
+        standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {

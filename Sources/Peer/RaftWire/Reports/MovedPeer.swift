@@ -29,7 +29,7 @@ extension FieldReader {
             guard words.count == 2, let number = UInt64(words[0]),
                 number <= Limits.maximumNumber
             else {
-                throw malformed("moved")
+                throw malformedError("moved")
             }
             peers.append(MovedPeer(NodeID(number), at: String(words[1])))
         }

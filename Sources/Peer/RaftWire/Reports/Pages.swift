@@ -34,7 +34,7 @@ package struct LeaderChange: Hashable, Sendable {
     /// The most recent periods in which the service did not run under this leader, oldest first.
     ///
     /// Only that leader knows them, so other peers report none.
-    package var gaps: [ServiceGap] = []
+    package var downtimes: [ServiceDowntime] = []
 
     /// Whether the leader was elected before the reporting peer started.
     ///
@@ -82,7 +82,7 @@ extension LeaderChange: WireObject {
             age: try fields.milliseconds("agoMilliseconds"),
             commandAge: try fields.millisecondsIfPresent("commandAgoMilliseconds"),
             beganEarlier: try fields.flagIfPresent("beganEarlier"))
-        if fields.contains("gaps") { gaps = try fields.list("gaps") }
+        if fields.contains("gaps") { downtimes = try fields.list("gaps") }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -94,7 +94,7 @@ extension LeaderChange: WireObject {
         try fields.write(age, "agoMilliseconds")
         try fields.writeIfPresent(commandAge, "commandAgoMilliseconds")
         fields.writeIfSet(beganEarlier, "beganEarlier")
-        if !gaps.isEmpty { try fields.write(gaps, "gaps") }
+        if !downtimes.isEmpty { try fields.write(downtimes, "gaps") }
     }
 }
 

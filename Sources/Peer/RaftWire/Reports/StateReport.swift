@@ -264,7 +264,7 @@ extension StateReport: ReplyBody {
             cause: try fields.textIfPresent("cause"),
             lease: try fields.millisecondsIfPresent("lease"),
             mayVote: try fields.contains("mayVote") ? fields.flag("mayVote") : nil,
-            configuration: try fields.configuration(),
+            configuration: try fields.configurationDigest(),
             key: try fields.textIfPresent("key"),
             command: try fields.contains("command")
                 ? CommandReport(fields.object("command")) : nil)
@@ -298,7 +298,7 @@ extension StateReport: ReplyBody {
         catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
         isShortened = try fields.flagIfPresent("shortened")
         let isLeader = try fields.flag("isLeader")
-        guard isLeader == self.isLeader else { throw fields.malformed("isLeader") }
+        guard isLeader == self.isLeader else { throw fields.malformedError("isLeader") }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {

@@ -6,9 +6,9 @@ package import Raft
 /// request or fetches one piece of the response.
 package struct StoreDatagram: Hashable, Sendable {
     /// Whether the datagram sends a piece of the request or fetches a piece of the response.
-    package enum Part: Hashable, Sendable {
+    package enum PieceOperation: Hashable, Sendable {
         /// Carries a piece of the client's request.
-        case request(Piece)
+        case request(PayloadPiece)
         /// Asks for the piece of the response that begins at the given byte offset.
         case response(from: Int)
     }
@@ -16,11 +16,11 @@ package struct StoreDatagram: Hashable, Sendable {
     /// A random number that is the same in all datagrams that belong to one store request.
     package var requestID: UInt64
 
-    package var part: Part
+    package var operation: PieceOperation
 
-    package init(requestID: UInt64, _ part: Part) {
+    package init(requestID: UInt64, _ operation: PieceOperation) {
         self.requestID = requestID
-        self.part = part
+        self.operation = operation
     }
 }
 
@@ -28,7 +28,7 @@ package struct StoreDatagram: Hashable, Sendable {
 /// the request.
 package enum StoreReply: Hashable, Sendable {
     /// A piece of the store's response.
-    case response(Piece)
+    case response(PayloadPiece)
     /// The peer has received this piece of the request, and is waiting for the remaining pieces.
     case incomplete
     /// The peer has the whole request, and is still working on the response.
@@ -65,15 +65,15 @@ extension StoreDatagram: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         requestID = try fields.number("question")
         if let from: UInt64 = try fields.numberIfPresent("from") {
-            part = .response(from: Int(from))
+            operation = .response(from: Int(from))
         } else {
-            part = .request(try Piece(fields))
+            operation = .request(try PayloadPiece(fields))
         }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(requestID, "question")
-        switch part {
+        switch operation {
         case .request(let piece): try piece.write(to: &fields)
         case .response(let from): try fields.write(UInt64(from), "from")
         }
@@ -89,7 +89,7 @@ extension StoreReply: ReplyBody {
     init(_ fields: FieldReader) throws(WireError) {
         let status: Status = try fields.enumCase("status")
         switch status {
-        case .answer: self = .response(try Piece(fields))
+        case .answer: self = .response(try PayloadPiece(fields))
         case .incomplete: self = .incomplete
         case .pending: self = .pending
         case .unknownQuestion: self = .unknownRequest

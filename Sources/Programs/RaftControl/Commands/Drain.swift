@@ -94,7 +94,7 @@ extension CommandContext {
     /// Prints the outcome of a drain or undrain, followed by the current leader according to the
     /// peer's reply.
     fileprivate func printOutcome(
-        _ outcome: String, _ report: ControlReport, _ machines: MachineNames
+        _ outcome: String, _ report: ControlReply, _ machines: MachineNames
     ) throws
         -> ExitStatus
     {

@@ -22,9 +22,9 @@ extension CommandContext {
 
     /// Sends one control request to a peer, and returns its reply, which may be a refusal.
     func sendControlRequest(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
-        -> ControlReport
+        -> ControlReply
     {
-        try send(query, to: id, client) { $0.controlReport }
+        try send(query, to: id, client) { $0.controlReply }
     }
 
     /// Queries one peer for its state, and throws if it does not reply.
@@ -63,7 +63,7 @@ extension CommandContext {
 
     /// Sends one control request to a peer and returns its reply, or throws if the peer refuses.
     func sendAndThrowIfRefused(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
-        -> ControlReport
+        -> ControlReply
     {
         let report = try sendControlRequest(query, to: id, client)
         guard report.isAccepted else { throw client.refusalError(report, from: id, "refuses") }
@@ -75,13 +75,13 @@ extension ClusterClient {
     /// Returns the error for a control request that a peer has refused.
     ///
     /// `verb` describes the refusal in the message, as in "peer 2 does not hand over".
-    func refusalError(_ report: ControlReport, from id: NodeID, _ verb: String) -> CommandError {
+    func refusalError(_ report: ControlReply, from id: NodeID, _ verb: String) -> CommandError {
         let host = configuration.peer(id)?.address.host ?? "-"
         return CommandError("peer \(id) \(verb): \(report.refusalMessage(peerHost: host))")
     }
 }
 
-extension ControlReport {
+extension ControlReply {
     /// Returns the peer's reason for refusing a request.
     ///
     /// If the peer accepts such requests only from its own machine, the text tells the user to run

@@ -18,7 +18,7 @@ struct Outage: Equatable {
     /// Why the service stopped while its peer was still the leader.
     ///
     /// It is `nil` if the service ended because the leader was lost.
-    var cause: ServiceGap.Cause?
+    var cause: ServiceDowntime.Cause?
 
     func length(at now: Instant) -> Duration { (until ?? now) - since }
 
@@ -38,7 +38,7 @@ extension LeaderTimeline {
     /// An outage that lasts through several leaders appears only once.
     var outages: [Outage] {
         unmergedOutages.sorted { $0.since < $1.since }.reduce(into: []) { all, next in
-            let minimumUptime = next.cause == .failed ? ServiceGap.minimumUptime : .zero
+            let minimumUptime = next.cause == .failed ? ServiceDowntime.minimumUptime : .zero
             guard let last = all.last else { return all.append(next) }
             guard let end = last.until else { return }
             guard next.since <= end + minimumUptime else { return all.append(next) }

@@ -20,7 +20,7 @@ struct ReportedLeaderChanges: Equatable {
         /// Whether the leader was elected before `at`, because it was already leading when the
         /// reporting peer started.
         var beganEarlier = false
-        var gaps: [ServiceGap] = []
+        var gaps: [ServiceDowntime] = []
 
         /// The service outages under this leader, with absolute start and end times.
         var outages: [Outage] {
@@ -49,7 +49,7 @@ extension ReportedLeaderChanges {
                     term: change.term, leader: change.leader, cause: change.cause,
                     at: received.arrivalTime - change.age,
                     serviceStartTime: change.commandAge.map { received.arrivalTime - $0 },
-                    beganEarlier: change.beganEarlier, gaps: change.gaps)
+                    beganEarlier: change.beganEarlier, gaps: change.downtimes)
             }
         }
         if pages.last?.reply.nextPage != nil {

@@ -106,7 +106,7 @@ extension LeaderTimeline.Tenure {
     }
 }
 
-extension ServiceGap.Cause {
+extension ServiceDowntime.Cause {
     /// A human-readable description of why the service was down.
     var inWords: String {
         switch self {

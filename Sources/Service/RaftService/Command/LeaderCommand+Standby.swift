@@ -173,7 +173,7 @@ extension LeaderCommand {
         guard let standby = report.standby else { return }
         text.addStateGauge(
             "raft_standby_state", "Whether the command warms up, waits to lead, or has its term.",
-            "state", CommandReport.Standby.allCases, standby)
+            "state", CommandReport.StandbyState.allCases, standby)
         text.addCounter(
             "raft_standby_exits_total", "How often the command ended by itself before its answer.",
             exitTracker.standbyExits)

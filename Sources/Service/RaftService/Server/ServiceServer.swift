@@ -258,7 +258,7 @@ extension ServiceServer {
     ///
     /// A peer that was frozen learns of the end late. No run outlives its lease, so the recorded
     /// time is never later than the end of the lease.
-    private mutating func recordEndInHistory(_ cause: ServiceGap.Cause, at now: Instant) {
+    private mutating func recordEndInHistory(_ cause: ServiceDowntime.Cause, at now: Instant) {
         guard let run = command?.run else { return }
         peer.recordWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
     }

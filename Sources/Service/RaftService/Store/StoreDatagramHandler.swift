@@ -49,7 +49,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         var client: ReplyRecipient?
 
         enum State: Hashable {
-            case incomplete(PieceAssembler)
+            case incomplete(PayloadAssembler)
             case executing(StoreRequest, ticket: UInt64)
             case answered([UInt8])
             /// The leadership ended during the request, so it is unknown whether a change took
@@ -84,24 +84,28 @@ struct StoreDatagramHandler: Hashable, Sendable {
         } else {
             // A request is remembered for longer than its client repeats it, so this request is
             // new.
-            guard case .request(let piece) = datagram.part else { return .reply(.unknownRequest) }
+            guard case .request(let piece) = datagram.operation else {
+                return .reply(.unknownRequest)
+            }
             if let refusal { return .reply(refusal) }
             guard piece.totalBytes <= Applier.longestCommand else {
-                return .reply(.response(Piece(of: StoreResponse.notUnderstood.encoded, at: 0)))
+                return .reply(
+                    .response(PayloadPiece(of: StoreResponse.notUnderstood.encoded, at: 0)))
             }
             guard makeRoom(for: piece.totalBytes, at: now) else { return .reply(.busy) }
             request = TrackedRequest(
                 number: datagram.requestID, lastDatagramTime: now,
-                state: .incomplete(PieceAssembler(totalBytes: piece.totalBytes)))
+                state: .incomplete(PayloadAssembler(totalBytes: piece.totalBytes)))
         }
         request.lastDatagramTime = now
         defer { requests.append(request) }
-        return applyDatagram(&request, by: datagram.part, from: client)
+        return applyDatagram(&request, by: datagram.operation, from: client)
     }
 
     /// Adds a datagram's content to a tracked request, and returns what the caller must do next.
     private mutating func applyDatagram(
-        _ request: inout TrackedRequest, by part: StoreDatagram.Part, from client: ReplyRecipient
+        _ request: inout TrackedRequest, by part: StoreDatagram.PieceOperation,
+        from client: ReplyRecipient
     ) -> Action {
         switch (request.state, part) {
         case (.incomplete(var pieces), .request(let piece)):
@@ -122,10 +126,11 @@ struct StoreDatagramHandler: Hashable, Sendable {
             // port may be closed.
             request.client = client
             return .reply(.pending)
-        case (.answered(let answer), .request): return .reply(.response(Piece(of: answer, at: 0)))
+        case (.answered(let answer), .request):
+            return .reply(.response(PayloadPiece(of: answer, at: 0)))
         case (.answered(let answer), .response(let from)):
             guard from < answer.count else { return .reply(.unknownRequest) }
-            return .reply(.response(Piece(of: answer, at: from)))
+            return .reply(.response(PayloadPiece(of: answer, at: from)))
         case (.undecided, _): return .reply(.undecided)
         }
     }
@@ -153,7 +158,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         }
         guard let index = index(ofTicket: ticket) else { return nil }
         requests[index].state = .answered(bytes)
-        return requests[index].client.map { ($0, .response(Piece(of: bytes, at: 0))) }
+        return requests[index].client.map { ($0, .response(PayloadPiece(of: bytes, at: 0))) }
     }
 
     /// Marks a request as failed, and returns the error reply to send to its client.

@@ -244,7 +244,7 @@ extension CommandReport {
     ///
     /// A standby is a service that `--standby` starts ahead of time. The value is `nil` once the
     /// standby has taken over, or if there is no standby.
-    package var waitingStandby: Standby? { standby == .answered ? nil : standby }
+    package var waitingStandby: StandbyState? { standby == .answered ? nil : standby }
 
     /// The reason why a follower cannot start its service or standby, such as an old process that
     /// cannot be killed.

@@ -68,7 +68,7 @@ private final class StandbyStage {
         }
     }
 
-    func wait(until id: NodeID, is standby: CommandReport.Standby) throws {
+    func wait(until id: NodeID, is standby: CommandReport.StandbyState) throws {
         try cluster.wait(for: "peer \(id) to be \(standby)", upTo: .seconds(20)) {
             $0[id]?.command?.standby == standby ? true : nil
         }
@@ -153,7 +153,7 @@ extension RealProcesses {
             try stage.wait(until: id, is: .ready)
             let process = try #require(CInt(try stage.standby(id)[0]).flatMap(ProcessID.init))
             for (signal, standby) in [
-                (Signal.stop, CommandReport.Standby.warming), (.resume, .ready),
+                (Signal.stop, CommandReport.StandbyState.warming), (.resume, .ready),
             ] {
                 try process.send(signal)
                 try stage.wait(until: id, is: standby)

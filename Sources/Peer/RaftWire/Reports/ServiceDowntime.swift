@@ -1,5 +1,5 @@
 /// A period during which a leader was not running the service, as recorded by that leader.
-package struct ServiceGap: Hashable, Sendable {
+package struct ServiceDowntime: Hashable, Sendable {
     package enum Cause: String, Sendable { case failed, lease, stopped }
 
     /// How long a restarted service must stay up to count as restored.
@@ -25,7 +25,7 @@ package struct ServiceGap: Hashable, Sendable {
     }
 }
 
-extension ServiceGap: WireObject {
+extension ServiceDowntime: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
             Cause(rawValue: try fields.text("cause")) ?? .stopped,

@@ -8,7 +8,7 @@ package import Raft
 /// A large value takes 150 datagrams to replicate. ``DatagramCodec`` handles the first of them.
 /// This type uses that datagram as a template, and handles the rest at a fifth of the cost. It
 /// produces exactly the bytes that ``DatagramCodec`` would.
-package struct BurstFrame {
+package struct AppendEntriesBurstCodec {
     private let firstDatagram: [UInt8]
 
     /// The length of the prefix that all datagrams of the burst share.
@@ -30,13 +30,14 @@ package struct BurstFrame {
     package init?(of datagram: [UInt8], signatureBytes: Int = 0) {
         let text = datagram.span
         guard
-            let head = text.indices.first(where: { text.matches(FixedText.previousTerm, at: $0) }),
-            let tail = text.indices.last(where: { text.matches(FixedText.commit, at: $0) }),
+            let head = text.indices.first(where: { text.matches(JSONFragment.previousTerm, at: $0) }
+            ),
+            let tail = text.indices.last(where: { text.matches(JSONFragment.commit, at: $0) }),
             head < tail,
             tail < text.count - signatureBytes
         else { return nil }
         firstDatagram = datagram
-        headCount = head + FixedText.previousTerm.utf8CodeUnitCount
+        headCount = head + JSONFragment.previousTerm.utf8CodeUnitCount
         self.tail = tail..<text.count - signatureBytes
         self.signatureBytes = signatureBytes
     }
@@ -53,18 +54,18 @@ package struct BurstFrame {
         var text = TextBuffer()
         text.add(firstDatagram.span.extracting(first: headCount))
         text.add(previous.term.number)
-        text.add(FixedText.previousIndex)
+        text.add(JSONFragment.previousIndex)
         text.add(previous.index.number)
-        text.add(FixedText.entries)
+        text.add(JSONFragment.entries)
         for position in entries.indices {
-            if position > 0 { text.add(FixedText.comma) }
-            text.add(FixedText.term)
+            if position > 0 { text.add(JSONFragment.comma) }
+            text.add(JSONFragment.term)
             text.add(entries[position].term.number)
-            text.add(FixedText.index)
+            text.add(JSONFragment.index)
             text.add(entries[position].index.number)
-            text.add(FixedText.command)
+            text.add(JSONFragment.command)
             text.add(base64: entries[position].command)
-            text.add(FixedText.endOfEntry)
+            text.add(JSONFragment.endOfEntry)
         }
         text.add(firstDatagram.span.extracting(tail))
         let bytes = text.finish()
@@ -77,7 +78,9 @@ package struct BurstFrame {
     /// The new entries must directly follow the last one in `entries`, and none may have a term
     /// above `term`. Otherwise nothing changes, and the caller must decode the datagram with
     /// ``DatagramCodec``. This method never traps, whatever the input.
-    package func read(_ datagram: [UInt8], into entries: inout [LogEntry], in term: Term) -> Bool {
+    package func decodeEntries(_ datagram: [UInt8], into entries: inout [LogEntry], in term: Term)
+        -> Bool
+    {
         let text = datagram.span
         let frame = firstDatagram.span
         let end = text.count - signatureBytes - tail.count
@@ -92,27 +95,30 @@ package struct BurstFrame {
             offset += word.utf8CodeUnitCount
             return true
         }
-        guard text.number(at: &offset) == last.term.number, skip(FixedText.previousIndex),
-            text.number(at: &offset) == last.index.number, skip(FixedText.entries)
+        guard text.readDecimalNumber(at: &offset) == last.term.number,
+            skip(JSONFragment.previousIndex),
+            text.readDecimalNumber(at: &offset) == last.index.number, skip(JSONFragment.entries)
         else { return false }
         repeat {
-            guard skip(FixedText.term), let entryTerm = text.number(at: &offset).map({ Term($0) }),
-                entryTerm >= last.term, entryTerm <= term, skip(FixedText.index),
-                text.number(at: &offset) == last.index.next.number, skip(FixedText.command),
+            guard skip(JSONFragment.term),
+                let entryTerm = text.readDecimalNumber(at: &offset).map({ Term($0) }),
+                entryTerm >= last.term, entryTerm <= term, skip(JSONFragment.index),
+                text.readDecimalNumber(at: &offset) == last.index.next.number,
+                skip(JSONFragment.command),
                 let command = Base64.decodeJSONString(in: text, at: &offset),
-                skip(FixedText.endOfEntry)
+                skip(JSONFragment.endOfEntry)
             else { break }
             last = LogPosition(term: entryTerm, index: last.index.next)
             entries.append(LogEntry(term: entryTerm, index: last.index, command: command))
             if offset == end { return true }
-        } while skip(FixedText.comma)
+        } while skip(JSONFragment.comma)
         entries.removeSubrange(count...)
         return false
     }
 }
 
 /// The constant pieces of JSON between the numbers and the commands of an AppendEntries datagram.
-private enum FixedText {
+private enum JSONFragment {
     static let previousTerm: StaticString = #""prevLogTerm":"#
     static let previousIndex: StaticString = #","prevLogIndex":"#
     static let entries: StaticString = #","entries":["#
@@ -128,7 +134,7 @@ extension Span<UInt8> {
     /// Reads a decimal number as ``DatagramCodec`` writes it, and advances `offset` past it.
     ///
     /// Returns `nil` if there is no digit, if the number has a leading zero, or if it is too large.
-    fileprivate func number(at offset: inout Int) -> UInt64? {
+    fileprivate func readDecimalNumber(at offset: inout Int) -> UInt64? {
         let start = offset
         var number: UInt64 = 0
         while offset < count, number <= Limits.maximumNumber, case let digit = self[offset] &- 48,

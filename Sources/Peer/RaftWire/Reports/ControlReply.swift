@@ -1,7 +1,7 @@
 package import Raft
 
 /// A peer's reply to a control request such as Transfer, Drain or Pause.
-package struct ControlReport: Hashable, Sendable {
+package struct ControlReply: Hashable, Sendable {
     /// Whether the peer has begun the requested leadership transfer, or is now in the requested
     /// state.
     package var isAccepted: Bool
@@ -48,7 +48,7 @@ extension RPC {
     ) { fields throws(WireError) in try fields.flagIfPresent("file") ? .vouchForFile : .vouch }
 }
 
-extension ControlReport: ReplyBody {
+extension ControlReply: ReplyBody {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
             isAccepted: try fields.flag("accepted"),

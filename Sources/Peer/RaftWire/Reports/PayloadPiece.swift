@@ -2,7 +2,7 @@
 /// membership record.
 ///
 /// All pieces of a payload have the same size, except for the last one.
-package struct Piece: Hashable, Sendable {
+package struct PayloadPiece: Hashable, Sendable {
     /// The position of this piece within the payload, in bytes.
     package var offset: Int
 
@@ -29,7 +29,7 @@ package struct Piece: Hashable, Sendable {
     }
 }
 
-extension Piece: WireObject {
+extension PayloadPiece: WireObject {
     init(_ fields: FieldReader) throws(WireError) { try self.init(fields, in: Limits.pieceBytes) }
 
     init(_ fields: FieldReader, in pieceBytes: Int) throws(WireError) {
@@ -38,7 +38,7 @@ extension Piece: WireObject {
         let data = try fields.bytes("data")
         guard offset.isMultiple(of: UInt64(pieceBytes)), offset < totalBytes,
             data.count == min(UInt64(pieceBytes), totalBytes - offset)
-        else { throw fields.malformed("data") }
+        else { throw fields.malformedError("data") }
         self.init(offset: Int(offset), totalBytes: Int(totalBytes), data: data)
     }
 
@@ -50,14 +50,14 @@ extension Piece: WireObject {
 }
 
 /// Reassembles a payload from pieces that may arrive in any order and more than once.
-package struct PieceAssembler: Hashable, Sendable {
+package struct PayloadAssembler: Hashable, Sendable {
     private var bytes: [UInt8]
     private var missing: Set<Int>
 
     /// Creates an assembler that expects a payload of the given size.
     package init(totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes) {
         bytes = [UInt8](repeating: 0, count: totalBytes)
-        missing = Set(Piece.offsets(of: totalBytes, in: pieceBytes))
+        missing = Set(PayloadPiece.offsets(of: totalBytes, in: pieceBytes))
     }
 
     /// The size of the complete payload in bytes.
@@ -66,7 +66,7 @@ package struct PieceAssembler: Hashable, Sendable {
     /// Adds a piece to the payload.
     ///
     /// A duplicate is ignored, and so is a piece that does not fit this payload.
-    package mutating func add(_ piece: Piece) {
+    package mutating func add(_ piece: PayloadPiece) {
         let end = piece.offset + piece.data.count
         guard piece.totalBytes == bytes.count, end <= bytes.count,
             missing.remove(piece.offset) != nil
