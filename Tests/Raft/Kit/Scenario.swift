@@ -112,7 +112,7 @@ struct Scenario {
 
     mutating func setFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
 
-    mutating func setLeaseUse(_ use: LeaseUsageDeadline) { node.leaseUsageDeadline = use }
+    mutating func setLeaseUsageDeadline(_ use: LeaseUsageDeadline) { node.leaseUsageDeadline = use }
 
     /// Takes one step, saves its change, and notifies the peer of the save.
     @discardableResult

@@ -8,7 +8,7 @@ import Testing
 @testable import RaftHost
 
 @Suite("Following changes of the machine's address")
-struct AddressWatchTests {
+struct ListenAddressWatchTests {
     private static func configuration(_ addresses: String...) throws -> ClusterConfiguration {
         let peers = zip(1..., addresses).map { #"{"id":\#($0),"address":"\#($1)"}"# }
         let json = #"{"cluster":"demo","peers":[\#(peers.joined(separator: ","))]}"#

@@ -3,7 +3,7 @@ import RaftWire
 import Testing
 
 @Suite("Burst frames: templates for encoding a series of AppendEntries requests")
-struct BurstFrameTests {
+struct AppendEntriesBurstCodecTests {
     private func entry(_ term: UInt64, _ index: UInt64, bytes: Int = 40) -> LogEntry {
         let command = (0..<bytes).map { UInt8(truncatingIfNeeded: $0 * 7 + Int(index % 256)) }
         return LogEntry(term: Term(term), index: LogIndex(index), command: command)
