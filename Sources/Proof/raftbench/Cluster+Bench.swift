@@ -8,7 +8,9 @@ extension Cluster {
     ///
     /// If `command` is not `nil`, the leader runs `raftbench` itself as its service, with `command`
     /// as the only argument.
-    static func started(_ plan: ClusterPlan, guarding command: String? = nil) throws -> Cluster {
+    static func started(_ plan: ClusterPlan, serviceArgument command: String? = nil) throws
+        -> Cluster
+    {
         var plan = plan
         if let command { plan.arguments = ["--", raftbenchPath, command] }
         let cluster = try Cluster(plan)

@@ -19,19 +19,19 @@ extension Benchmark {
             examples: ["raftbench distance --rounds 3 --loss 1"]),
         minimumPeers: 3
     ) { options, progress in
-        try options.variants.map { try measureDistance($0, options, progress) }
+        try options.variants.map { try measureWithHighLatency($0, options, progress) }
     }
 }
 
 /// Measures replication over links with a round-trip time of 50 ms.
 ///
 /// It times writes of 64 KiB, and the catch-up of a follower whose disk was wiped.
-private func measureDistance(
-    _ variant: Variant, _ options: Options, _ progress: ProgressIndicator
+private func measureWithHighLatency(
+    _ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator
 ) throws -> Report {
     var plan = options.plan(variant)
     plan.isProxied = true
-    let cluster = try Cluster.started(plan, guarding: CommandStart.announceArgument)
+    let cluster = try Cluster.started(plan, serviceArgument: ServiceLaunch.announceArgument)
     cluster.proxy?.isRecording = false
     let leader = try cluster.waitForStableLeader().leader
     let follower = cluster.ids.filter { $0 != leader }[0]

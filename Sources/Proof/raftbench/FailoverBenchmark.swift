@@ -81,7 +81,7 @@ struct FailoverBenchmark {
             FailoverBenchmark(
                 cluster: try .started(
                     options.plan(variant),
-                    guarding: isOfCommand ? CommandStart.announceArgument : nil),
+                    serviceArgument: isOfCommand ? ServiceLaunch.announceArgument : nil),
                 fault: options.fault, waitsForService: isOfCommand)
         }
         progress.title += " after \(options.fault.name)"
@@ -126,14 +126,15 @@ struct FailoverBenchmark {
     ///
     /// The service reports its own start time, so the polling interval does not affect the
     /// measurement.
-    private func waitForServiceStart(where isWanted: (CommandStart) -> Bool) throws -> CommandStart?
+    private func waitForServiceStart(where isWanted: (ServiceLaunch) -> Bool) throws
+        -> ServiceLaunch?
     {
         try cluster.poll(for: .seconds(30), asking: [], every: .milliseconds(10)) { _ in
-            cluster.commandStarts.filter(isWanted).min { $0.time < $1.time }
+            cluster.latestServiceLaunches.filter(isWanted).min { $0.time < $1.time }
         }
     }
 
-    func report(of variant: Variant) -> Report {
+    func report(of variant: ClusterVariant) -> Report {
         let sample = DurationSample(rounds.map(\.duration))
         let termsUsed = rounds.map(\.termsUsed).reduce(0, +)
         // Every term beyond the first of each round had no leader, or lost its leader at once.

@@ -27,7 +27,7 @@ private struct IdleBenchmark {
     /// `guardian` is `nil` if the peer has no guard process, as in some versions of `raftd`.
     private typealias ResourceUsage = (peer: ProcessStatistics, guardian: ProcessStatistics?)
 
-    private let variant: Variant
+    private let variant: ClusterVariant
     private let ids: [NodeID]
     private let leader: NodeID
     private let duration: Duration
@@ -35,7 +35,7 @@ private struct IdleBenchmark {
     private let after: [ResourceUsage]
     private let captured: [CapturedDatagram]
 
-    init(_ variant: Variant, _ options: Options, _ progress: ProgressIndicator) throws {
+    init(_ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator) throws {
         var plan = options.plan(variant)
         plan.isProxied = true
         let cluster = try Cluster.started(plan)
@@ -81,13 +81,13 @@ private struct IdleBenchmark {
             "peer \(id) of \(ids.count), \(role)\(variant.titleSuffix), over \(rounded(seconds)) s",
             "  \(megabytes(after.peer.residentBytes)) MB resident, "
                 + "\(rounded(Double(processorTime) / seconds / 10_000, digits: 3)) % of a core, "
-                + "\(rate(wakeUps)) wake-ups a second",
-            "  datagrams a second: \(rate(sent)) sent, \(rate(received)) received; "
+                + "\(formatPerSecond(wakeUps)) wake-ups a second",
+            "  datagrams a second: \(formatPerSecond(sent)) sent, \(formatPerSecond(received)) received; "
                 + "at most \(heartbeats) heartbeats to a peer in any second",
         ]
         if let (bytes, wakeUps) = guardian {
             lines.append(
-                "  its guard: \(megabytes(bytes)) MB of its own, \(rate(wakeUps)) wake-ups a second"
+                "  its guard: \(megabytes(bytes)) MB of its own, \(formatPerSecond(wakeUps)) wake-ups a second"
             )
         }
         return Report(lines: lines) { json in
@@ -111,7 +111,7 @@ private struct IdleBenchmark {
 
     private var seconds: Double { Double(duration.microseconds) / 1_000_000 }
 
-    private func rate(_ count: UInt64) -> String { rounded(Double(count) / seconds) }
+    private func formatPerSecond(_ count: UInt64) -> String { rounded(Double(count) / seconds) }
 
     private func megabytes(_ bytes: UInt64) -> String { rounded(Double(bytes) / 1_000_000) }
 

@@ -18,16 +18,18 @@ extension Benchmark {
             examples: ["raftbench library --memory"]),
         minimumPeers: 3
     ) { options, progress in
-        try options.variants.map { try measureLibrary($0, options, progress) }
+        try options.variants.map { try measureLibraryProposals($0, options, progress) }
     }
 }
 
 /// Measures the latency and the throughput of proposals made through the `RaftPeer` library.
-private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: ProgressIndicator)
+private func measureLibraryProposals(
+    _ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator
+)
     throws
     -> Report
 {
-    let library = try LibraryCluster(options.plan(variant))
+    let library = try InProcessCluster(options.plan(variant))
     defer { library.stop() }
     var latencies: [Duration] = []
     var rates: [Int] = []
@@ -51,7 +53,7 @@ private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: 
 
 /// A cluster whose peers all run inside this process through the `RaftPeer` library, instead of as
 /// `raftd` processes.
-final class LibraryCluster {
+final class InProcessCluster {
     /// A state machine that ignores every command, so that the benchmark measures only replication.
     private struct NoOpStateMachine: StateMachine {
         init() {}

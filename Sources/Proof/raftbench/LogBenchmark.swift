@@ -48,12 +48,12 @@ struct LogBenchmark {
 
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         let log = LogBenchmark(
-            cluster: try .started(options.plan(), guarding: CommandStart.announceArgument),
+            cluster: try .started(options.plan(), serviceArgument: ServiceLaunch.announceArgument),
             progress: progress,
             commandSize: options.bytes)
         let flushes = try log.measureFlushes()
-        let commands = try log.measureCommands(
-            options.rounds, comparingWith: LibraryCluster(options.plan()))
+        let commands = try log.measureCommandPerformance(
+            options.rounds, comparingWith: InProcessCluster(options.plan()))
         let failovers = try log.measureFailovers(options.rounds)
         let catchUps = try log.measureCatchUps()
         let samples = [
@@ -103,7 +103,7 @@ struct LogBenchmark {
         }
     }
 
-    private func connect(_ count: Int) throws -> [HTTPClient] {
+    private func connectClients(count: Int) throws -> [HTTPClient] {
         let path = try cluster.waitForStoreSocket()
         return try (0..<count).map { _ in try HTTPClient(at: path) }
     }
@@ -113,12 +113,14 @@ struct LogBenchmark {
     ///
     /// For comparison, each round also measures sequential proposals through the `RaftPeer`
     /// library.
-    private func measureCommands(_ rounds: Int, comparingWith library: LibraryCluster) throws -> (
-        single: [Duration], proposals: [Duration], rates: [Int], costs: [Duration]
-    ) {
+    private func measureCommandPerformance(_ rounds: Int, comparingWith library: InProcessCluster)
+        throws -> (
+            single: [Duration], proposals: [Duration], rates: [Int], costs: [Duration]
+        )
+    {
         defer { library.stop() }
         var proposals: [Duration] = []
-        let clients = try connect(Self.writerCount)
+        let clients = try connectClients(count: Self.writerCount)
         var single: [Duration] = []
         var rates: [Int] = []
         var costs: [Duration] = []
@@ -153,7 +155,7 @@ struct LogBenchmark {
         try progress.runRounds(rounds, "failover, round") {
             let old = try cluster.waitForStableLeader()
             _ = try HTTPClient.generateLoad(
-                try connect(Self.writerCount), for: .milliseconds(100), writeRequests,
+                try connectClients(count: Self.writerCount), for: .milliseconds(100), writeRequests,
                 abandonsLastRequests: true)
             let (next, start) = try cluster.measureFailover(
                 from: old, causedBy: .signal(.kill, withGuard: false))
@@ -172,7 +174,7 @@ struct LogBenchmark {
     /// It also counts the heartbeats that are late meanwhile.
     private func measureCatchUps() throws -> (durations: [Duration], lateHeartbeats: Int) {
         let (leader, follower) = try waitForLeaderAndFollower()
-        let client = try connect(1)[0]
+        let client = try connectClients(count: 1)[0]
         for number in 10..<10 + Self.writerCount {
             _ = try client.fetch(HTTPClient.request(.delete, "/store/k\(number)"))
         }
@@ -180,7 +182,7 @@ struct LogBenchmark {
         var result = (durations: [Duration](), lateHeartbeats: 0)
         try progress.runRounds(5, "a follower without a log, round") {
             try cluster[follower].kill()
-            let late = try lateHeartbeats(ofPeers: cluster.ids.count - 1)
+            let late = try lateHeartbeatCount(expectingPeers: cluster.ids.count - 1)
             cluster.wipe(follower)
             let start = Instant.now
             try cluster[follower].start()
@@ -189,7 +191,8 @@ struct LogBenchmark {
                 return $0[follower]?.commitIndex == last ? () : nil
             }
             result.durations.append(Instant.now - start)
-            result.lateHeartbeats += try lateHeartbeats(ofPeers: cluster.ids.count) - late
+            result.lateHeartbeats +=
+                try lateHeartbeatCount(expectingPeers: cluster.ids.count) - late
         }
         return result
     }
@@ -209,7 +212,7 @@ struct LogBenchmark {
     /// Returns the total number of late heartbeats in the metrics of the running peers.
     ///
     /// - Throws: `Timeout` unless exactly `running` peers report the metric.
-    private func lateHeartbeats(ofPeers running: Int) throws -> Int {
+    private func lateHeartbeatCount(expectingPeers running: Int) throws -> Int {
         let client = try ClusterClient(cluster.configuration)
         let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
             .flatMap(\.replies).compactMap { received -> Int? in
@@ -229,7 +232,7 @@ struct LogBenchmark {
     /// takes to begin listening.
     private func measureRestarts() throws -> [Duration] {
         let follower = try waitForLeaderAndFollower().follower
-        let client = try connect(1)[0]
+        let client = try connectClients(count: 1)[0]
         var bytes: UInt64 = 0
         while bytes < 8 << 20 {
             for number in 0..<16 { try putLargeValue(number, using: client) }

@@ -11,7 +11,7 @@ struct Options {
     let fault: Fault
     let isJSON: Bool
     /// The cluster configurations to compare, of which the first is the baseline.
-    let variants: [Variant]
+    let variants: [ClusterVariant]
     let program: String
 
     /// The path of the etcd executable to benchmark for comparison.
@@ -39,10 +39,10 @@ struct Options {
         fault = try arguments.fault(among: benchmark.signals)
         isJSON = arguments.has(.json)
         variants =
-            [Variant()] + (arguments.has(.compare) ? [Variant(isProbing: false)] : [])
-            + (arguments.has(.keys) ? [Variant(hasKeys: true)] : [])
-            + (arguments.has(.memory) ? [Variant(isInMemory: true)] : [])
-            + (arguments.value(.against).map { [Variant(program: $0)] } ?? [])
+            [ClusterVariant()] + (arguments.has(.compare) ? [ClusterVariant(isProbing: false)] : [])
+            + (arguments.has(.keys) ? [ClusterVariant(hasKeys: true)] : [])
+            + (arguments.has(.memory) ? [ClusterVariant(isInMemory: true)] : [])
+            + (arguments.value(.against).map { [ClusterVariant(program: $0)] } ?? [])
         program = arguments.value(.raftd) ?? siblingProgram("raftd")
         etcd =
             arguments.value(.etcd)
@@ -62,7 +62,7 @@ struct Options {
 
     /// Returns the plan for a cluster that has the requested size and timing, and the settings of
     /// the given variant.
-    func plan(_ variant: Variant = Variant()) -> ClusterPlan {
+    func plan(_ variant: ClusterVariant = ClusterVariant()) -> ClusterPlan {
         var plan = ClusterPlan(variant.program ?? program, peers: peers)
         plan.timing = Timing(electionTimeout: timing.electionTimeout, isProbing: variant.isProbing)
         plan.isInMemory = variant.isInMemory
@@ -97,7 +97,7 @@ extension ParsedArguments {
 
 /// One of the cluster configurations that a benchmark compares, described by how it differs from
 /// the baseline.
-struct Variant {
+struct ClusterVariant {
     var isProbing = true
     var hasKeys = false
     var isInMemory = false

@@ -60,15 +60,17 @@ struct StabilityBenchmark {
         }
     }
 
-    private init(_ variant: Variant, _ options: Options, _ progress: ProgressIndicator) throws {
+    private init(_ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator)
+        throws
+    {
         var plan = options.plan(variant)
         plan.isProxied = options.lossPercent > 0 || options.maxDelayMilliseconds > 0
-        cluster = try .started(plan, guarding: CommandStart.announceArgument)
+        cluster = try .started(plan, serviceArgument: ServiceLaunch.announceArgument)
         self.options = options
         self.progress = progress
         initialLeader = try cluster.waitForStableLeader()
         initialStartCount = try cluster.wait(for: "the command to start", upTo: .seconds(20)) {
-            [cluster] _ in cluster.commandStarts.isEmpty ? nil : cluster.commandStartCount
+            [cluster] _ in cluster.latestServiceLaunches.isEmpty ? nil : cluster.serviceLaunchCount
         }
         latestLeader = initialLeader
         highestTerm = initialLeader.term
@@ -127,7 +129,7 @@ struct StabilityBenchmark {
         try pollForLeaderChanges(for: .milliseconds(Int.random(in: 50...1_000)))
     }
 
-    private func report(of variant: Variant) -> Report {
+    private func report(of variant: ClusterVariant) -> Report {
         let duration = Instant.now - start
         let terms = highestTerm.number - initialLeader.term.number
         var conditions = ["\(options.peers) peers", "\(duration.components.seconds) s"]
@@ -139,7 +141,7 @@ struct StabilityBenchmark {
         if options.busyProcesses > 0 {
             conditions.append("\(options.busyProcesses) busy processes")
         }
-        let serviceRestarts = cluster.commandStartCount - initialStartCount
+        let serviceRestarts = cluster.serviceLaunchCount - initialStartCount
         let head = [
             conditions.joined(separator: ", ") + variant.titleSuffix,
             "  changes of leader: \(leaderChanges.count), terms used: \(terms)",

@@ -54,7 +54,7 @@ struct StandbyBenchmark {
         }
         var runs = try [true, false].map { try StandbyBenchmark(options, usesStandby: $0) }
         var baseline = FailoverBenchmark(
-            cluster: try .started(options.plan(), guarding: CommandStart.announceArgument),
+            cluster: try .started(options.plan(), serviceArgument: ServiceLaunch.announceArgument),
             fault: options.fault, waitsForService: true)
         try progress.runRounds(options.rounds) {
             for index in runs.indices {
@@ -64,7 +64,7 @@ struct StandbyBenchmark {
                 try runs[index].runRound()
             }
         }
-        return runs.map(\.report) + [baseline.report(of: Variant())]
+        return runs.map(\.report) + [baseline.report(of: ClusterVariant())]
     }
 
     private init(_ options: Options, usesStandby: Bool) throws {

@@ -13,12 +13,14 @@ extension Benchmark {
                 Measures from the launch of a new cluster until all peers agree on a leader.
                 """,
             flags: [.rounds, .against], examples: ["raftbench start --peers 5"]),
-        measure: measureStarts)
+        measure: measureClusterStartups)
 }
 
 /// Measures how long a new cluster takes to elect its first leader, alternating between the
 /// variants after each round.
-private func measureStarts(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
+private func measureClusterStartups(_ options: Options, _ progress: ProgressIndicator) throws
+    -> [Report]
+{
     var launches = options.variants.map { _ in [(duration: Duration, term: Term)]() }
     try progress.runRounds(options.rounds) {
         for (index, variant) in options.variants.enumerated() {

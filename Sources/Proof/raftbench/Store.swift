@@ -24,17 +24,21 @@ extension Benchmark {
 /// If etcd is available, it is measured too, in alternating rounds.
 private func measureStores(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
     let cluster = try Cluster.started(
-        options.plan(), guarding: CommandStart.readAndAnnounceArgument)
+        options.plan(), serviceArgument: ServiceLaunch.readAndAnnounceArgument)
     let etcd = try options.etcd.map { try EtcdCluster($0) }
     defer { withExtendedLifetime(etcd) {} }
     let others = try options.variants.dropFirst().map {
-        ($0, try Cluster.started(options.plan($0), guarding: CommandStart.readAndAnnounceArgument))
+        (
+            $0,
+            try Cluster.started(
+                options.plan($0), serviceArgument: ServiceLaunch.readAndAnnounceArgument)
+        )
     }
     defer { withExtendedLifetime(others) {} }
-    var stores = try ([(Variant(), cluster)] + others).map {
-        try MeasuredStore($1, "raftd" + $0.titleSuffix, bytes: options.bytes)
+    var stores = try ([(ClusterVariant(), cluster)] + others).map {
+        try StoreUnderTest($1, "raftd" + $0.titleSuffix, bytes: options.bytes)
     }
-    if let etcd { stores.append(try MeasuredStore(etcd, bytes: options.bytes)) }
+    if let etcd { stores.append(try StoreUnderTest(etcd, bytes: options.bytes)) }
     try progress.runRounds(options.rounds) {
         for index in stores.indices { try stores[index].runRound() }
     }
@@ -48,7 +52,7 @@ private func measureStores(_ options: Options, _ progress: ProgressIndicator) th
 
 /// One of the key-value stores that `raftbench store` compares, with its clients and the results so
 /// far.
-private struct MeasuredStore {
+private struct StoreUnderTest {
     /// The number of concurrent clients with which throughput is measured.
     private static let clientCount = 32
 

@@ -8,9 +8,10 @@ ThisProcess.exit(run(ThisProcess.arguments).rawValue)
 private func run(_ arguments: [String]) -> ExitStatus {
     do {
         switch arguments {
-        case [CommandStart.announceArgument]: try CommandStart.announceAndWait(readsCursor: false)
-        case [CommandStart.readAndAnnounceArgument]:
-            try CommandStart.announceAndWait(readsCursor: true)
+        case [ServiceLaunch.announceArgument]:
+            try ServiceLaunch.announceLaunchAndWait(readsStoreFirst: false)
+        case [ServiceLaunch.readAndAnnounceArgument]:
+            try ServiceLaunch.announceLaunchAndWait(readsStoreFirst: true)
         case [StabilityBenchmark.spinArgument]: StabilityBenchmark.spin()
         case _: break
         }

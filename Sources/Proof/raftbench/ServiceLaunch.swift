@@ -7,7 +7,7 @@ import RaftTesting
 ///
 /// The service is `raftbench` itself. It announces its start with a line on standard error, which
 /// the benchmark finds in the peer's log.
-struct CommandStart {
+struct ServiceLaunch {
     let time: Instant
     let term: Term
 
@@ -28,9 +28,9 @@ struct CommandStart {
 
     /// Runs the dummy service, which announces its start on standard error and then waits to be
     /// killed.
-    static func announceAndWait(readsCursor: Bool) throws -> Never {
+    static func announceLaunchAndWait(readsStoreFirst: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
-        if readsCursor {
+        if readsStoreFirst {
             _ = try HTTPClient(at: socket).fetch(HTTPClient.request(.get, "/store/cursor"))
         }
         let now = Instant.now
@@ -41,14 +41,14 @@ struct CommandStart {
 
     /// Parses the service's most recent launch announcement from the end of a peer's log, or
     /// returns `nil` if there is none.
-    fileprivate static func last(in log: String) -> CommandStart? {
+    fileprivate static func last(in log: String) -> ServiceLaunch? {
         let line = log.utf8.suffix(8_192).split(separator: UInt8(ascii: "\n"))
             .last { $0.starts(with: linePrefix.utf8) }
         let words = line.map { String(decoding: $0, as: UTF8.self).split(separator: " ") } ?? []
         guard words.count >= 3, let term = UInt64(words[1]), let at = UInt64(words[2]) else {
             return nil
         }
-        return CommandStart(
+        return ServiceLaunch(
             time: Instant(microseconds: at), term: Term(term),
             socket: words.count > 3 ? String(words[3]) : nil)
     }
@@ -56,19 +56,21 @@ struct CommandStart {
 
 extension Cluster {
     /// The most recent start of the service on each peer that has run it.
-    var commandStarts: [CommandStart] { peers.compactMap { CommandStart.last(in: $0.log) } }
+    var latestServiceLaunches: [ServiceLaunch] {
+        peers.compactMap { ServiceLaunch.last(in: $0.log) }
+    }
 
     /// The total number of times that the service has started on any peer.
-    var commandStartCount: Int {
+    var serviceLaunchCount: Int {
         peers.flatMap { $0.log.utf8.split(separator: UInt8(ascii: "\n")) }
-            .count { $0.starts(with: CommandStart.linePrefix.utf8) }
+            .count { $0.starts(with: ServiceLaunch.linePrefix.utf8) }
     }
 
     /// Waits until the service has started, and returns the path of the key-value store's socket on
     /// its peer.
     func waitForStoreSocket() throws -> String {
         try wait(for: "the command to start", upTo: .seconds(20)) { _ in
-            commandStarts.max { $0.term < $1.term }?.socket
+            latestServiceLaunches.max { $0.term < $1.term }?.socket
         }
     }
 }
