@@ -44,7 +44,9 @@ extension Preflight {
         {
             report.add(.bad, problem)
         }
-        if let difference = extraAddressNote(for: listenAddresses) { report.add(.good, difference) }
+        if let difference = extraListenAddressNote(for: listenAddresses) {
+            report.add(.good, difference)
+        }
         // A link-local address without its interface was already reported as a problem above.
         for address in listenAddresses.displayAddresses
         where !address.isLinkLocal || address.scope != 0 {
@@ -56,7 +58,7 @@ extension Preflight {
     ///
     /// This happens if the machine resolves its own name to an address that the other peers cannot
     /// reach.
-    private func extraAddressNote(for listenAddresses: ListenAddresses) -> String? {
+    private func extraListenAddressNote(for listenAddresses: ListenAddresses) -> String? {
         guard runOptions.daemonOptions.listenAddress == nil,
             let own = runOptions.configuration.peer(runOptions.id)?.address,
             let first = lookUp(own).first, listenAddresses.addresses[0] != first

@@ -9,15 +9,17 @@ import RaftStorage
 extension Preflight {
     mutating func checkDaemonUnit() {
         if !runOptions.isBeforeSetup {
-            checkAccess("read", "-r", runOptions.configurationPath)
-            if let path = runOptions.daemonOptions.keyFile { checkAccess("read", "-r", path) }
+            checkDaemonUserAccess("read", "-r", runOptions.configurationPath)
+            if let path = runOptions.daemonOptions.keyFile {
+                checkDaemonUserAccess("read", "-r", path)
+            }
         }
         if let name = runOptions.daemonOptions.guardOptions.command.first,
             let path = LaunchConfiguration.path(ofProgram: name)
         {
-            checkAccess("run", "-x", path)
+            checkDaemonUserAccess("run", "-x", path)
         }
-        checkOtherDirectories()
+        checkForOtherDataDirectories()
         if !ThisProcess.mayStartUnkillableChildren,
             runScript(Self.lacksKillCapabilityScript, runOptions.configurationPath)
         {
@@ -62,7 +64,7 @@ extension Preflight {
         setpriv $who test "$3" "$1"
         """#
 
-    private mutating func checkAccess(_ verb: String, _ test: String, _ path: String) {
+    private mutating func checkDaemonUserAccess(_ verb: String, _ test: String, _ path: String) {
         guard FileUtilities.exists(path),
             !runScript(Self.accessTestScript, path, runOptions.configurationPath, test)
         else { return }
@@ -79,7 +81,7 @@ extension Preflight {
     /// directory is ignored, as is that of the unit that uses the same cluster file. Symbolic links
     /// are skipped too, because a unit with `DynamicUser=` has its directory in `/var/lib/private`
     /// and a link to it in `/var/lib`.
-    private mutating func checkOtherDirectories() {
+    private mutating func checkForOtherDataDirectories() {
         let files = ["/var/lib/raft", "/var/lib/private/raft"].flatMap {
             FileUtilities.paths(matching: "\($0)/*/identity")
         }

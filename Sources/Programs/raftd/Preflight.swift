@@ -39,14 +39,14 @@ struct Preflight {
         checkConfiguration()
         checkPriorities()
         checkKeys()
-        let isRunning = checkDirectory()
+        let isRunning = checkDataDirectory()
         checkDiskSpace()
         checkAddresses(isRunning: isRunning)
         if let name = service.command.first { checkProgram(name, role: "command") }
         checkFloatingAddresses()
         let units = checkServiceUnits()
         checkGates(of: units)
-        if service.hasService || !units.isEmpty { checkTiming() }
+        if service.hasService || !units.isEmpty { checkLeaseDuration() }
         checkShellCommand("--cleanup", service.cleanup)
         checkShellCommand("--check-command", service.check)
         checkShellCommand("--on-change", runOptions.daemonOptions.onChange)
@@ -93,7 +93,7 @@ struct Preflight {
 
     /// Checks the data directory, and returns whether the peer that is being checked may already be
     /// running.
-    private mutating func checkDirectory() -> Bool {
+    private mutating func checkDataDirectory() -> Bool {
         let path = runOptions.daemonOptions.directory
         guard FileUtilities.exists(path) else {
             let parent = path.nearestExistingAncestor
@@ -114,10 +114,10 @@ struct Preflight {
                     + "the user that runs the peer")
             return true
         }
-        return examineDirectory(path)
+        return checkDataDirectoryContents(path)
     }
 
-    private mutating func examineDirectory(_ path: String) -> Bool {
+    private mutating func checkDataDirectoryContents(_ path: String) -> Bool {
         do throws(StorageError) {
             let occupancy = try Storage.directoryStatus(path, of: owner, in: LocalFileSystem())
             let name = "data directory \(path.printable)"
@@ -126,7 +126,8 @@ struct Preflight {
             case .idle: report.add(.good, "\(name): that of \(owner)")
             case .inUse: report.addAlreadyRunningWarning("\(name): in use, \(owner) is running")
             }
-            checkMembers(Storage.readClusterMemory(path, of: owner, in: LocalFileSystem()))
+            checkForOutdatedMemberList(
+                Storage.readClusterMemory(path, of: owner, in: LocalFileSystem()))
             return occupancy == .inUse
         } catch {
             let isRepairable =
@@ -154,7 +155,7 @@ struct Preflight {
 
     /// Warns if the cluster file may be outdated, because its members differ from those that the
     /// peer last saved.
-    private mutating func checkMembers(_ memory: ClusterMemory) {
+    private mutating func checkForOutdatedMemberList(_ memory: ClusterMemory) {
         let membership = runOptions.configuration.membership
         guard memory.mismatch(with: membership) != nil,
             !ClusterConfiguration.hasMembershipRecord(in: runOptions.daemonOptions.directory)
@@ -170,7 +171,7 @@ struct Preflight {
     ///
     /// With such a lease, the service would be stopped before the next round of heartbeats renews
     /// the lease, even on a network without delay.
-    private mutating func checkTiming() {
+    private mutating func checkLeaseDuration() {
         var timing = runOptions.configuration.timing
         timing.leaseNotice = runOptions.daemonOptions.guardOptions.plan.noticeBeforeEnd
         guard !timing.fits(roundTrip: .zero) else { return }

@@ -53,7 +53,7 @@ struct RunOptions {
         isBeforeSetup = arguments.has(.beforeSetup)
         let givenID = try arguments.number(.id, in: 0...Term.last.number).map { NodeID($0) }
         var options = DaemonOptions.defaults
-        options.listenAddress = try arguments.address(.listen)
+        options.listenAddress = try arguments.parseListenAddress(.listen)
         service = try ServiceOptions(arguments)
         options.guardOptions = GuardOptions(service)
         options.isStandby = service.isStandby
@@ -150,7 +150,7 @@ struct RunOptions {
 extension ParsedArguments {
     /// Parses the value of a flag as an address to listen on, or returns `nil` if the flag was not
     /// given.
-    fileprivate func address(_ flag: Flag) throws(UsageError) -> PeerAddress? {
+    fileprivate func parseListenAddress(_ flag: Flag) throws(UsageError) -> PeerAddress? {
         guard let text = value(flag) else { return nil }
         do throws(PeerAddress.ParseError) {
             return try PeerAddress(listeningOn: text)
