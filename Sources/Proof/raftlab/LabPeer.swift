@@ -11,7 +11,7 @@ import RaftStorage
 /// It opens no sockets, because the test program that starts `raftlab` acts as both its network and
 /// its state machine. The two sides exchange JSON objects, one per line:
 ///
-/// - The test program sends an `InputLine` to deliver a datagram, propose a command, query the
+/// - The test program sends an `HarnessRequest` to deliver a datagram, propose a command, query the
 ///   peer's state, or supply a snapshot.
 /// - The peer writes the responses, the datagrams that it wants to send, the commands that it has
 ///   applied, and the snapshots that it has installed.
@@ -94,12 +94,12 @@ struct LabPeer: ~Copyable {
         while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
             let line = rest[..<end]
             rest = rest[(end + 1)...]
-            if !line.isEmpty { try handle(try InputLine(Array(line))) }
+            if !line.isEmpty { try handle(try HarnessRequest(Array(line))) }
         }
         buffer = Array(rest)
     }
 
-    private mutating func handle(_ line: InputLine) throws {
+    private mutating func handle(_ line: HarnessRequest) throws {
         switch line {
         case .receive(let datagram, let id):
             guard let senderIndex = peers.firstIndex(of: NodeID(id)) else {
@@ -108,7 +108,7 @@ struct LabPeer: ~Copyable {
             try deliver(.datagram(IncomingDatagram(datagram, from: Self.endpoint(at: senderIndex))))
         case .propose(let command): try propose(command)
         case .state:
-            write("state") {
+            writeJSONLine("state") {
                 $0.write(server.node.durable.term.number, "term")
                 $0.write(server.node.isLeader, "isLeader")
             }
@@ -125,7 +125,7 @@ struct LabPeer: ~Copyable {
         let step = loop.next(at: .now, using: &generator)
         let node = server.node
         let index = totalCommandCount
-        write("proposed") {
+        writeJSONLine("proposed") {
             if node.log.last != last {
                 $0.write(index, "index")
             } else if let leader = node.leader, leader != node.id {
@@ -164,7 +164,7 @@ struct LabPeer: ~Copyable {
             appliedPositions = Array(appliedPositions.dropFirst(count))
             try deliver(.event(.snapshotTaken(snapshot)))
         }
-        write("snapshot") { $0.write(UInt64(storage.logBytes), "logBytes") }
+        writeJSONLine("snapshot") { $0.write(UInt64(storage.logBytes), "logBytes") }
     }
 
     /// Passes an input to the server, and runs the event loop until it is idle.
@@ -205,7 +205,7 @@ struct LabPeer: ~Copyable {
     private func send(_ datagrams: [OutgoingDatagram]) {
         for datagram in datagrams {
             guard let envelope = datagram.envelope else { continue }
-            write("send") {
+            writeJSONLine("send") {
                 $0.write(envelope.to.number, "to")
                 $0.write(Base64.encode(datagram.bytes), "datagram")
                 $0.write(envelope.message.isReply, "isReply")
@@ -215,7 +215,7 @@ struct LabPeer: ~Copyable {
 
     private mutating func reportApplied(_ applied: AppliedCommand) {
         appliedPositions.append(applied.position)
-        write("applied") {
+        writeJSONLine("applied") {
             $0.write(commandsInSnapshot + UInt64(appliedPositions.count), "index")
             $0.write(applied.position.term.number, "term")
             $0.write(Base64.encode(applied.command), "command")
@@ -227,7 +227,7 @@ struct LabPeer: ~Copyable {
         guard let service = CountingStateMachine(snapshot: snapshot.data) else { return }
         commandsInSnapshot = service.count
         appliedPositions = []
-        write("installed") {
+        writeJSONLine("installed") {
             $0.write(service.count, "index")
             $0.write(snapshot.last.term.number, "term")
             $0.write(Base64.encode(service.data), "data")
@@ -236,7 +236,7 @@ struct LabPeer: ~Copyable {
     }
 
     /// Writes one line to standard output, which holds a JSON object with `key` as its only key.
-    private func write(_ key: String, _ body: (inout JSONWriter) -> Void) {
+    private func writeJSONLine(_ key: String, _ body: (inout JSONWriter) -> Void) {
         var line = JSONWriter()
         line.writeObject(key, body)
         StandardStream.output.write(String(decoding: line.object, as: UTF8.self) + "\n")

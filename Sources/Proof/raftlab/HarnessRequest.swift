@@ -6,7 +6,7 @@ struct InvalidLineError: Error, CustomStringConvertible {
 }
 
 /// A request from the test program to `raftlab`, parsed from one line of JSON on standard input.
-enum InputLine {
+enum HarnessRequest {
     /// Delivers a datagram from the peer with the given id.
     case receive(datagram: [UInt8], from: UInt64)
     /// Proposes a command for the replicated log.
