@@ -32,9 +32,9 @@ enum DistanceCommand {
     /// Prints a line of measurements for each combination of trial, cluster size and round-trip
     /// time, and returns whether every run ended with a leader.
     static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
-        let sizes = try arguments.list(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
-        let trials = try arguments.list(trial, LeadershipTrial.init(rawValue:))
-        let roundTrips = try arguments.list(roundTrip, parseMicroseconds)
+        let sizes = try arguments.parseList(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
+        let trials = try arguments.parseList(trial, LeadershipTrial.init(rawValue:))
+        let roundTrips = try arguments.parseList(roundTrip, parseMicroseconds)
         let flush = try arguments.microseconds(flush, upTo: .seconds(1))
         let cost = try arguments.microseconds(datagramCost, upTo: .milliseconds(100))
         let runs = try arguments.number(runs, in: 1...1_000_000) ?? 300
@@ -85,7 +85,7 @@ enum DistanceCommand {
 
 extension ParsedArguments {
     /// Parses the comma-separated values of a flag, or returns `nil` if the flag is absent.
-    fileprivate func list<Value>(
+    fileprivate func parseList<Value>(
         _ flag: Flag, _ read: (String) -> Value?
     ) throws(UsageError) -> [Value]? {
         guard let text = value(flag) else { return nil }

@@ -48,7 +48,7 @@ enum ExploreCommand {
     static func run(_ arguments: ParsedArguments) throws(UsageError) -> CInt {
         let timeLimit = try arguments.seconds(seconds) ?? 600
         let memoryLimit = try arguments.decimal(memory, upTo: 1_000_000) ?? 8
-        let bounds = try bounds(arguments)
+        let bounds = try parseBounds(arguments)
         let line = ProgressLine()
         var lastProgressTime = -Double.infinity
         var peak = 0.0
@@ -81,7 +81,9 @@ enum ExploreCommand {
         return printOutcome(report.endReason, stoppedBecause: stopReason)
     }
 
-    private static func bounds(_ arguments: ParsedArguments) throws(UsageError) -> Explorer.Bounds {
+    private static func parseBounds(_ arguments: ParsedArguments) throws(UsageError)
+        -> Explorer.Bounds
+    {
         var bounds = Explorer.Bounds.standard
         bounds.peers = try arguments.count(peers, in: 1...7) ?? bounds.peers
         bounds.terms = try arguments.count(terms, in: 1...12) ?? bounds.terms

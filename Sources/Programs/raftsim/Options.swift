@@ -31,7 +31,7 @@ struct Options {
     let requiredFaults, disabledFaults: [FaultKind]
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
-        sizes = try arguments.sizes()
+        sizes = try arguments.clusterSizes()
         jobs = try arguments.count(.jobs, in: 1...1_024) ?? 1
         seconds = try arguments.seconds(.seconds) ?? 20
         pace = try arguments.count(.pace, in: 1...64) ?? 1
@@ -78,7 +78,7 @@ extension ParsedArguments {
 
     /// Returns the cluster sizes that `--peers` selects, which are 1 to 7 for `all` and otherwise a
     /// single size.
-    fileprivate func sizes() throws(UsageError) -> ClosedRange<Int> {
+    fileprivate func clusterSizes() throws(UsageError) -> ClosedRange<Int> {
         guard value(.peers) != "all" else { return 1...7 }
         let size = try count(.peers, in: 1...101) ?? 5
         return size...size
@@ -144,7 +144,7 @@ extension Options {
     }
 
     /// Returns the command line that reproduces a simulation.
-    func command(for simulation: Simulation) -> String {
+    func commandLine(for simulation: Simulation) -> String {
         let peers = simulation.settings.peers
         let baseMix = baseSimulation(peers: peers, seed: simulation.settings.seed).settings.mix
         // The settings that `--with` enables remain even if `--without` disables the kind.

@@ -30,13 +30,13 @@ enum Program {
         case ExploreCommand.syntax.name: try ExploreCommand.run(arguments)
         case DistanceCommand.syntax.name:
             try DistanceCommand.measure(arguments) ? success : violation
-        case _: try runTask(arguments) ? success : violation
+        case _: try runWithoutSubcommand(arguments) ? success : violation
         }
     }
 
     /// Runs the task that the flags select when there is no subcommand, and returns whether it
     /// succeeded.
-    private static func runTask(_ arguments: ParsedArguments) throws -> Bool {
+    private static func runWithoutSubcommand(_ arguments: ParsedArguments) throws -> Bool {
         func options() throws -> Options { try Options(arguments) }
         if let seeds = try arguments.range(.worker) {
             try options().runWorker(seeds: seeds)
@@ -46,7 +46,7 @@ enum Program {
         } else if let seed = try arguments.number(.seed, in: 0...UInt64.max) {
             return try options().runSeed(seed)
         } else if let seed = try arguments.number(.shrink, in: 0...UInt64.max) {
-            return try options().shrink(seed)
+            return try options().shrinkFailingRun(seed)
         } else if let directory = arguments.value(.stories) {
             return try options().writeLessons(to: directory)
         } else if arguments.has(.speed) {

@@ -10,7 +10,7 @@ extension Options {
         let simulation = simulation(of: seed)
         let cluster = simulation.run()
         if let pagePath, var recording = cluster.recording {
-            recording.command = command(for: simulation)
+            recording.command = commandLine(for: simulation)
             try FileUtilities.write(Page(playing: recording.json).html, to: pagePath)
         }
         if let svgPath, let recording = cluster.recording {
@@ -29,7 +29,7 @@ extension Options {
     /// violations.
     ///
     /// The result is `true` if the seed has no violation.
-    func shrink(_ seed: UInt64) -> Bool {
+    func shrinkFailingRun(_ seed: UInt64) -> Bool {
         let simplest = simulation(of: seed).shrunkToSimplestFailure { simpler in
             let faultySeconds = Double(simpler.faultyMilliseconds) / 1_000
             StandardStream.error.write("still fails: \(faultySeconds) s, \(simpler.settings.mix)\n")
@@ -85,6 +85,6 @@ extension Options {
         printLine("\nseed \(settings.seed) breaks a promise; its faults: \(settings.mix)")
         if !showsTrace { for line in cluster.trace.lines.suffix(60) { printLine("\(line)") } }
         for violation in cluster.violations { printLine("VIOLATION \(violation)") }
-        printLine("to reproduce it: \(command(for: simulation)) --trace\n")
+        printLine("to reproduce it: \(commandLine(for: simulation)) --trace\n")
     }
 }
