@@ -135,8 +135,8 @@ package struct BoundSockets: ~Copyable {
     ///
     /// - Parameters:
     ///   - files: The peer's configuration and data directory.
-    ///   - requestedAddress: The address that the operator chose, or `nil` to use the one in the cluster
-    ///     file.
+    ///   - requestedAddress: The address that the operator chose, or `nil` to use the one in the
+    ///     cluster file.
     ///   - timeout: How long to wait if another process is using the address.
     ///   - isStopped: Returns whether the peer has been asked to stop.
     /// - Returns: The sockets, or `nil` if the peer was asked to stop while its host name was being

@@ -181,8 +181,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// Appends a command to the log, and returns the response of the state machine when the command
     /// is committed and applied.
     ///
-    /// - Throws: ``PeerError/outcomeUnknown`` if the command may still take effect, as when the task
-    ///   is cancelled. After any other ``PeerError``, nothing was done.
+    /// - Throws: ``PeerError/outcomeUnknown`` if the command may still take effect, as when the
+    ///   task is cancelled. After any other ``PeerError``, nothing was done.
     @discardableResult
     public func propose(_ command: [UInt8]) async throws -> [UInt8] {
         let proposal = Proposal(command)

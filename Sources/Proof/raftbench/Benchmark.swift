@@ -9,8 +9,9 @@ import RaftPOSIX
 /// in the file that implements it.
 ///
 /// The program parses its command line into `Options`, and calls the selected benchmark's `measure`
-/// function. That function starts a cluster for each `Variant` to compare, shows its progress on a
-/// `ProgressIndicator`, and returns `Report` values, which the program prints as text or as JSON.
+/// function. That function starts a cluster for each `ClusterVariant` to compare, shows its
+/// progress on a `ProgressIndicator`, and returns `Report` values, which the program prints as text
+/// or as JSON.
 struct Benchmark: Sendable {
     /// All benchmarks, in the order in which the help lists them.
     static let all: [Benchmark] = [

@@ -15,8 +15,8 @@ struct ResourceTests {
 
     /// Runs on the main actor, and does not sleep.
     ///
-    /// Once a second, Dispatch opens a file if a job of the global executor waits, and crashes if it
-    /// cannot.
+    /// Once a second, Dispatch opens a file if a job of the global executor waits, and crashes if
+    /// it cannot.
     @MainActor private static func useUpDescriptors() async throws {
         try await Trio.running(count: 1) { @MainActor trio in
             let peer = try await trio.leader().peer

@@ -6,7 +6,8 @@ import Testing
 
 @Suite("The order of system calls")
 struct OrderTests {
-    /// The calls needed to save these changes in an existing directory, except those that only read.
+    /// The calls needed to save these changes in an existing directory, except those that only
+    /// read.
     private func calls(_ durableChange: DurableChange...) throws -> [String] {
         let made = SimulatedDisk()
         _ = try made.readBack()

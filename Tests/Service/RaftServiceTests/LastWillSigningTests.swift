@@ -10,7 +10,7 @@ import Testing
 @Suite("Signing the last will")
 struct LastWillSigningTests {
     @Test(
-        "the leader's last will (its prepared last-will datagram) is signed again when the receiving follower restarts"
+        "the leader's last-will datagram is signed again when the receiving follower restarts"
     )
     func will() throws {
         var keyed = KeyedRig(.accepted)

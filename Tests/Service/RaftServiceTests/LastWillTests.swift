@@ -9,7 +9,7 @@ import Testing
 @Suite("The last will, which the guard process sends if the leader's raftd dies")
 struct LastWillTests {
     @Test(
-        "only a leader prepares a last will (a last-will datagram), which is addressed to its best successor"
+        "only a leader prepares a last-will datagram, which is addressed to its best successor"
     )
     func successors() {
         var rig = Rig()

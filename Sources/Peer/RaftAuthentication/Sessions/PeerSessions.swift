@@ -73,7 +73,8 @@ struct PeerSessions: Hashable, Sendable {
 
     /// Signs a datagram, and keeps it in case the peer challenges it.
     ///
-    /// `firstSendTime` is when the datagram was first sent, which is in the past if it is being resent.
+    /// `firstSendTime` is when the datagram was first sent, which is in the past if it is being
+    /// resent.
     mutating func sign(_ datagram: [UInt8], at firstSendTime: Duration) -> [UInt8] {
         let counter = current.nextCounter()
         if sent.count == Self.resendCapacity { sent.removeFirst() }

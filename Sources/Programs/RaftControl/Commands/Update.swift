@@ -37,8 +37,8 @@ extension Command {
     ///    carries them out.
     /// 6. `Rollout` works out which commands the operator must run next.
     ///
-    /// If no option asks for a change, `CommandContext.rewriteOutdatedGateDropIns(on:_:_:)` runs instead of
-    /// steps 4 to 6.
+    /// If no option asks for a change, `CommandContext.rewriteOutdatedGateDropIns(on:_:_:)` runs
+    /// instead of steps 4 to 6.
     static let update = Command(
         syntax: CommandSyntax(
             "update", "change the machines, the timing or the service of a cluster",

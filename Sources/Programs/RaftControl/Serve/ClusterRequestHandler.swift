@@ -7,8 +7,8 @@ internal import RaftVerdict
 
 /// Answers the HTTP requests that `raftctl serve` receives about one cluster.
 ///
-/// The handler performs no I/O. It tells its `ClusterWebsite` which queries the waiting requests need,
-/// and turns the results into responses.
+/// The handler performs no I/O. It tells its `ClusterWebsite` which queries the waiting requests
+/// need, and turns the results into responses.
 ///
 /// A client that requests `/events`, as the live page does, becomes a *watcher* and receives
 /// server-sent events: `settings` once, `headline`, `verdict`, `state` and `history` when they

@@ -7,8 +7,8 @@ internal import RaftClient
 /// The event loop of `raftctl serve`, which queries the peers and answers the HTTP clients on a
 /// single thread.
 ///
-/// The server has one `ClusterWebsite` for each cluster. With `--all`, a `StartPage` handles the paths
-/// that cover all clusters. In each iteration, the server:
+/// The server has one `ClusterWebsite` for each cluster. With `--all`, a `StartPage` handles the
+/// paths that cover all clusters. In each iteration, the server:
 ///
 /// 1. lets the sites start the queries that the waiting requests need,
 /// 2. waits for a reply from a peer, activity on a connection, or the next deadline,

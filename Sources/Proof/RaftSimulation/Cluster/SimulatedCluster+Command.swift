@@ -120,7 +120,8 @@ extension SimulatedCluster {
 
     /// Ends the command's main process, and also its descendants if the command was killed.
     ///
-    /// Once the cluster is healed, a command exits by itself only on a machine that has a `ServiceDefect`.
+    /// Once the cluster is healed, a command exits by itself only on a machine that has a
+    /// `ServiceDefect`.
     mutating func endCommand(_ index: Int, _ processNumber: Int, isKilled: Bool) {
         guard let command = peers[index].command, command.processNumber == processNumber,
             isKilled || isFaulty || peers[index].defect != nil

@@ -26,7 +26,8 @@ struct SimulatedStandby: Sendable {
     /// given it a lease yet.
     var leasedTerm: Term?
 
-    /// The fencing token that the standby has received from the daemon, or `nil` if it has none yet.
+    /// The fencing token that the standby has received from the daemon, or `nil` if it has none
+    /// yet.
     var token: Term?
 }
 

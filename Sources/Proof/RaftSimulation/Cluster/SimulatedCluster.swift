@@ -11,14 +11,14 @@ internal import RaftServer
 /// same settings always produce the same run.
 ///
 /// The simulation is a queue of scheduled actions, such as the arrival of a datagram or the end of
-/// a disk write. `runNextAction(dueBy:)` jumps to the time of the next action and runs it. That usually
-/// gives an input to a peer, whose outputs schedule further actions. The extensions in this folder
-/// each simulate one part of the world.
+/// a disk write. `runNextAction(dueBy:)` jumps to the time of the next action and runs it. That
+/// usually gives an input to a peer, whose outputs schedule further actions. The extensions in this
+/// folder each simulate one part of the world.
 ///
 /// A driver decides what happens to the cluster. `SimulatedOperator` injects random faults and then
-/// heals them, `MembershipChangeOperator` changes the members, and `ScriptedCluster` follows the script of a
-/// test. After every step of a peer, the `SimulationChecker` compares the peer with everything that
-/// has happened so far. The first violation ends the run.
+/// heals them, `MembershipChangeOperator` changes the members, and `ScriptedCluster` follows the
+/// script of a test. After every step of a peer, the `SimulationChecker` compares the peer with
+/// everything that has happened so far. The first violation ends the run.
 ///
 /// Methods identify a machine by its index in `peers`, and take durations as `Int64` microseconds.
 /// "The daemon" is the simulated `raftd` process on a machine. "The guard" is the separate process

@@ -6,8 +6,8 @@ internal import RaftServer
 /// The complete configuration of a simulation run.
 ///
 /// The same settings produce the same run in every process. The defaults describe a fast local
-/// network without faults. Factory methods such as `swarmTest(peers:seed:)` derive random settings from
-/// a seed.
+/// network without faults. Factory methods such as `swarmTest(peers:seed:)` derive random settings
+/// from a seed.
 package struct Settings: Hashable, Sendable {
     /// The number of machines with which the run begins.
     package var peers: Int

@@ -57,8 +57,8 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     ///
     /// The scale starts at `smallest` and is doubled up to `doublings` times, each further time
     /// with a probability of one half. The result lies between the scale and twice the scale. For
-    /// example, `longTailedNumber(from: 100, doublings: 2)` is in `100...200` half of the time, and in
-    /// `200...400` and `400...800` a quarter of the time each.
+    /// example, `longTailedNumber(from: 100, doublings: 2)` is in `100...200` half of the time, and
+    /// in `200...400` and `400...800` a quarter of the time each.
     ///
     /// This method avoids a logarithm, whose last bit can differ between machines.
     mutating func longTailedNumber(from smallest: Int64, doublings: Int) -> Int64 {

@@ -4,8 +4,8 @@ extension RaftNode {
     /// round-trip times.
     ///
     /// The election may last for `Timing.longestTimeout`, unless a voter refuses. The paper's timer
-    /// exists to resolve split votes (§5.2). As long as no voter refuses, the vote is not split, and
-    /// a new term would only force a slow voter to save another vote.
+    /// exists to resolve split votes (§5.2). As long as no voter refuses, the vote is not split,
+    /// and a new term would only force a slow voter to save another vote.
     func makeCandidateWithNewTimer(
         from follower: Follower, cause: ElectionCause, transfer: TimeoutNow?, at now: Instant
     ) -> Candidate {

@@ -11,9 +11,9 @@ internal import RaftServer
 /// or dies. This type does no I/O. `ServiceServer` calls it in every step, and it appends orders
 /// for the guard to the step's actions:
 ///
-/// - `syncServiceWithLease` orders the start when the lease begins, passes on every extension, and orders
-///   the stop when leadership is lost. With `--standby`, `manageStandby` starts the service ahead
-///   of time.
+/// - `syncServiceWithLease` orders the start when the lease begins, passes on every extension, and
+///   orders the stop when leadership is lost. With `--standby`, `manageStandby` starts the service
+///   ahead of time.
 /// - `handleGuardReport` processes what the guard reports back.
 /// - `work` and `fitness` tell the peer whether a hand-over has to wait for the service, and how
 ///   suitable this peer is as a leader.
@@ -34,8 +34,9 @@ internal import RaftServer
 ///    `ServiceServer.syncPeerAndCommand` tells the peer that `work` has ended, and that its
 ///    `fitness` now includes the failure.
 /// 5. The `RaftServer` transfers leadership to the fittest follower that ranks above peer 1, say
-///    peer 2. Once peer 2 holds the lease of term 6, its own `syncServiceWithLease` starts the service. If
-///    no follower qualifies, peer 1 keeps leading and restarts the service after the backoff.
+///    peer 2. Once peer 2 holds the lease of term 6, its own `syncServiceWithLease` starts the
+///    service. If no follower qualifies, peer 1 keeps leading and restarts the service after the
+///    backoff.
 ///
 /// With `--check-on all`, the guard only reports the results, and `handleMachineHealthResult`
 /// receives them. Enough failures lower this peer's `fitness`, the `RaftServer` plans a hand-over

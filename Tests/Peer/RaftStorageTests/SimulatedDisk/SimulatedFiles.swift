@@ -110,7 +110,8 @@ final class SimulatedFile: File {
         try disk.call("write \(name)") { image in
             image.files[number]?.write(bytes, at: offset)
         } orHalf: { image, _ in
-            // Erasing relies on whole sectors (see "Data files"); any other write may stop anywhere.
+            // Erasing relies on whole sectors (see "Data files"); any other write may stop
+            // anywhere.
             let isErasing = bytes.allSatisfy { $0 == 0 }
             let excess = isErasing ? (offset + bytes.count / 2) % FileImage.sectorSize : 0
             let half = bytes.prefix(max(0, bytes.count / 2 - excess))

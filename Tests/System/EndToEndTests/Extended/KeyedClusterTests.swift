@@ -46,7 +46,7 @@ extension RealProcesses {
             let cluster = try startedKeyedCluster(3, timing: .slowTimeouts)
             var known = try cluster.waitForLeader()
             for _ in 1...5 {
-                // Wait until the guard has a last will (the last-will datagram that it sends if raftd
+                // Wait until the guard has a last will (the datagram that it sends if raftd
                 // dies). Signing the last will requires a session with each follower.
                 try cluster.expectUnchanged(known, for: .milliseconds(300))
                 let next = try killLeader(known, in: cluster)
