@@ -3,13 +3,13 @@ import Raft
 
 // Detects and handles files that are removed, replaced or made unwritable while the peer runs.
 extension DataDirectory {
-    /// The free disk space and the log file's used size in bytes, reported only when the disk is
-    /// nearly full.
+    /// The free space and the log file's used size in bytes, if the disk is nearly full.
     ///
-    /// The value is `nil` if there is enough space, or if the free space is unknown. The disk
-    /// counts as nearly full when less than four times the size of the log file is free. A snapshot
-    /// is no larger than the log, so this margin leaves the server time to decide whether to take
-    /// one.
+    /// The value is `nil` if there is enough space, or if the free space is unknown.
+    ///
+    /// The disk counts as nearly full when the free space is less than four times the size of the
+    /// log file. This early warning gives the server time to compact the log while a snapshot still
+    /// fits on the disk. A snapshot is no larger than the log.
     package var lowDiskSpace: (free: Int, log: Int)? {
         guard let logFile, let free = opener.directory.freeBytes, free < 4 * logFile.capacity else {
             return nil
@@ -58,9 +58,9 @@ extension DataDirectory {
     ///
     /// If the files cannot be rewritten, this method sets ``saveBlocker``.
     ///
-    /// Pass `afterAppending` after a save that has only appended entries. If the log file is
-    /// intact, the other files are then not checked, which cuts the cost to a third. A loss of one
-    /// of them is handled later, as if it had happened just after the save.
+    /// Set `afterAppending` if the last save only appended entries. An intact log file then ends
+    /// the check early, which cuts the cost to a third. If another file has been lost, a later
+    /// check restores it. That is no worse than losing the file just after the save.
     mutating func restoreFiles(afterAppending: Bool = false) {
         if afterAppending, let logFile,
             (try? isIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector))
@@ -114,10 +114,11 @@ extension DataDirectory {
 
     /// Recreates and locks the data directory if it has been deleted.
     ///
-    /// It also checks that the path does not now hold another peer's files.
+    /// A directory that was only moved or unmounted is not recreated, because it may be put back
+    /// later. Its files would then lack everything that the peer had saved in the new directory.
     ///
-    /// A directory that was only moved or unmounted is not recreated. Its files may be used again
-    /// later, and they would be outdated if the peer had saved anything elsewhere in the meantime.
+    /// - Throws: ``StorageError`` if the directory was moved or unmounted, or if the path now holds
+    ///   another peer's files.
     private mutating func recreateDirectoryIfDeleted() throws(StorageError) {
         var opener = self.opener
         let isAtPath = try withStorageErrors { () throws(SystemError) in

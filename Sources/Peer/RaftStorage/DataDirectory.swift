@@ -87,8 +87,8 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
 
     /// Whether the last save failed because the disk had no space for the log.
     ///
-    /// Everything in that change except the log is on the disk, and it is safe to save the whole
-    /// change again.
+    /// The other parts of the change, such as the term and the vote, did reach the disk. It is safe
+    /// to save the whole change again.
     package private(set) var isFull = false
 
     /// The temporary problem that prevents all saves, such as a read-only file system or a moved
@@ -278,11 +278,11 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// If the log is damaged, this is the extent that was last saved in the file `state`.
     var logExtent: LogExtent { logFile?.extent ?? stateFile.newest.log }
 
-    /// Records the log file's size in the file `state` if the entries have outgrown the size
-    /// recorded there.
+    /// Saves the log file's current size in the file `state` if the log has grown.
     ///
-    /// Every acknowledged entry therefore lies within the recorded size. If a truncation removes
-    /// such an entry, the next start notices that the log file is shorter than `state` says.
+    /// The saved size lets the next start notice a truncated log, so it must cover every
+    /// acknowledged entry. The size includes preallocated space, so nothing is written until the
+    /// entries extend beyond it.
     mutating func saveLogSizeIfGrown() throws(SystemError) {
         guard logExtent.end > stateFile.newest.log.size else { return }
         try stateFile.write(state, isDrained: isDrained, log: logExtent)

@@ -1,8 +1,10 @@
 import RaftPOSIX
 import Raft
 
-/// How many bytes of the log are on the disk, including the earlier files that the current file
-/// replaced.
+/// The length of the log on the disk in bytes, without and with its preallocated space.
+///
+/// Both lengths count from the start of the peer's first log file, so they include the files that
+/// have since been replaced.
 struct LogExtent: Hashable {
     /// The position at which the last batch ends.
     let end: Int
@@ -93,9 +95,10 @@ struct LogFile<Handle: File> {
         max(min(size / 4, 1 << 20, freeBytes / 16), 1 << 12)
     }
 
-    /// The minimum batch size in bytes for preallocating with `fallocate` instead of writing zeros.
+    /// The batch size in bytes from which the log file is extended with `fallocate`.
     ///
-    /// For batches this large, writing the zeros costs more time than it saves.
+    /// For smaller batches, space is preallocated by writing zeros, which speeds up later flushes.
+    /// For large batches, the zeros would cost more time than they save.
     private static var largeBatchSize: Int { 1 << 15 }
 
     /// Returns whether this change must be saved in a new log file instead of being appended.

@@ -25,8 +25,8 @@ struct PeersFile<Folder: Directory> {
 
     /// Writes a new revision over the older of the two revisions in the file.
     ///
-    /// The file is flushed only if `flushing` is true or the set of members has changed. Any other
-    /// change is lost only if the machine loses power shortly afterwards.
+    /// The file is flushed only if `flushing` is true or the set of members has changed. Without a
+    /// flush, the new revision can be lost if the machine loses power shortly afterwards.
     mutating func write(_ memory: ClusterMemory, flushing: Bool = false) throws(SystemError) {
         let isNew = handle == nil
         if isNew { handle = try directory.create(FileName.peers.rawValue) }

@@ -45,8 +45,8 @@ struct StateFile<Handle: File> {
 
 /// One version of the contents of the file `state`, which is always saved as a whole.
 ///
-/// It consists of the term, the vote, the voting rights, and a few further facts about the peer and
-/// its log.
+/// It holds the term, the vote and whether the peer may vote. It also holds the disk id, the length
+/// of the log, and settings such as whether the peer is drained.
 struct StateRevision: Hashable {
     static let size = 184
 
@@ -65,8 +65,8 @@ struct StateRevision: Hashable {
     /// How long the peer refuses to help elect another leader after it acknowledges the current
     /// one.
     ///
-    /// The value is `nil` if the duration is unknown. An older release overwrites this field with
-    /// zeros whenever it starts, so it never leaves an outdated duration behind.
+    /// The value is `nil` if the duration is unknown. A downgrade cannot leave an outdated duration
+    /// here, because an older release zeroes this field whenever it starts.
     var promiseDuration: Duration?
 
     /// The number of log bytes that had been flushed when this revision was written.
@@ -74,7 +74,8 @@ struct StateRevision: Hashable {
     /// A shorter log has lost entries that the peer acknowledged.
     let logEnd: Int
 
-    /// The flushed size of the log file in bytes, including its preallocated zeros.
+    /// The flushed size of the log in bytes, including its preallocated zeros and all earlier log
+    /// files.
     ///
     /// The value is zero if an older release wrote the revision.
     var logSize = 0

@@ -72,12 +72,13 @@ package struct AppendEntriesBurstCodec {
         return bytes.count <= limit ? bytes : nil
     }
 
-    /// Appends a datagram's entries to `entries` if the datagram belongs to this burst, and returns
-    /// whether it did.
+    /// Decodes a datagram of this burst, and appends its log entries to `entries`.
     ///
     /// The new entries must directly follow the last one in `entries`, and none may have a term
-    /// above `term`. Otherwise nothing changes, and the caller must decode the datagram with
-    /// ``DatagramCodec``. This method never traps, whatever the input.
+    /// above `term`. This method never traps, whatever the input.
+    ///
+    /// - Returns: Whether the entries were appended. If not, `entries` is unchanged, and the caller
+    ///   must decode the datagram with ``DatagramCodec``.
     package func decodeEntries(_ datagram: [UInt8], into entries: inout [LogEntry], in term: Term)
         -> Bool
     {

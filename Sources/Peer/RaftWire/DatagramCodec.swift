@@ -89,10 +89,9 @@ package struct DatagramCodec: Hashable, Sendable {
 extension DatagramCodec {
     /// Encodes a Raft message together with the digest of its sender's configuration.
     ///
-    /// Some fields are dropped from an AppendEntries request to make room for its entries. Older
-    /// releases sent no membership header (disk id, cluster id and membership version), so they
-    /// allowed larger entries, which may still be in the log. The request therefore always omits
-    /// the membership version. If long names and numbers still make it too large, it also omits the
+    /// The log may still hold large entries from an older release, whose datagrams had fewer fields
+    /// and so more room. To make these entries fit, an AppendEntries request always omits the
+    /// sender's membership version. If the datagram is still too large, the request also omits the
     /// fields that are only hints.
     package func encode(
         _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest, maximumBytes: Int

@@ -13,8 +13,8 @@ package enum Query: Hashable, Sendable {
     /// Asks for the peer's view of the cluster, including the time left on its leader lease
     /// (`GetState`).
     ///
-    /// The client may rely on that time, because the leader will not hand over leadership before it
-    /// has passed.
+    /// The client may rely on the reported time, because the leader will not hand over leadership
+    /// until that time is up.
     case lease
 
     /// Asks for the peer's view of the cluster, and makes the peer test its network paths to the
@@ -41,10 +41,10 @@ package enum Query: Hashable, Sendable {
     /// Lets a new peer vote, by assuring it that its id has never been used before (`Vouch`).
     case vouch
 
-    /// Lets a peer vote although its `cluster.json` lists other members than it remembers (`Vouch`
-    /// with `file`).
+    /// Assures a peer that its `cluster.json` is current (`Vouch` with `file`).
     ///
-    /// The operator thereby confirms that the file is current.
+    /// A peer may be withholding its vote because the members in that file differ from the members
+    /// that it remembers. With this request, the operator lets it vote.
     case vouchForFile
 
     /// Asks for the peer's membership record, starting at the given byte offset (`GetMembers`).
@@ -54,7 +54,7 @@ package enum Query: Hashable, Sendable {
 
     /// Tells the peer that the given members are permanently lost (`Recover`).
     ///
-    /// The peers in its cluster file then become the whole cluster.
+    /// The cluster then continues with only the peers that the receiver's cluster file lists.
     case recover(gone: [NodeID])
 
     /// Asks for the leader changes that follow the change with the given number (`History`).
@@ -72,19 +72,20 @@ package enum Query: Hashable, Sendable {
     /// The size in bytes to which the query is padded, which is also the maximum size of its reply.
     package var datagramBytes: Int { rpc.queryBytes }
 
-    /// Whether the query's reply may fill a datagram of the maximum size, as a page of metrics
-    /// does.
+    /// Whether the query asks for one page of a long result, such as the metrics.
     ///
-    /// Such replies take a peer longer to produce than any others.
+    /// A page may fill a datagram of the maximum size, and takes a peer longer to produce than any
+    /// other reply.
     package var asksForPage: Bool { datagramBytes > Limits.queryBytes }
 
     /// Whether the client must have the cluster's key, because the query changes something or reads
     /// protected data.
     package var isPrivileged: Bool { rpc.isPrivileged }
 
-    /// Whether the query changes the peer that receives it, and so must not reach the wrong peer.
+    /// Whether the query changes the peer that receives it, as a drain does.
     ///
-    /// Store requests do not count, because the store is the same on whichever peer leads.
+    /// Such a query must not reach the wrong peer. A store request does not count, because it
+    /// changes the cluster's shared store and not one particular peer.
     package var changesReceiver: Bool {
         if case .store = self { false } else { isPrivileged }
     }

@@ -107,8 +107,10 @@ package struct Finding: Hashable, Sendable {
         case standbysWarming
         /// A peer left out part of its state to make its reply fit into a datagram.
         case replyShortened
-        /// The service's systemd unit only pulls in another unit, which can start without the
-        /// leader lease.
+        /// The service can start without the leader lease, because its systemd unit is only a
+        /// wrapper.
+        ///
+        /// The unit that does the real work lacks the drop-in that checks the lease.
         case ungatedUnit
         /// A peer's state machine is stuck in a read, a command or a snapshot.
         case stateMachineBlocked
@@ -132,10 +134,10 @@ package struct Finding: Hashable, Sendable {
         /// A new peer does not bootstrap a cluster, because it has heard from an existing cluster
         /// with the same name.
         case clusterExists
-        /// A peer does not begin a recovery, because a member that seemed lost is still running on
-        /// some machine.
+        /// A peer will not recover the cluster without a missing member, because that member turns
+        /// out to be running.
         ///
-        /// The peer has heard from a machine that has that member's disk.
+        /// The peer has heard from a machine that has the missing member's disk.
         case memberHeard
         /// A new peer is waiting to be added to a cluster, because it may not bootstrap one.
         case waitsToJoin
@@ -163,7 +165,7 @@ package struct Finding: Hashable, Sendable {
         /// The service was stopped within the last hour because the leader lease expired.
         case interrupted
         /// No follower would take over from the leader, because the operator has drained the
-        /// candidates.
+        /// possible successors.
         case successorsDrained
         /// The operator has drained a peer, which therefore avoids becoming the leader.
         case drained
@@ -174,7 +176,7 @@ package struct Finding: Hashable, Sendable {
         /// So many members run on one host that losing the host would leave no majority.
         case sharedHost
 
-        /// A peer is not yet ready for a rolling restart to stop another peer.
+        /// The cluster cannot yet rely on a peer, so a rolling restart must not stop the next one.
         ///
         /// `NotReadyReason` lists the possible reasons.
         case notReady
@@ -191,7 +193,8 @@ package struct Finding: Hashable, Sendable {
         /// The service can start processes as another user, so `raftd` might not be permitted to
         /// kill them.
         case mayEscape
-        /// The cluster file has a setting about unsigned datagrams, but names no key file.
+        /// The cluster file's `unsigned` setting has no effect, because there is no key file and so
+        /// no datagram is signed.
         case unsignedWithoutKeys
         /// The cluster has an even number of peers, so it tolerates no more failures than a cluster
         /// with one peer fewer.
@@ -204,8 +207,9 @@ package struct Finding: Hashable, Sendable {
     package enum Severity: Hashable, Sendable, Comparable, CaseIterable {
         /// Nothing is wrong yet.
         case advice
-        /// Something needs attention, but the service runs on exactly one machine and can still
-        /// move as far as the operator allows.
+        /// Something needs attention, but the service runs on exactly one machine.
+        ///
+        /// It can also still move to another machine, unless the operator has ruled that out.
         case warning
         /// A part of the cluster has failed, or the service cannot move to another machine.
         case fault
@@ -224,8 +228,8 @@ package struct Finding: Hashable, Sendable {
 
     /// How serious the finding is.
     ///
-    /// This starts as the default for the code. It is raised if the situation is worse than usual,
-    /// or if the finding hides a more serious consequence.
+    /// Each code has a default severity, which is raised if the situation is worse than usual. A
+    /// finding that is shown in place of its consequences also takes on their worst severity.
     package internal(set) var severity: Severity
 
     /// Whether a rolling restart must wait for this finding to go away before it stops the next
@@ -242,8 +246,8 @@ package struct Finding: Hashable, Sendable {
 
     /// Returns a copy of this finding with its severity raised to `fault` if `isFault` is true.
     ///
-    /// Callers use this for a warning that keeps the service from moving. The fault also holds up a
-    /// rolling restart.
+    /// Callers use this when a minor problem turns out to keep the service from moving to another
+    /// machine. An escalated finding also holds up a rolling restart.
     func escalatedToFault(if isFault: Bool) -> Finding {
         var finding = self
         if isFault {

@@ -4,9 +4,9 @@ internal import Raft
 // the causes, but hiding a consequence never improves a command's exit status. See `rootCauses` for
 // an example.
 extension Finding.Code {
-    /// For each finding code, the codes of its possible causes anywhere in the cluster.
+    /// Maps each finding code to the codes that can cause it, whichever peers they are about.
     ///
-    /// Such a cause may be about different peers than its consequence.
+    /// For example, any unreachable peer explains why the cluster has no peer to spare.
     static let clusterWideCauses: [Self: [Self]] = [
         .secondCluster: [.twoHistories],
         .otherMembers: [.awaitsReload],
@@ -23,9 +23,10 @@ extension Finding.Code {
         ],
     ]
 
-    /// For each finding code, the codes of its possible causes on the same peers.
+    /// Maps each finding code to the codes that can cause it on the same peers.
     ///
-    /// The cause must cover every peer that the consequence names.
+    /// For example, a pause of peer 1 explains why the service is not running on peer 1. If a
+    /// finding names several peers, its cause must name all of them too.
     static let samePeerCauses: [Self: [Self]] = [
         .serviceNotRunning: [
             .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming,

@@ -111,8 +111,8 @@ extension Verdict: CustomStringConvertible {
 
     /// The peers on which the service is running.
     ///
-    /// There may be such a peer even without an agreed leader, if the client can reach only the
-    /// leader. There may be two after the cluster has split.
+    /// This does not require an agreed leader, because the leader may be the only peer that the
+    /// client can reach. After the cluster has split, the list may have two peers.
     private var serviceHosts: [NodeID] {
         view.ids { peer in
             guard peer.isLeader, let command = peer.command else { return false }

@@ -165,10 +165,13 @@ extension ClusterView {
     /// Returns the message for peers that still use the old timing, including which peer to restart
     /// next.
     ///
-    /// Peers with different timings ignore each other. The service stops only once if the leader's
-    /// restart is the one that gives the new timing a majority. Suppose that peer 1 leads peers 2
-    /// and 3. The advice is to restart peer 2, then peer 1, then peer 3. If peer 1 went first, the
-    /// service would move to a peer with the old timing, and would have to stop a second time.
+    /// Peers with different timings ignore each other, so the order of the restarts matters. The
+    /// leader should restart just when that gives the new timing a majority. The service then stops
+    /// only once.
+    ///
+    /// Suppose that peer 1 leads peers 2 and 3. The advice is to restart peer 2, then peer 1, then
+    /// peer 3. If peer 1 went first, the service would move to a peer with the old timing, and
+    /// would have to stop a second time.
     func timingMismatchSentence(for ids: [NodeID]) -> Verdict.Sentence {
         let leader = leaderReport?.id
         let restarted = members.count { report(of: $0) != nil && !ids.contains($0) }

@@ -25,11 +25,11 @@ extension CommandReport {
         return problemDescription.map { isPlainReason ? "does not run, because \($0)" : $0 }
     }
 
-    /// A phrase for a service that is running again but keeps failing, such as `keeps failing with
-    /// status 1, 3 times in a row`.
+    /// A phrase for a service in a crash loop, such as `keeps failing with status 1, 3 times in a
+    /// row`.
     ///
-    /// The phrase applies until the current run has outlasted the failed runs. The value is `nil`
-    /// otherwise.
+    /// It describes a service that has just been restarted. The value is `nil` while the service is
+    /// stopped, and once the new run has lasted longer than the failed runs.
     package var repeatedFailureDescription: String? {
         guard let failures, state == .starting || state == .running else { return nil }
         let status = lastStatus.map { " with status \($0)" } ?? ""

@@ -14,11 +14,10 @@ enum FormatLimits {
     /// largest membership record.
     static let maximumIdentitySize = 1 << 20
 
-    /// The maximum number of bytes by which the file `log` may exceed its size as recorded in the
-    /// file `state`.
+    /// How many bytes larger the file `log` may be than the file `state` says.
     ///
-    /// The sizes differ if the peer crashed after writing `log` and before writing `state`. The
-    /// limit allows for a new file with the largest snapshot, four times that size in entries, and
-    /// one more batch.
+    /// A crash between the writes to the two files leaves `state` with an outdated size. In the
+    /// worst case, the log has just been replaced by a new file. The limit therefore covers the
+    /// largest snapshot, four times that size in entries, and one more batch.
     static let maximumUnrecordedLogGrowth = 384 << 20
 }

@@ -1,10 +1,10 @@
 /// Encodes and decodes the file `identity`, which names the peer that owns the directory.
 ///
-/// From version 2 on, the file also holds the membership record.
+/// From format version 2 on, the file also holds the membership record.
 ///
-/// Older releases take the membership from the cluster file, so they must refuse a directory that
-/// has a membership record. Version 2 makes them do so. The version and the record are written
-/// together, with a single rename.
+/// An older release would ignore that record and take the members from the cluster file, so it must
+/// not open such a directory. The higher version number makes it refuse. A single rename saves the
+/// version and the record together.
 struct IdentityFileFormat {
     let owner: DataDirectoryOwner
 

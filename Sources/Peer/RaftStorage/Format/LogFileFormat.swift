@@ -31,11 +31,11 @@ struct LogFileFormat {
     /// The contents of the file `log` for a peer that has never run.
     var initialContents: [UInt8] { FileHeader(kind: .log, owner: owner).encoded }
 
-    /// The artificial starting position of a backup (`log.replaced`), far beyond the length of any
-    /// real log.
+    /// The artificial byte position at which a backup (`log.replaced`) begins.
     ///
-    /// The backup therefore never looks truncated. It can be opened with any later `state` file of
-    /// its directory in order to export the store.
+    /// To export the store from a backup, the backup is opened together with a later `state` file.
+    /// A log counts as truncated if it ends before the position that `state` records. This value is
+    /// far beyond the end of any real log, so a backup always passes that check.
     private static let copyPosition = 1 << 60
 
     /// Encodes a snapshot and a log as the contents of a backup file (`log.replaced`).
@@ -74,10 +74,12 @@ struct LogFileFormat {
     /// Decodes a log file up to its last complete batch, and checks that nothing is missing from
     /// its end.
     ///
-    /// The file `state` records two lengths for this check. The batches must reach at least
-    /// `savedEnd`, because that many bytes are known to have been flushed. The file must also have
-    /// at least `savedSize` bytes, because later batches may have been written into its
-    /// preallocated space. Both lengths include the earlier files that this file replaced.
+    /// `savedEnd` and `savedSize` come from the file `state`. Both count from the start of the
+    /// peer's first log file, so they include the files that have since been replaced.
+    ///
+    /// The batches must reach at least `savedEnd`, because that many bytes are known to have been
+    /// flushed. The file itself must reach at least `savedSize`, because later batches may have
+    /// been written into its preallocated space.
     ///
     /// - Throws: ``StorageError`` if the file is too short, or if a part is unreadable and an
     ///   interrupted last write does not explain it.

@@ -1,20 +1,21 @@
 import Raft
 
-/// The layout of a log file: its format version, the offset of its first batch, and the starting
-/// values for positions and checksums.
+/// The format version, offsets and checksum that are needed to read and write the batches of a log
+/// file.
 ///
-/// The file begins with a file header. From version 2 on, a snapshot follows the header. A cluster
-/// that only elects leaders and never has an entry keeps version 1, which older releases can read.
+/// The file begins with a file header. From format version 2 on, a snapshot follows the header. A
+/// cluster that only elects leaders and never has an entry keeps version 1, which older releases
+/// can read.
 struct LogLayout: Hashable {
     /// The size in bytes of the fields between the file header and the snapshot's data.
     static let snapshotHeaderSize = 36
 
     let version: UInt32
 
-    /// The total size in bytes of the earlier log files that this file replaced.
+    /// The total size in bytes of all earlier log files of this peer.
     ///
-    /// Log positions include these bytes, so that a position that is saved in `state` stays valid
-    /// when the file is replaced.
+    /// Each snapshot replaces the log file with a new one. Byte positions keep counting across
+    /// these files, so that a position saved in the file `state` stays valid.
     let precedingBytes: Int
 
     /// The offset in the file at which the first batch begins.

@@ -4,10 +4,10 @@ internal import Raft
 package enum MembersPage: Hashable, Sendable {
     /// The first page, which summarizes the peer's view of the membership.
     ///
-    /// The first value is the digest of the peer's cluster file, including its disk id, cluster id
-    /// and membership version. If the peer leads and a membership change is blocked, `waitingFor`
-    /// says why. The last value is any machine that uses this cluster's name but is not accepted as
-    /// a member.
+    /// The digest describes the peer's cluster file, and also carries the peer's disk id, cluster
+    /// id and membership version. `waitingFor` is set only by a leader, and says why a membership
+    /// change is blocked. The `ForeignPeer`, if any, is a machine that uses this cluster's name but
+    /// is not accepted as a member.
     case first(ConfigurationDigest, waitingFor: String?, ForeignPeer?)
 
     /// A later page, which holds a piece of the peer's membership record.

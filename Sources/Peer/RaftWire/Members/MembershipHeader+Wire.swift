@@ -29,10 +29,11 @@ extension FieldWriter {
 }
 
 extension FieldReader {
-    /// Reads a report's foreign peer: a machine that uses the cluster's name but is not accepted as
-    /// a member.
+    /// Reads the fields that describe a foreign peer.
     ///
-    /// Returns `nil` if the report has none, or if its kind is known only to a later release.
+    /// A foreign peer is a machine that uses the cluster's name, but is not accepted as a member.
+    /// The result is `nil` if the fields are absent, or if they name a kind of foreign peer that
+    /// this release does not know.
     func foreignPeer() throws(WireError) -> ForeignPeer? {
         guard contains("stranger") else { return nil }
         let fields = try object("stranger")

@@ -27,9 +27,11 @@ package struct CommandReport: Hashable, Sendable {
     package enum StandbyState: String, Hashable, Sendable, CaseIterable {
         /// The standby service cannot take over yet.
         ///
-        /// Either it has not asked to lead, or its peer is unwilling to lead.
+        /// A standby asks to lead once it has warmed up. Either this one has not asked yet, or its
+        /// peer is unwilling to lead.
         case warming
-        /// The standby has asked to lead, and is waiting for its peer to become the leader.
+        /// The standby service has warmed up and asked to lead, and is waiting for its peer to
+        /// become the leader.
         case ready
         /// The standby service has taken over: its peer became the leader, and told it the term.
         ///
@@ -74,9 +76,9 @@ package struct CommandReport: Hashable, Sendable {
     /// The reason why the service cannot be started or stopped, limited to a few dozen bytes.
     package var reason: String?
 
-    /// The number of consecutive failed runs before the current run.
+    /// How many times in a row the service failed before its current run.
     ///
-    /// It is `nil` unless the service keeps failing.
+    /// It is `nil` unless the service is in a crash loop.
     package var failures: UInt64?
 
     /// Whether the service's last run was stopped because its health check failed.
@@ -101,8 +103,8 @@ package struct CommandReport: Hashable, Sendable {
     /// It is `nil` unless the peer is still retrying the cleanup.
     package var cleanupFailure: String?
 
-    /// Whether the service could start processes that the peer cannot kill, because they run as
-    /// another user.
+    /// Whether the service could start processes as another user, which the peer would not be
+    /// permitted to kill.
     package var mayEscape = false
 
     /// Whether the service has yet to pass its health check in the current run.
@@ -115,12 +117,11 @@ package struct CommandReport: Hashable, Sendable {
     /// A gate is a drop-in that keeps a unit from starting without the leader lease.
     package var lacksGate = false
 
-    /// The name of a systemd unit that can start without the leader lease, although it does the
-    /// service's real work.
+    /// The name of a systemd unit that can start the service without the leader lease.
     ///
-    /// The configured unit checks the lease, but is only a wrapper that pulls in this unit. This
-    /// unit has no gate (a drop-in that checks the lease). The value is `nil` if there is no such
-    /// unit.
+    /// This happens if the configured unit is only a wrapper that pulls in a second unit. The
+    /// wrapper has a gate (a drop-in that checks the lease), but the second unit has none. The
+    /// value names the second unit, and is `nil` if there is no such unit.
     package var ungatedUnit: String?
 
     /// Whether the gate of one of the service's units should be rewritten.
@@ -129,11 +130,11 @@ package struct CommandReport: Hashable, Sendable {
     /// root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
-    /// A file system path that a non-root user could change to gain root on the peer's machine, or
-    /// `nil` if there is none.
+    /// A file system path through which an ordinary user could gain root on the peer's machine.
     ///
-    /// The risk arises when a unit's lease check (its gate) has to run as root. Whoever controls
-    /// the path can then make that check run their code.
+    /// The lease check of a systemd unit (its gate) sometimes has to run as root. A user who can
+    /// change this path can make the check run their own code. The value is `nil` if there is no
+    /// such path.
     package var pathThatExposesRoot: String?
 
     /// The service's floating IP addresses, in the form that ``summary(ofAddresses:)`` returns.
@@ -150,14 +151,16 @@ package struct CommandReport: Hashable, Sendable {
     /// Normally only the peer's guard process assigns these addresses.
     package var hasStrayAddress = false
 
-    /// Whether the peer declines to lead because a network problem would make the service's
-    /// floating IP addresses unusable on its machine.
+    /// Whether the peer declines to lead because its machine cannot use the service's floating IP
+    /// addresses.
+    ///
+    /// The cause is a problem with that machine's network.
     package var isUnfit = false
 
-    /// The reason why the service does not work on this peer, which makes other peers preferable as
-    /// the leader.
+    /// The reason why the service does not work on this peer.
     ///
-    /// It is `nil` if the service is not failing, or if the peer does not report a reason.
+    /// While there is such a reason, other peers are preferred as the leader. The value is `nil` if
+    /// the service is not failing, or if the peer does not report a reason.
     package var failing: Fitness.Reason?
 
     /// Returns a short description of a list of addresses.

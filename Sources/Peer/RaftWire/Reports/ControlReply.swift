@@ -21,7 +21,7 @@ package struct ControlReply: Hashable, Sendable {
 
     /// The error message for a control request that came from another machine.
     ///
-    /// Only a peer without keys rejects such requests.
+    /// A peer without authentication keys accepts control requests only from its own machine.
     package static let notLocalReason =
         "accepted only from its own machine, over a loopback address"
 

@@ -7,7 +7,8 @@ package enum DiskFault: String, Hashable, Sendable, CaseIterable {
     case unwritable
     /// The files were recently deleted, and the peer has recreated them from memory.
     case rewritten
-    /// The log was found damaged at startup, and the peer is waiting for the other peers before it
-    /// replaces the log.
+    /// The peer found its log damaged at startup.
+    ///
+    /// It is waiting to hear from the other peers before it replaces the log.
     case damaged
 }

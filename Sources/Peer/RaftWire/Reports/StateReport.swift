@@ -51,9 +51,10 @@ package struct StateReport: Hashable, Sendable {
     /// The term and index of the last entry in the peer's log.
     package var lastLog: LogPosition
 
-    /// The reason why the current leader was elected, or `nil` if the peer does not know.
+    /// The reason for the most recent change of leader, or `nil` if the peer does not know.
     ///
-    /// This is the raw value of an `ElectionCause`, or an unknown value from a later release.
+    /// This is usually the raw value of an `ElectionCause`, or an unknown value from a later
+    /// release. While there is no leader, it may instead say why the last one was lost.
     package var cause: String?
 
     /// How much longer the client may rely on the peer's leader lease, in whole milliseconds.
@@ -78,12 +79,12 @@ package struct StateReport: Hashable, Sendable {
     /// is the leader or runs an earlier release.
     package var electionTimer: Duration?
 
-    /// Whether the peer is allowed to vote, or `nil` if it runs an earlier release that does not
-    /// report this.
+    /// Whether the peer can be relied on to vote in the next election.
     ///
-    /// A peer whose disk was replaced must not vote until it has heard from the other peers. A
-    /// follower that has lost its log also reports false until it has the lost entries again,
-    /// because it votes only for candidates that have those entries.
+    /// A peer whose disk was replaced reports false until it has heard from the other peers. A
+    /// follower that has lost its log reports false until it has caught up, because in the meantime
+    /// it refuses some candidates. The value is `nil` if the peer runs an earlier release that does
+    /// not report this.
     package var mayVote: Bool?
 
     /// The peers that must reply before the reporting peer may vote.
@@ -91,15 +92,16 @@ package struct StateReport: Hashable, Sendable {
     /// The list is empty if the peer may already vote, or runs an earlier release.
     package var awaitedPeers: [NodeID] = []
 
-    /// The peers whose ports were closed within the last few seconds, according to ICMP errors from
-    /// their hosts.
+    /// The peers whose ports the reporting peer found closed within the last few seconds.
     ///
-    /// Linux sends this error at most once a second, so a client may not receive one itself.
+    /// A host reports a closed port with an ICMP error. Linux sends this error at most once a
+    /// second, so the client may never receive one and needs this list instead.
     package var refusingPeers: [NodeID] = []
 
-    /// The members from which the peer receives no datagrams.
+    /// The members from which the reporting peer receives no datagrams.
     ///
-    /// A member is listed only if it is the peer's leader, or if the peer has finished probing it.
+    /// A silent member is listed only after a probe has gone unanswered. The exception is the
+    /// leader, which is listed without a probe.
     package var silentMembers: [NodeID] = []
 
     /// The silent members that the peer is still probing to find out whether it can reach them.
@@ -119,8 +121,9 @@ package struct StateReport: Hashable, Sendable {
     /// It is `nil` if there are no such followers, or if no allowed timeout is long enough.
     package var suggestedElectionTimeout: Duration?
 
-    /// Whether a membership change is in progress on the peer, or is waiting to begin while the
-    /// peer leads.
+    /// Whether a membership change is unfinished.
+    ///
+    /// This includes a change that the peer, as the leader, is waiting to begin.
     package var isChangingMembers = false
 
     /// The reason why the peer rejected the last reload of its configuration.
@@ -150,8 +153,8 @@ package struct StateReport: Hashable, Sendable {
 
     /// A machine that sends datagrams under this cluster's name, but is not accepted as a member.
     ///
-    /// Such a machine either blocks a bootstrap or a recovery, or has a different cluster id. The
-    /// value is `nil` if the peer hears from no such machine.
+    /// It may belong to a second cluster. Its presence may also keep this peer from bootstrapping
+    /// or recovering a cluster. The value is `nil` if the peer hears from no such machine.
     package var foreignPeer: ForeignPeer?
 
     /// The `bootstrap` setting in the peer's cluster file, which allows the peers to create or

@@ -21,7 +21,7 @@ extension ClusterView {
         return "the cluster has no majority without this machine" + problems.joined()
     }
 
-    /// Explains why the service is not yet known to work after its move away from the given peers.
+    /// Explains why the service does not yet count as moved away from the given peers.
     ///
     /// The result is `nil` once another peer leads and the service has run there without problems
     /// for a short while.

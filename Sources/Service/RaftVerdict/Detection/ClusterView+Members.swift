@@ -26,11 +26,10 @@ extension ClusterView {
         }
     }
 
-    /// The finding that blocks every election until the operator intervenes, or `nil` if there is
-    /// none.
+    /// A finding that no leader can be elected until the operator intervenes, or `nil`.
     ///
-    /// Such a finding arises when `"bootstrap": false` keeps peers with empty disks from creating
-    /// or recovering a cluster.
+    /// This happens when too many peers have empty disks, and `"bootstrap": false` forbids them to
+    /// create or recover a cluster on their own.
     private var electionBlocker: Finding? {
         let empty = ids(where: \.isWaitingToJoin)
         if !empty.isEmpty, reports.allSatisfy(\.hasEmptyDisk) {

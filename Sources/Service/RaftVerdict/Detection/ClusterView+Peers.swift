@@ -81,11 +81,14 @@ extension ClusterView {
         reasonNotReady(peer)?.sentence
     }
 
-    /// Returns the first reason why a peer is not ready for another peer to be stopped.
+    /// Returns the first reason why `peer` is not ready, in the sense of a rolling restart.
     ///
-    /// The result is `nil` if the peer votes, has the whole log, and has no standby that is still
-    /// warming up. A failed start of the service does not count, because it stays in the peer's
-    /// report until the peer leads again.
+    /// A peer is ready if the cluster can rely on it while another peer is stopped. It must be able
+    /// to vote, have the whole log, and have no standby service that is still warming up. The
+    /// result is then `nil`.
+    ///
+    /// A failed start of the service is ignored, because a peer keeps reporting that failure until
+    /// it leads again.
     func reasonNotReady(_ peer: PeerView) -> NotReadyReason? {
         if let reason = reasonNotInQuorum(peer) { return reason }
         if let cut = cutPathFinding(afterLossOf: ids(where: \.isLeader)),

@@ -86,10 +86,11 @@ extension ClusterView {
     /// A witness, which is a member with priority 0, only votes.
     func mayLead(_ peer: StateReport) -> Bool { peer.priority != 0 && members.contains(peer.id) }
 
-    /// A finding about the followers on which the service failed when it last ran.
+    /// A warning about the followers on which the service failed when it last ran.
     ///
-    /// A follower cannot know whether the cause has been fixed. So the warning expires after an
-    /// hour, provided that some electable follower has no such failure.
+    /// A follower does not run the service, so it cannot know whether the cause has been fixed. The
+    /// warning therefore expires after an hour. It stays if the service has failed on every
+    /// electable follower.
     private var earlierFailureFindings: [Finding] {
         let hasHealthySuccessor = successors.contains { $0.command?.hasFailed != true }
         return makeFindings(.failedBefore) { peer in
@@ -101,8 +102,8 @@ extension ClusterView {
 
     /// The findings about state machines that are blocked, are behind, or cannot take a snapshot.
     ///
-    /// A slow state machine is an outage on the leader, and a fault if every possible successor is
-    /// slow.
+    /// If the leader's state machine is blocked or behind, the severity is `outage`. If that is
+    /// true of every possible successor instead, the severity is `fault`.
     private var stateMachineFindings: [Finding] {
         let warming = makeFindings(.stateMachineWarming) {
             $0.stateMachineFault == .warming && $0.isWillingToLead
@@ -221,9 +222,9 @@ extension ClusterView {
 extension StateReport {
     /// Whether the report proves that the peer has no service configured.
     ///
-    /// A reply that was shortened to fit into a datagram proves nothing. Release 0.3.0 does not
-    /// mark such replies, but it drops the version before it drops the service's state. So a reply
-    /// without a version proves nothing either.
+    /// A missing `command` is not enough, because a peer drops fields when its reply is too long.
+    /// Such a reply normally has `isShortened` set. Release 0.3.0 lacks that flag, but always drops
+    /// `version` before `command`. So `version` must be present too.
     var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
     fileprivate var failsHealthCheck: Bool { command?.failing == .check }

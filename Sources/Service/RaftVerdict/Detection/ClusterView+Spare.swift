@@ -25,9 +25,11 @@ extension ClusterView {
     /// Returns the members that follow the agreed leader, are able to vote, and can all reach each
     /// other.
     ///
-    /// If two peers cannot reach each other, one of them is left out, but never the leader. The one
-    /// that is cut off from more peers is left out. In a tie, it is the one that is unwilling to
-    /// lead.
+    /// The peers in `lost` are not counted.
+    ///
+    /// If the network between some members is cut, followers are removed one by one until the rest
+    /// can all reach each other. The follower with the most cut paths goes first. In a tie, a
+    /// follower that is unwilling to lead goes first.
     private func workingVoters(without lost: [NodeID] = []) -> [StateReport] {
         guard let agreedLeader = agreement.agreedLeader else { return [] }
         let members = members

@@ -1,4 +1,6 @@
-/// The reason why a peer is not ready for a rolling restart to stop another peer.
+/// The reason why a peer is not ready, in the sense of a rolling restart.
+///
+/// A peer is ready if the cluster can rely on it while another peer is stopped.
 ///
 /// The reason appears in the finding `notReady`, in the response to `/ready`, and in the errors of
 /// `raftctl drain`. The cases are in the order in which they are checked, and only the first that

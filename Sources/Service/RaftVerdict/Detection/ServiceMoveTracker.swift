@@ -28,10 +28,10 @@ package struct ServiceMoveTracker {
         case undecided
     }
 
-    /// The number of failures on a single leader after which the move counts as failed.
+    /// How many times the service may fail on one leader before the tracker gives up on the move.
     ///
-    /// With `--on-exit restart`, a failing service stays where it is, so the other machines are
-    /// never tried.
+    /// This limit is needed for `--on-exit restart`, with which a failing service stays on its
+    /// machine and the other machines are never tried.
     private static let maximumFailuresOnOneLeader: UInt64 = 3
 
     private let drainedPeers: [NodeID]
@@ -46,8 +46,8 @@ package struct ServiceMoveTracker {
 
     /// The peers that replied in the previous view.
     ///
-    /// They are remembered so that a single lost reply does not rule a peer out as a new home for
-    /// the service.
+    /// If one of them is missing from the next view, its reply may just have been lost. The tracker
+    /// then assumes that the service could still move there.
     private var previouslyReachablePeers: [NodeID]
 
     /// Creates a tracker from a view of the cluster that was taken before the drain.
