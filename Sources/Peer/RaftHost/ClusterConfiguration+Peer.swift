@@ -7,12 +7,13 @@ internal import RaftWire
 
 // Combines the cluster file with what a peer's data directory says, at start-up and on a reload.
 extension ClusterConfiguration {
-    /// Returns this configuration plus the peer that owns the data directory, if the cluster file
-    /// no longer lists that peer.
+    /// Returns this configuration with the local peer added back, if the cluster file no longer
+    /// lists it.
     ///
     /// A peer that is being removed gets the new cluster file too, and must still be able to start.
-    /// Its address then comes from the membership record in its data directory. The result is `nil`
-    /// if the file lists the peer, or if the directory has no address for a peer of this cluster.
+    /// Its id and address then come from `directory`, its data directory. The result is `nil` if
+    /// the file still lists the peer, if the directory belongs to another cluster, or if the
+    /// directory has no address for the peer.
     package func addingUnlistedPeer(owning directory: String) -> (
         id: NodeID, file: ClusterConfiguration
     )? {
@@ -56,8 +57,9 @@ extension ClusterConfiguration {
         peers.filter { $0.id != id }.map(\.address)
     }
 
-    /// Returns whether a data directory contains a membership record, in which case an outdated
-    /// cluster file is harmless.
+    /// Returns whether a data directory contains a saved record of the cluster's members.
+    ///
+    /// A peer with such a record does not depend on an up-to-date cluster file.
     package static func hasMembershipRecord(in directory: String) -> Bool {
         Storage.readMembershipRecord(directory, in: LocalFileSystem()) != nil
     }

@@ -18,13 +18,15 @@ internal import RaftStorage
 struct DiskThread {
     /// The result of one write to the data directory.
     enum SaveResult: Sendable {
-        /// The change to the Raft state is on disk.
+        /// The change to the Raft state has been written.
         ///
-        /// If the disk is full, the outcome says so, and only the log entries are missing.
+        /// If the disk is full, everything but the new log entries was saved, and the outcome says
+        /// so.
         case saved(WriteOutcome)
         /// The change to the Raft state failed permanently, and will not be retried.
         case failed(StorageError)
-        /// The write of the `ClusterMemory`, this peer's notes about the other peers, has finished.
+        /// An attempt to save the `ClusterMemory`, which is what this peer remembers about the
+        /// other peers, has finished.
         ///
         /// The error is `nil` if the write succeeded.
         case memoryWritten(SystemError?)
@@ -146,8 +148,9 @@ private final class DiskJobRunner: @unchecked Sendable {
     /// enough space.
     private var reportedSpace: LowDiskSpace?
 
-    /// How long the disk may be idle before it gets a test write, since only a write reveals that a
-    /// disk hangs.
+    /// How long the disk may be idle before it gets a test write.
+    ///
+    /// Only a write reveals that a disk hangs.
     private static let probeInterval = Duration.seconds(20)
     private var lastWrite = Instant.now
 

@@ -48,7 +48,7 @@ struct ListenAddressSearch {
 
     /// The host names that must be resolved to decide where the peer listens.
     ///
-    /// An IPv6 address that refers to a missing interface counts as a name that cannot be resolved.
+    /// A scoped IPv6 address is treated as an unresolvable name if its interface does not exist.
     private var namesToResolve: [PeerAddress] {
         let own = configuration.peer(id)?.address
         let mayChooseAddress = listenAddress?.literal?.isWildcard ?? (listenAddress == nil)

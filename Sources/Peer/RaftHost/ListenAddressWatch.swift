@@ -6,18 +6,18 @@ internal import RaftConfiguration
 ///
 /// That happens if the machine's own address changes, or if a new peer can be reached only through
 /// another interface. The watch starts a `ListenAddressSearch` as soon as the set of peers changes.
-/// Otherwise, it searches only while nothing is being received from any other peer.
+/// It also searches periodically while all other peers are silent.
 package struct ListenAddressWatch {
     /// A change or a problem that a search for listen addresses has found.
     enum ListenAddressEvent: Equatable {
-        /// No other peer is responding, and the peer has to move to these addresses.
+        /// This peer has to switch to these listen addresses, which were found while all other
+        /// peers were silent.
         case moved(ListenAddresses)
-        /// The set of peers has changed, and the peer has to listen on these addresses to reach
-        /// them.
+        /// This peer has to listen on these addresses, because the set of other peers has changed.
         case needed(ListenAddresses)
-        /// The machine no longer has this address, and no replacement was found.
+        /// The machine has lost this listen address, and no replacement was found.
         case lost(SocketAddress)
-        /// A reloaded cluster file has this problem, which the previous file did not have.
+        /// A reloaded cluster file has introduced the problem that the string describes.
         case misconfigured(String)
     }
 
@@ -27,26 +27,29 @@ package struct ListenAddressWatch {
 
     let id: NodeID
 
-    /// The most recent cluster file in which this peer's own address is unchanged.
+    /// The latest cluster file that still lists this peer at the address that it started with.
     var configuration: ClusterConfiguration
     let listenAddress: PeerAddress?
 
     /// The addresses on which the peer currently listens.
     ///
-    /// The caller updates them after it has moved the sockets.
+    /// The caller updates them after it has bound sockets to new addresses.
     var currentAddresses: ListenAddresses
 
-    /// The addresses of the other members according to the saved membership record, which may
-    /// include peers that the cluster file omits.
+    /// The addresses of the other members, taken from the saved membership record.
+    ///
+    /// The cluster file may omit some of these members.
     var recordedPeers: [PeerAddress] = []
 
-    /// The other peers' addresses from a cluster file that is newer than `configuration`.
+    /// The other peers' addresses from a reloaded cluster file that could not replace
+    /// `configuration`.
     ///
-    /// Such a file omits this peer or gives it a new address. The array is empty if there is no
-    /// such file.
+    /// A file cannot replace it if the file omits this peer or changes this peer's address. The
+    /// array is empty if there is no such file.
     var peersInNewerFile: [PeerAddress] = []
 
-    /// The configuration problems that have already been logged, which a reload does not log again.
+    /// The configuration problems that have already been logged, so that a reload does not repeat
+    /// them.
     var loggedProblems: [String] = []
 
     var search: ListenAddressSearch?
@@ -121,10 +124,10 @@ package struct ListenAddressWatch {
         return all.filter { !loggedProblems.contains($0) }.map(ListenAddressEvent.misconfigured)
     }
 
-    /// Compares newly found listen addresses with the current ones, and returns an event if the
-    /// peer has to move or has lost its address.
+    /// Returns an event if a search has found a new address to listen on, or if the machine has
+    /// lost the current one.
     ///
-    /// A result that merely lacks some of the current addresses does not cause a move, because a
+    /// If `found` is just a subset of the current addresses, the peer keeps them all, because a
     /// name server may be down.
     private mutating func compareCurrentAddresses(with found: ListenAddresses)
         -> ListenAddressEvent?

@@ -71,7 +71,9 @@ package struct ListenAddresses: Hashable, Sendable {
         addresses.last.flatMap { $0.isWildcard ? [$0] : nil } ?? addresses
     }
 
-    /// The address family that the peer can send to, where `ipv6` means both IPv6 and IPv4.
+    /// The address family that the peer's sockets can send to.
+    ///
+    /// The value `ipv6` means that they can send to both IPv6 and IPv4.
     package var family: SocketAddress.Family {
         let reachesBothFamilies =
             addresses[0].family == .ipv6 || displayAddresses[0].family == .ipv6
@@ -108,7 +110,8 @@ extension PeerAddress {
     var mayResolveDifferently: Bool { isName && !isLocalhost }
 }
 
-/// Chooses a peer's listen addresses from facts about its machine, without making any system calls.
+/// Chooses a peer's listen addresses from its machine's interfaces and routes, without making any
+/// system calls.
 struct ListenAddressSelector {
     /// The resolved addresses of the `--listen` option, or `nil` if the option was not given.
     var listening: [SocketAddress]?

@@ -66,8 +66,9 @@ package struct PeerFiles: ~Copyable {
         return settings
     }
 
-    /// The addresses of the other members according to the saved membership record, which may
-    /// include peers that the cluster file omits.
+    /// The addresses of the other members, taken from the saved membership record.
+    ///
+    /// The cluster file may omit some of these members.
     fileprivate var recordedPeers: [PeerAddress] { record?.addresses(excluding: id) ?? [] }
 
     /// Returns what the server logs when it starts: the bound addresses, any repairs of the data
@@ -173,8 +174,9 @@ package struct BoundSockets: ~Copyable {
     }
 }
 
-/// Retries a call while another process holds the lock or the address that it needs, until the
-/// timeout expires.
+/// Calls `body` repeatedly while it fails because another process holds a lock or an address.
+///
+/// `isHeld` recognizes such an error. Once `timeout` has expired, the error is thrown.
 private func retrying<Success: ~Copyable, Failure: Error>(
     for timeout: Duration, while isHeld: (Failure) -> Bool,
     _ body: () throws(Failure) -> Success

@@ -8,24 +8,25 @@ internal import RaftWire
 /// Performs the I/O that every peer needs, whether it runs in `raftd` or in the RaftPeer library.
 ///
 /// This type combines the peer's UDP sockets, its disk thread, host name lookups, and background
-/// snapshot jobs. It also moves the sockets if the machine's address changes. None of these block
+/// snapshot jobs. It also binds new sockets if the machine's address changes. None of these block
 /// the event loop.
 ///
-/// A ``Host`` waits for its own descriptors in the same `poll` call. In each iteration, it calls
-/// ``beginWait()``, adds its descriptors with ``watch(_:)``, and calls ``wait(until:)``.
-/// Afterwards, it collects the peer's inputs, and asks ``isReady(_:)`` about its own descriptors.
+/// A ``Host`` has descriptors of its own, which share one `poll` call with those of this type. In
+/// each iteration, the host calls ``clearWatchedDescriptors()``, adds its descriptors with
+/// ``watch(_:)``, and calls ``wait(until:)``. Afterwards, it collects the peer's inputs, and checks
+/// its own descriptors with ``isReady(_:)``.
 package struct PeerIO: ~Copyable {
     package var sockets: PeerSockets
     private var disk: DiskThread
     private var lookups = NameLookups()
     private var addressWatch: ListenAddressWatch?
-    /// The most recent cluster file, if it omits this peer or gives it a new address.
+    /// The latest cluster file, kept only if it no longer lists this peer at its current address.
     ///
-    /// Otherwise, the value is `nil`.
+    /// It is needed to update `redirect` when the listen addresses change.
     private var fileWithoutCurrentAddress: ClusterConfiguration?
     /// An abstract Unix socket name that tells local clients where this peer really listens.
     ///
-    /// It exists only while the cluster file omits this peer or lists a different address.
+    /// It exists only while the cluster file omits this peer or gives it a different address.
     private var redirect: AbstractSocketName?
     private var snapshots = BackgroundJobs<SnapshotJob, ServerInput> { $0.run() }
     private var didMemorySaveFail = false
@@ -33,8 +34,9 @@ package struct PeerIO: ~Copyable {
     private var pendingLogLines: [LogLine] = []
     private var pendingRecordResult: ServerInput?
 
-    /// When to report the wall-clock time to the server again, in case the system clock has been
-    /// changed.
+    /// When to next report the wall-clock time to the server.
+    ///
+    /// The report is repeated because the system clock may be changed.
     private var nextWallClock = Instant.zero
 
     /// The descriptors of the most recent wait, and which of them were ready.
@@ -105,8 +107,10 @@ package struct PeerIO: ~Copyable {
         updateRedirectForLocalClients(for: file)
     }
 
-    /// Advertises the peer's actual address to clients on this machine, if the given cluster file
-    /// omits the peer or lists a different address.
+    /// Tells clients on this machine where this peer really listens, if they cannot learn that from
+    /// `file`.
+    ///
+    /// That is the case if the file omits this peer or gives it a different address.
     private mutating func updateRedirectForLocalClients(for file: ClusterConfiguration) {
         fileWithoutCurrentAddress = nil
         redirect = nil
@@ -135,9 +139,9 @@ package struct PeerIO: ~Copyable {
         return nil
     }
 
-    /// Moves the sockets to new addresses, and logs the given line on success.
+    /// Starts listening on new addresses, and logs `successLine` if that works.
     ///
-    /// After a failure, the next address search finds the same addresses, which causes a retry.
+    /// A failure is retried later, because the next address search finds the same addresses again.
     private mutating func moveSockets(
         to newAddresses: ListenAddresses, keepingSourceAddresses: Bool,
         logging successLine: LogLine
@@ -192,8 +196,9 @@ package struct PeerIO: ~Copyable {
         return nil
     }
 
-    /// Sends the datagrams and starts the background jobs that the server has asked for, and
-    /// returns any inputs that result immediately.
+    /// Carries out the server's actions by sending datagrams and starting background jobs.
+    ///
+    /// - Returns: The inputs that result immediately, such as failures to send.
     package mutating func perform(_ actions: ServerActions) -> [ServerInput] {
         var inputs = send(actions.datagrams)
         inputs += actions.snapshotJobs.compactMap { snapshots.start($0) }
@@ -226,7 +231,8 @@ package struct PeerIO: ~Copyable {
 
 /// Runs slow jobs one at a time on a background thread, so that they do not block the event loop.
 ///
-/// A large snapshot, for example, takes 100 ms. The thread is started when the first job arrives.
+/// For example, a job on a large snapshot takes 100 ms. The thread is started when the first job
+/// arrives.
 package struct BackgroundJobs<Job: Sendable, Result: Sendable> {
     private let run: @Sendable (Job) -> Result
     private var worker: WorkerThread<Job, Result>?

@@ -3,15 +3,16 @@ internal import RaftPOSIX
 
 /// One call of `Peer.lead`, which asks to run work while this peer leads.
 ///
-/// A watchdog cancels the work before the leader's lease can end. The peer's thread postpones the
-/// cancellation each time the lease is renewed. The watchdog has its own thread, because the peer's
-/// thread may be stuck in a slow `log` closure, and the work may occupy every thread of the
-/// cooperative pool.
+/// A watchdog cancels the work before the leader's lease can end. Each time the lease is renewed,
+/// the peer's thread postpones that cancellation.
+///
+/// The watchdog needs its own thread. The peer's thread may be stuck in a slow `log` closure, and
+/// the work may occupy every thread of the cooperative pool.
 ///
 /// Suppose that peer 1 leads, and its `log` closure blocks for a minute. Peer 1 sends no
-/// heartbeats, so peers 2 and 3 elect peer 2, which starts its own work. If the peer's thread were
-/// responsible for the cancellation, the work would now run on two machines. Instead, the watchdog
-/// wakes up at the last time that was set, and cancels the work on peer 1 before peer 2 starts.
+/// heartbeats, so peers 2 and 3 elect peer 2, which starts its own work. If peer 1's blocked thread
+/// had to cancel the work, the work would now run on two machines. Instead, the watchdog wakes up
+/// at the scheduled time, and cancels the work on peer 1 before peer 2 starts.
 final class LeaderWorkRequest: Sendable {
     private struct State {
         var cancellationTime = Instant.zero

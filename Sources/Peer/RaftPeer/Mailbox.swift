@@ -15,7 +15,8 @@ enum PeerRequest: Sendable {
     case propose(Proposal)
     case read(StateMachineThread.Reader)
     case lead(LeaderWorkRequest)
-    /// A call of `lead` is over, because its work has returned or it no longer waits for the lease.
+    /// A call of `Peer.lead` has ended, either because its work has returned or because it has
+    /// given up waiting for the lease.
     case release(LeaderWorkRequest)
     case reload(ReloadedFiles)
     case input(LibraryServer.Input)

@@ -109,8 +109,8 @@ extension Peer {
 
     /// Validates the peers' addresses, and returns a JSON object for each peer.
     ///
-    /// The addresses are checked here because the file parser's errors refer to positions in an
-    /// array instead of peer ids.
+    /// The parser of the cluster file would catch a bad address too, but its error would name an
+    /// array index instead of the peer's id.
     private static func jsonObjects(for peers: [NodeID: String]) throws -> [String] {
         var seen = Set<PeerAddress>()
         return try peers.sorted(by: <).map { id, text in

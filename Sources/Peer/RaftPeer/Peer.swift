@@ -214,8 +214,9 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// Reads this peer's copy of the state machine, which may be out of date.
     ///
     /// This method works on any peer, even before and after ``run()``. It waits for the command or
-    /// snapshot that the state machine is busy with, but not for the commands queued after that.
-    /// While commands are waiting, slow readers get half of the thread's time.
+    /// snapshot that the state machine is busy with, but normally goes ahead of queued commands. So
+    /// that those commands are not starved, slow reads get only half of the state machine's time
+    /// while commands are waiting.
     public func readLocally<Value: Sendable>(
         _ body: @escaping @Sendable (Machine) -> Value
     ) async -> Value {

@@ -14,10 +14,10 @@ public struct PeerStatus: Hashable, Sendable {
     /// ``Peer/lead(_:)`` for work that must run on only one peer at a time.
     public internal(set) var isLeader = false
 
-    /// Whether the state machine has applied all commands that were committed when this peer first
-    /// heard from a leader.
+    /// Whether this peer's state machine has caught up with the cluster since the peer started.
     ///
-    /// Once true, the value stays true, although ``Peer/readLocally(_:)`` can still see an outdated
+    /// The target is the commit index at the time when this peer first heard from a leader. Once
+    /// true, the value stays true, although ``Peer/readLocally(_:)`` can still see an outdated
     /// state.
     public internal(set) var isCaughtUp = false
 

@@ -93,8 +93,8 @@ struct PeerThread: Host, ~Copyable {
 
     /// Passes the collected jobs to the state machine's thread.
     ///
-    /// Doing this just before the event loop waits wakes that thread only once per iteration, after
-    /// datagrams have been sent and any write has started.
+    /// This is done just before the event loop waits, so that thread is woken only once per
+    /// iteration. By then, the datagrams have been sent and any disk write has started.
     private mutating func flushJobs() {
         let jobs = pendingCalls.drainJobs()
         if !jobs.isEmpty { stateMachineThread.enqueue(jobs) }
@@ -124,8 +124,10 @@ struct PeerThread: Host, ~Copyable {
 
     /// Applies reloaded settings to the I/O layer and the log.
     ///
-    /// The result is `files` with any change of the log level filled in. A less verbose level takes
-    /// effect only when the server asks for it, so that the change itself is still logged.
+    /// A more verbose log level takes effect at once. A less verbose one waits until the server has
+    /// handled the reload, so that the change of level is still logged.
+    ///
+    /// - Returns: A copy of `files` that also says whether the log level has changed.
     private mutating func applyReload(_ files: consuming ReloadedFiles) -> ReloadedFiles {
         peerIO.updatePeers(from: files.configuration)
         let level = files.configuration.logLevel ?? .info

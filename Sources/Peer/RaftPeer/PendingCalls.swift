@@ -3,9 +3,9 @@ internal import RaftServer
 
 /// Tracks the calls of `propose`, `read` and `lead` that are waiting for the peer.
 ///
-/// Only the peer's thread uses this type. It turns each request from the `Mailbox` into inputs
-/// for the server, and gives proposals and reads a ticket by which the server's answer finds its
-/// caller.
+/// Only the peer's thread uses this type. It turns each request from the `Mailbox` into inputs for
+/// the server. Each proposal or read gets a ticket number, which matches the server's response to
+/// the waiting caller.
 ///
 /// A failure is reported to the caller directly. A success becomes a job for the
 /// `StateMachineThread`, because only that thread can compute a command's response or read the
@@ -51,7 +51,9 @@ struct PendingCalls {
     /// delaying heartbeats.
     private static var maximumProposedBytes: Int { 1 << 18 }
 
-    /// The approximate size of a log entry without its command, which counts toward the limit.
+    /// The approximate size of a log entry without its command.
+    ///
+    /// Each proposal counts this much extra toward `maximumProposedBytes`.
     private static var entryOverheadBytes: Int { 64 }
 
     /// Registers a request from the mailbox, and returns the resulting inputs for the server.
@@ -84,7 +86,7 @@ struct PendingCalls {
 
     /// Passes the server's actions on to the waiting calls and the state machine.
     ///
-    /// Returns the proposals from the backlog for which the server now has room.
+    /// - Returns: Proposals from the backlog, if the server now has room for more.
     mutating func dispatch(_ actions: LibraryServer.Actions) -> [Input] {
         for order in actions.orders {
             switch order {
@@ -102,9 +104,9 @@ struct PendingCalls {
 
     /// Completes the `propose` or `read` call that the server has answered.
     ///
-    /// A failure goes straight to the caller, and a success becomes a job for the state machine's
-    /// thread. Jobs that must run before the call completes are moved from `unqueued` to the queue
-    /// first.
+    /// A failure goes straight to the caller. A success becomes a job for the state machine's
+    /// thread, which must first apply all earlier commands. `unqueued` holds the server's jobs that
+    /// have not been queued yet, so the earlier ones among them are queued first.
     private mutating func completeCall(
         with answer: ClientResponse, after unqueued: inout ArraySlice<StateMachineJob>
     ) {

@@ -8,10 +8,10 @@ internal import RaftServer
 /// not hold up the peer's thread. The server's `StateMachineQueue` decides which jobs are queued
 /// here.
 ///
-/// The thread has two queues. Jobs, such as applying a command or taking a snapshot, run in order.
-/// Calls of `readLocally` go ahead of the jobs, but only until they have used 10 ms more than the
-/// jobs. For example, after a local read of 50 ms, waiting jobs run for about 40 ms before the next
-/// local read starts, so slow readers cannot starve the commands.
+/// The thread has one queue for jobs, such as applying a command or taking a snapshot, and one for
+/// calls of `readLocally`. Jobs run in order. Local reads normally go first, but must not starve
+/// the jobs. So reads have to wait once they have used 10 ms more than the jobs have. For example,
+/// after a local read of 50 ms, waiting jobs run for about 40 ms before the next local read starts.
 ///
 /// This class is not generic, because the runtime would have to look up type metadata for every
 /// command.
@@ -27,9 +27,10 @@ final class StateMachineThread: Sendable {
         case read(Reader)
         case call(@Sendable () -> Void)
 
-        /// Finishes a job without using the state machine, because the peer is stopping.
+        /// Discards a job without using the state machine, because the peer is stopping.
         ///
-        /// A waiting proposal or read fails, but a plain closure is still called.
+        /// A proposal or read that waits for the job fails. The closure of a `.call` job is still
+        /// run.
         fileprivate func abandon() {
             switch self {
             case .server(_, let response): response?.fail(PeerError.outcomeUnknown)
@@ -76,7 +77,7 @@ final class StateMachineThread: Sendable {
         wakeup.wake()
     }
 
-    /// The thread's current progress, from which the server detects a blocked state machine.
+    /// The thread's current progress, which lets the server detect a blocked state machine.
     ///
     /// The value is `nil` while the thread is idle.
     var activity: StateMachineActivity? { state.withLock { $0.activity } }
@@ -101,7 +102,7 @@ final class StateMachineThread: Sendable {
         enqueue([.call(body)])
     }
 
-    /// The state machine and the other state that only the state machine's thread accesses.
+    /// The state machine, together with the other data that only its thread may access.
     private struct Worker {
         var stateMachine: any StateMachine
 
@@ -116,13 +117,15 @@ final class StateMachineThread: Sendable {
         var hasRejectedSnapshot = false
         var activity = StateMachineActivity()
 
-        /// The time spent on local reads minus the time spent on jobs, since jobs began to wait.
+        /// How much more time the thread has spent on local reads than on jobs.
+        ///
+        /// This keeps slow reads from starving the jobs. It is reset whenever no job is waiting.
         var excessReadTime = Duration.zero
 
         /// Runs the next job or local read, or waits until one arrives.
         ///
         /// The result is `false` when the thread should exit, because nothing is queued and the
-        /// peer has been released.
+        /// `StateMachineThread` has been deallocated.
         mutating func runNext(from state: Locked<State>, _ wakeup: WakeupCondition) -> Bool {
             if let snapshot = initialSnapshot.take() {
                 restore(snapshot, from: "in the data directory")

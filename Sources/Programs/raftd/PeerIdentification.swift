@@ -6,11 +6,13 @@ import RaftConfiguration
 extension ClusterConfiguration {
     /// Determines which peer to run when `--id` is not given.
     ///
-    /// That is the peer that owns the data directory. For a new directory, it is the only peer
-    /// whose address belongs to this machine.
+    /// If the data directory already belongs to a peer, `owner` is that peer, and is normally the
+    /// result. For a new directory, exactly one peer in the cluster file must have an address of
+    /// this machine.
     ///
-    /// - Throws: `PeerIdentificationError` if this machine has the address of no peer, of several
-    ///   peers, or only of peers other than the directory's owner.
+    /// - Throws: `PeerIdentificationError` if the directory is new, and no peer or several peers
+    ///   have an address of this machine. It is also thrown if another peer has such an address but
+    ///   `owner` does not.
     func identifyLocalPeer(configurationPath path: String, owner: NodeID?) throws -> NodeID {
         let machine = try SocketAddress.ownAddresses()
         let owner = owner.flatMap(peer)
@@ -31,8 +33,7 @@ struct LocalPeer {
     let id: NodeID
     let host: String
 
-    /// Whether the peer was matched through a host name, so that the match may rest on an outdated
-    /// DNS record.
+    /// Whether the peer's address came from a DNS lookup, whose answer may be out of date.
     let mayBeOutdated: Bool
 
     fileprivate init?(_ peer: ClusterConfiguration.Peer, on machine: [SocketAddress]) {
@@ -49,10 +50,11 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
     /// The path of the cluster file.
     let path: String
 
-    /// The peer that the data directory belongs to.
+    /// The peer that the data directory belongs to, or `nil` if it belongs to no peer in the
+    /// cluster file.
     ///
-    /// The cluster file gives that peer an address that this machine does not have. The value is
-    /// `nil` if the directory belongs to no peer in the cluster file.
+    /// If there is an owner, the error is that its address does not belong to this machine, while
+    /// another peer's address does.
     let owner: ClusterConfiguration.Peer?
 
     let localPeers: [LocalPeer]
@@ -70,8 +72,8 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
 
     /// The exit status of `raftd` for this error.
     ///
-    /// If the problem may be transient, the status is one that makes a service manager try again,
-    /// the same as for an address that is in use.
+    /// If the problem may be transient, the status makes a service manager try again. `raftd` uses
+    /// the same status when its address is in use.
     var exitStatus: ExitStatus {
         if mayBeTransient { return .systemCallFailed }
         return owner == nil ? .usage : .badConfiguration

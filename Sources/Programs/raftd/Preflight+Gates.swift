@@ -3,12 +3,11 @@ import RaftConfiguration
 import RaftResources
 
 extension Preflight {
-    /// Checks the gate of each systemd unit.
+    /// Checks the gate of each systemd unit, which is a drop-in that keeps the unit from starting
+    /// without the leader's lease.
     ///
-    /// The gate is a drop-in that keeps the unit from starting without the leader's lease.
-    ///
-    /// Each gate must be effective and up to date, and must not give the service's account a way to
-    /// gain root privileges.
+    /// Each gate must be effective and up to date. It must also not give the service's account a
+    /// way to gain root privileges.
     mutating func checkGates(of installed: [InstalledUnit]) {
         let units: [GatedUnit]
         do {

@@ -30,8 +30,9 @@ extension Preflight {
     /// A shell script that succeeds if the systemd unit of `raftd` has `CAP_SETUID` but lacks
     /// `CAP_KILL`.
     ///
-    /// Root has every capability in its bounding set. Any other user has only those that are also
-    /// ambient capabilities.
+    /// Such a unit could start processes as another user, but could not kill them. If the unit runs
+    /// as root, the script checks its capability bounding set. For any other user, a capability
+    /// must also be in the ambient set.
     private static let lacksKillCapabilityScript = #"""
         show() { systemctl show --value --property="$1" "$unit"; }
         has() { show CapabilityBoundingSet | grep -qw "$1" && show "$set" | grep -qw "$1"; }
@@ -74,13 +75,13 @@ extension Preflight {
                 + "names another one, and has its own /tmp")
     }
 
-    /// Warns if this peer has another data directory, which happens when its systemd unit is
-    /// renamed.
+    /// Warns if this peer has a second data directory, as happens when its systemd unit is renamed.
     ///
-    /// A peer that starts with a different directory has forgotten its votes. The peer's own
-    /// directory is ignored, as is that of the unit that uses the same cluster file. Symbolic links
-    /// are skipped too, because a unit with `DynamicUser=` has its directory in `/var/lib/private`
-    /// and a link to it in `/var/lib`.
+    /// A peer that starts with a different directory has forgotten its votes.
+    ///
+    /// Two directories cause no warning: the one that is being checked, and the one of the `raftd@`
+    /// unit for this cluster file. Symbolic links are skipped too. With `DynamicUser=`, systemd
+    /// puts the directory in `/var/lib/private` and links to it from `/var/lib`.
     private mutating func checkForOtherDataDirectories() {
         let files = ["/var/lib/raft", "/var/lib/private/raft"].flatMap {
             FileUtilities.paths(matching: "\($0)/*/identity")

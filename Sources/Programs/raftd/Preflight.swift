@@ -21,8 +21,9 @@ struct Preflight {
     let runOptions: RunOptions
     var report = PreflightReport()
 
-    /// The text to print after the report, which contains the systemd drop-ins that are missing or
-    /// out of date.
+    /// The text to print after the report.
+    ///
+    /// It shows the correct contents of any systemd drop-ins that are missing or out of date.
     var appendix = ""
 
     /// The resolved addresses of the peers that the cluster file lists by host name.
@@ -169,8 +170,8 @@ struct Preflight {
 
     /// Warns if the leader's lease is too short to run a service.
     ///
-    /// With such a lease, the service would be stopped before the next round of heartbeats renews
-    /// the lease, even on a network without delay.
+    /// The service is stopped shortly before the lease ends. If the lease is too short, that
+    /// happens before the next heartbeats can renew it, even on a network without delay.
     private mutating func checkLeaseDuration() {
         var timing = runOptions.configuration.timing
         timing.leaseNotice = runOptions.daemonOptions.guardOptions.plan.noticeBeforeEnd

@@ -9,7 +9,7 @@ extension RunOptions {
     /// addresses.
     ///
     /// - Returns: The daemon's options with the units filled in, and the handles.
-    /// - Throws: `ResourceError` or `MissingGatesError`, whose message says what to do.
+    /// - Throws: `ResourceError` or `MissingGateDropInsError`, whose message says what to do.
     func prepareResources() throws -> (DaemonOptions, LeaderResources) {
         if let problem = floatingAddressConflict { throw problem }
         var daemonOptions = daemonOptions

@@ -15,9 +15,10 @@ struct RunOptions {
     let configuration: ClusterConfiguration
     let id: NodeID
 
-    /// Whether `raftctl` is checking draft files before it sets up the `raftd@NAME` unit.
+    /// Whether this run only checks draft files for `raftctl`, which has not set up the
+    /// `raftd@NAME` unit yet.
     ///
-    /// The systemd drop-ins have not been written yet at that point.
+    /// The systemd drop-ins do not exist at that point.
     let isBeforeSetup: Bool
 
     let service: ServiceOptions
@@ -27,19 +28,19 @@ struct RunOptions {
     /// They lack the service's systemd units, which `prepareResources()` looks up later.
     let daemonOptions: DaemonOptions
 
-    /// Configuration errors that `--check` rejects but that do not keep the peer from starting.
+    /// Configuration errors that make `--check` fail, but do not keep the peer from starting.
     ///
-    /// They are tolerated so that a cluster that already runs with them can still start after an
-    /// upgrade.
+    /// An existing cluster may already run with such an error, and must still be able to start
+    /// after an upgrade.
     let toleratedErrors: [String]
 
     /// Warnings about settings that have no effect, or a different effect than people expect.
     let warnings: [String]
 
-    /// The text of the warning that the service could start processes that `raftd` has no
-    /// permission to kill.
+    /// The warning that `raftd` lacks `CAP_KILL`, and so may be unable to kill some of the
+    /// service's processes.
     ///
-    /// Callers put the subject of the sentence in front.
+    /// The text starts with a verb. Callers put "raftd" or "the unit" in front of it.
     static let missingKillCapabilityWarning =
         "has CAP_SETUID without CAP_KILL, so workers of another user would outlive the lease: add "
         + "CAP_KILL to AmbientCapabilities= and CapabilityBoundingSet="
@@ -111,12 +112,14 @@ struct RunOptions {
         self.daemonOptions = options
     }
 
-    /// Returns the data directory of the `raftd@` systemd unit for the given cluster file.
+    /// Returns the data directory of the `raftd@` systemd unit that uses the given cluster file.
     ///
-    /// The result is `nil` if no such unit has run.
+    /// An operator may type `raftd --check` in a shell while that unit is running. The check has to
+    /// use the unit's directory to recognize the running peer. Otherwise, it would report that the
+    /// peer's address is taken.
     ///
-    /// When an operator types `raftd --check` in a shell, the check should be about that unit's
-    /// peer. Otherwise, the address of the running peer would be reported as taken.
+    /// The result is `nil` if no such unit has run, or if systemd has already named a directory in
+    /// `STATE_DIRECTORY`.
     private static func systemdDataDirectory(forConfiguration path: String) -> String? {
         guard Environment.inherited["STATE_DIRECTORY"] == nil else { return nil }
         let directory = ClusterConfiguration.systemDirectory
@@ -132,8 +135,9 @@ struct RunOptions {
 
     /// Returns the data directory to use if `--data-dir` is not given.
     ///
-    /// This is the unit's `StateDirectory=` under systemd, and `raft-data/CLUSTER/ID` otherwise. If
-    /// the peer already has data in `raft-data`, it keeps using that directory.
+    /// Under systemd, this is the unit's `StateDirectory=`. Otherwise, it is
+    /// `raft-data/CLUSTER/ID`. A peer that already has data in `raft-data` keeps using it, even
+    /// under systemd.
     private static func defaultDataDirectory(for configuration: ClusterConfiguration, id: NodeID?)
         -> String
     {

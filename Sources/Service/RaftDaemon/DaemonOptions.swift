@@ -30,8 +30,9 @@ package struct DaemonOptions: Sendable {
     /// leader's lease.
     package var guardOptions = GuardOptions.defaults
 
-    /// Whether the service's command starts on every peer as a standby, and asks to lead once it
-    /// has warmed up.
+    /// Whether the service's command runs as a standby.
+    ///
+    /// A standby starts on every peer, and asks to lead once it has warmed up.
     package var isStandby = false
 
     /// What the peer does when the service's command exits without being asked to.

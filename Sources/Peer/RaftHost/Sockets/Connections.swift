@@ -3,12 +3,12 @@ internal import Raft
 internal import RaftServer
 internal import RaftWire
 
-/// A connected UDP socket for each peer that this peer has sent datagrams to.
+/// The connected UDP sockets of this peer, one for each other peer that it sends to.
 ///
-/// If this peer listens only on a wildcard address, the kernel chooses the source address for each
-/// connection, and that choice can become outdated. The connected socket then receives nothing. So
-/// such a socket is closed if it receives nothing for a second, or if it cannot send. An
-/// unconnected listener socket takes over for a second, and then a new connection is made.
+/// If this peer listens only on a wildcard address, the kernel chooses each socket's source
+/// address. That address can become outdated, and the socket then receives nothing. So such a
+/// socket is closed if it receives nothing for a second, or if it cannot send. An unconnected
+/// listener socket takes over for a second, and then a new socket is connected.
 struct Connections {
     /// A UDP socket that is connected to one other peer.
     final class Connection {
@@ -146,11 +146,11 @@ struct Connections {
         }
     }
 
-    /// Learns which local address another peer uses for this machine, from the destination of a
-    /// datagram that it sent.
+    /// Learns the right source address for a peer from a datagram that the peer has sent.
     ///
-    /// If the connection to that peer was trying a different source address, it is closed, so that
-    /// the next connection uses the right one.
+    /// The datagram was sent to `host`, so that is the address by which the peer knows this
+    /// machine. A connection that was still trying a different source address is closed, and the
+    /// next one uses `host`.
     mutating func learnSourceAddress(
         fromPeer source: SocketAddress, sentTo host: SocketAddress.Host
     ) {

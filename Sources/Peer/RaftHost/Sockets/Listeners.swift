@@ -25,12 +25,13 @@ struct Listeners {
     /// The listener sockets, with the most likely address first and any wildcard address last.
     private(set) var all: [Listener]
 
-    /// The listener on the peer's first address at startup.
+    /// The listener for the address that was the peer's first choice at startup.
     ///
-    /// It is never closed, because the guard process shares its socket.
+    /// It is never closed, because the guard process (the supervisor of the user's service) shares
+    /// its socket.
     private let original: Listener
 
-    /// The routes of the most recently received datagrams, newest last.
+    /// Where each of the most recently received datagrams arrived, newest last.
     private var replyRoutes: [ReplyRoute] = []
     /// The number of reply routes to keep, one for each datagram that may be waiting for a reply.
     private static let maximumReplyRoutes = 256

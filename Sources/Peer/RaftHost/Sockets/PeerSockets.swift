@@ -22,8 +22,8 @@ package struct PeerSockets: ~Copyable {
     /// Takes over a bound socket, and opens additional listeners on the same port.
     ///
     /// - Parameters:
-    ///   - first: The socket that was bound exclusively. If the peer listens on a wildcard address,
-    ///     this is the socket for that address.
+    ///   - first: The socket that has claimed the port by binding it exclusively. If the peer
+    ///     listens on a wildcard address, this is the socket for that address.
     ///   - others: More addresses of this machine to listen on. An address that another process is
     ///     using is skipped.
     package init(_ first: consuming UDPSocket, and others: [SocketAddress] = []) {

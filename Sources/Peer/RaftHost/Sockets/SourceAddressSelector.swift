@@ -2,8 +2,8 @@ internal import RaftPOSIX
 
 /// Chooses the local address from which datagrams are sent to each of the other peers.
 ///
-/// A peer accepts datagrams only from the address that it knows the sender by. If this machine has
-/// several candidates, each is tried in turn until the peer responds.
+/// A receiving peer ignores datagrams unless they come from the address that it has for the sender.
+/// If this machine has several addresses, each is tried in turn until the receiver responds.
 ///
 /// Suppose that peer 1 listens on 10.0.0.1 and 192.168.0.1, and that peer 2 resolves peer 1's name
 /// to 192.168.0.1. Peer 1 first sends from 10.0.0.1, and peer 2 ignores those datagrams. After a
@@ -34,8 +34,8 @@ struct SourceAddressSelector {
     /// because there is no alternative.
     func isConfirmed(for peer: SocketAddress) -> Bool { isFixed || confirmedSources[peer] != nil }
 
-    /// Records that a peer knows this machine by the given address, which is used for that peer
-    /// from now on.
+    /// Records that `peer` accepts datagrams from the local address `origin`, and uses that address
+    /// for it from now on.
     mutating func confirm(_ origin: SocketAddress, for peer: SocketAddress) {
         confirmedSources[peer] = origin
     }

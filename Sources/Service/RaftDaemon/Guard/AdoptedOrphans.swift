@@ -2,9 +2,10 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
 
-/// The orphaned processes that `raftd` has adopted.
+/// The orphaned processes that `raftd` has adopted as a subreaper.
 ///
-/// A dead guard process or the `--on-change` hook has left them behind.
+/// They were left behind by the `--on-change` hook, or by a guard process (the supervisor of the
+/// service) that has died.
 struct AdoptedOrphans {
     private let spared: [ProcessID]
 
@@ -14,8 +15,9 @@ struct AdoptedOrphans {
 
     /// Kills all orphans, and reaps those that have exited.
     ///
-    /// - Returns: An empty array while a killed process has not exited yet. Otherwise, a report for
-    ///   each process that `raftd` has no permission to kill, followed by `leftoversGone`.
+    /// - Returns: An empty array if a killed process may still be exiting. Otherwise, the array
+    ///   ends with `leftoversGone`. Before that, it has a report for each process that `raftd` has
+    ///   no permission to kill.
     func killAll() -> [GuardSupervisor.Input] {
         reap()
         // Without children, no search is needed.
@@ -34,8 +36,9 @@ struct AdoptedOrphans {
 
     /// Reaps orphans that have exited.
     ///
-    /// Reaping stops at the first spared child that has exited, so any orphans behind that child
-    /// are reaped by a later call.
+    /// The kernel reports exited children one at a time, and the children in `spared` must not be
+    /// reaped here. So the loop stops when the kernel reports one of those, and a later call reaps
+    /// the remaining orphans.
     func reap() {
         while case .ended(let process, _)? = try? ChildReaper.findEndedChild(),
             !spared.contains(process)

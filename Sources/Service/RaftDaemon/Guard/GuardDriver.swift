@@ -186,9 +186,11 @@ struct GuardDriver: ~Copyable {
 
     /// Kills the service's command and every other descendant of the guard process.
     ///
-    /// Their process groups are killed too, because a group includes any child that is being forked
-    /// at this very moment. The command is killed first, because finding the other processes can be
-    /// slow: a process may have many threads, and some kernels do not list a process's children.
+    /// The command is killed first, because finding the other processes can be slow. A process may
+    /// have many threads, and some kernels do not list a process's children.
+    ///
+    /// Each process's group is killed too, which catches any child that is being forked at this
+    /// very moment.
     private func killCommand() {
         guard let guardID = guardProcess else { return }
         if let commandProcess, commandProcess.descends(from: guardID) {
@@ -235,8 +237,8 @@ struct GuardDriver: ~Copyable {
 
     /// Tells the guard process to quit, and waits until it is gone.
     ///
-    /// Before the guard exits, it stops the service and sends the last will, the datagrams that
-    /// tell the other peers that this peer is gone.
+    /// Before the guard exits, it stops the service and tells the other peers that this peer is
+    /// gone. Those datagrams are called the last will.
     ///
     /// - Returns: One input for each process that could not be killed.
     mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {

@@ -52,15 +52,15 @@ package struct GuardOptions: Hashable, Sendable {
     /// The shortest election timeout of the cluster.
     package var electionTimeout = Timing().electionTimeout.lowerBound
 
-    /// The term whose cleanup is still outstanding, because the previous guard failed while it ran
-    /// the service.
+    /// The term for which the `--cleanup` command still has to run, or `nil` if there is none.
     ///
-    /// The new guard runs that cleanup before anything else. The value is `nil` if no cleanup is
-    /// outstanding.
+    /// This happens if the previous guard failed while it ran the service. The new guard then runs
+    /// the cleanup before anything else.
     var pendingCleanupTerm: Term?
 
-    /// The options for a peer without a service, whose guard only tells the other peers when
-    /// `raftd` dies.
+    /// The options for a peer without a service.
+    ///
+    /// The only job of its guard process is to notify the other peers when `raftd` dies.
     package static let defaults = GuardOptions()
 
     /// The part of these options that the guard's decision logic needs.
@@ -84,10 +84,11 @@ package struct GuardOptions: Hashable, Sendable {
     /// address.
     package var hasService: Bool { !command.isEmpty || !units.isEmpty || !addresses.isEmpty }
 
-    /// Returns a copy of the launch configuration that drops the network capabilities.
+    /// Returns a copy of `launch` that starts its process without the network capabilities of
+    /// `raftd`.
     ///
-    /// `raftd` has those capabilities only to manage floating addresses, so the configuration drops
-    /// them only if there are such addresses.
+    /// `raftd` has those capabilities only to manage floating addresses. So if there are no such
+    /// addresses, nothing is dropped.
     func droppingNetworkRights(_ launch: LaunchConfiguration) -> LaunchConfiguration {
         var launch = launch
         launch.dropsNetworkRights = !addresses.isEmpty
@@ -124,8 +125,9 @@ extension GuardOptions {
     /// The peer cannot join the cluster while that command runs.
     private static let startupCleanupTimeout = Duration.seconds(10)
 
-    /// Runs the `--cleanup` command, if there is one, because an earlier run of `raftd` may have
-    /// ended without running it.
+    /// Runs the `--cleanup` command, if there is one, when `raftd` starts.
+    ///
+    /// An earlier run of `raftd` may have ended without cleaning up.
     func runStartupCleanup(
         in environment: Environment, interruptedBy signals: borrowing SignalPipe
     ) -> CleanupOutcome {

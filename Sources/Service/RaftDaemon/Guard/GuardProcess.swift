@@ -105,8 +105,8 @@ package final class GuardProcess {
 
     /// Runs the guard's event loop until `raftd` is gone and the service has ended.
     ///
-    /// If a term is given, the guard first runs the cleanup that a previous guard left undone in
-    /// that term.
+    /// If a previous guard failed before it could run the cleanup, `term` is the term in which it
+    /// ran the service. This guard then runs that cleanup first.
     func runLoop(cleaningUpAfter term: Term?) throws(SystemError) {
         do throws(SystemError) {
             var isDone = handleInput(.guardStarted(cleaningUpAfter: term))

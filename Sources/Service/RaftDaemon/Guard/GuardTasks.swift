@@ -13,9 +13,9 @@ struct GuardTasks {
     /// They are remembered so that each is reported only once.
     private var unkillableProcesses: Set<ProcessID> = []
 
-    /// The child process whose exit was reported most recently.
+    /// The child process that was most recently found to have exited.
     ///
-    /// The child is not reaped until the next call of `nextEvent()`, so that no other process or
+    /// It stays a zombie until the next call of `nextExitEvent()`, so that no other process or
     /// process group can reuse its id in the meantime.
     private var unreaped: ProcessID?
 
@@ -26,10 +26,9 @@ struct GuardTasks {
     /// Whether `killAll()` has been called since the service's command was last started.
     private var hasKilled = false
 
-    /// The run number of the most recent standby.
+    /// The sequence number of the most recently started standby, or `nil` if none has been started.
     ///
-    /// A standby is a command that starts without the lease in order to warm up. The value is `nil`
-    /// if no standby has been started.
+    /// A standby is a command that starts without the lease in order to warm up.
     private var standbyRun: UInt64?
 
     /// The output of the most recent health check, or `nil` if no check has run yet.
@@ -43,9 +42,10 @@ struct GuardTasks {
         try ThisProcess.adoptOrphans()
     }
 
-    /// Starts the service's command as a standby, which has no lease and no term yet.
+    /// Starts the service's command as a standby, so that it can warm up before this peer leads.
     ///
-    /// Later health checks use the same store socket as this standby.
+    /// A standby has no lease and no term yet. So its socket to the key-value store is named after
+    /// `run`, and later health checks use that socket too.
     mutating func spawnStandby(run: UInt64) -> GuardInput {
         standbyRun = run
         return spawn(.command, in: .zero)
@@ -103,7 +103,8 @@ struct GuardTasks {
         }
     }
 
-    /// Returns the next exit among the guard's child processes.
+    /// Checks for exited child processes, and returns the next event for the guard's decision
+    /// logic.
     ///
     /// - Returns: `taskEnded` if a task has exited, or `nil` if all children are still running.
     ///   Once no children are left, every call returns `descendantsGone`.
@@ -179,12 +180,13 @@ extension GuardTasks {
 
     /// Kills every descendant of the guard that can be found.
     ///
-    /// The result has an input for each process that turns out to be unkillable for the first time.
+    /// Two sets of processes are already known, and are killed right away: the tasks' process
+    /// groups, and the processes that got the stop signal. Any others need a search, which is slow
+    /// if the kernel does not list a process's children. On such a kernel, the first call skips the
+    /// search. That keeps the guard free to notice promptly when the command has exited.
     ///
-    /// The tasks' process groups and the processes that got the stop signal are killed right away,
-    /// because they need no search. If the kernel does not list a process's children, the search is
-    /// slow, and is put off until the second call. That way, the guard promptly notices the exit of
-    /// a command that stayed in its process group.
+    /// - Returns: One input for each process that could not be killed and has not been reported
+    ///   before.
     mutating func killAll() -> [GuardInput] {
         for task in running { task.process.sendToGroup(.kill) }
         let shouldSearch = ProcessID.areChildrenListed || hasKilled
@@ -221,8 +223,10 @@ extension GuardTasks {
         mainProcesses.first?.firstStoppedInTree.map { UInt32($0.rawValue) }
     }
 
-    /// Returns the report with details for the log filled in, such as why the command could not
-    /// start or what a failed health check printed.
+    /// Returns the report with diagnostics for the log filled in.
+    ///
+    /// Examples are the reason why the command could not start, and the output of a failed health
+    /// check.
     func addingDetails(to report: GuardReport, units: UnitDriver? = nil) -> GuardReport {
         switch report {
         case .cannotStart(let term, let errno, _):

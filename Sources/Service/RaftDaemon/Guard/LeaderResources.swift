@@ -12,8 +12,8 @@ package struct LeaderResources {
     let addresses: FloatingAddressDriver?
     let units: UnitDriver?
 
-    /// How long start-up waits for leftover systemd units to stop, after their grace period is
-    /// over.
+    /// How much longer start-up waits for leftover systemd units to stop once their grace period
+    /// has expired.
     private static let stopTimeout = Duration.seconds(10)
 
     /// Creates an empty set of resources, without floating addresses or systemd units.
@@ -34,14 +34,14 @@ package struct LeaderResources {
         units = options.units.isEmpty ? nil : UnitDriver(options.units, cluster: cluster, id: id)
     }
 
-    /// Removes any leftover floating addresses and stops any running units of the service when
-    /// `raftd` starts.
+    /// Removes leftover floating addresses and stops the service's systemd units when `raftd`
+    /// starts.
     ///
-    /// The peer has no lease yet, so it must not keep them.
+    /// The peer has no lease yet, so it must not hold any of them.
     ///
-    /// Units that an earlier run of `raftd` abandoned are killed at once. Other units get the grace
-    /// period, because they may be servers with unsaved data. If the peer is asked to stop during
-    /// that period, this method returns early, and systemd finishes stopping the units.
+    /// Units that an earlier run of `raftd` abandoned are killed at once. Other units get `grace`
+    /// to stop, because they may be servers with unsaved data. If `raftd` is asked to stop in the
+    /// meantime, this method returns early, and systemd finishes stopping the units.
     ///
     /// - Throws: `SystemError` if the units do not stop.
     func releaseAtStartup(grace: Duration, interruptedBy signals: borrowing SignalPipe)

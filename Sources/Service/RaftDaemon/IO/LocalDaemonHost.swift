@@ -75,9 +75,10 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     var systemState = SystemStateWatch()
     var watchdog = SystemdWatchdog()
 
-    /// The deadline of the most recent wait.
+    /// The deadline of the event loop's most recent wait.
     ///
-    /// Until that time, the store's socket needs attention only if its descriptor is ready.
+    /// Before that time, no client of the store's socket can time out, so the socket is only read
+    /// if its descriptor is ready.
     var waitDeadline = Instant.zero
 
     var now: Instant { .now }
@@ -207,8 +208,10 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
 }
 
 extension ServiceInput {
-    /// Whether this input reports the end of a child process that shares the output streams of
-    /// `raftd`.
+    /// Whether this input reports that a child process has exited.
+    ///
+    /// Only children that write to the output streams of `raftd` count, because they may have left
+    /// a line of the log unfinished.
     fileprivate var isEndOfChildProcess: Bool {
         switch self {
         case .guardReport(.ended), .guardReport(.cleanupFailed), .guardGone, .hookEnded: true

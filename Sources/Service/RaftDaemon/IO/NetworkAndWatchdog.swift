@@ -44,10 +44,10 @@ struct NetworkInterfaceWatch {
 
 /// Sends keep-alive notifications to systemd from the event loop, if the unit sets `WatchdogSec=`.
 struct SystemdWatchdog {
-    /// The time between two notifications, or `nil` if systemd expects none.
+    /// The time between two keep-alive notifications, or `nil` if systemd expects none.
     ///
-    /// It is a small fraction of systemd's timeout, because the process may stall just before a
-    /// notification is due.
+    /// It is a small fraction of systemd's timeout, which leaves a margin if the process stalls
+    /// just before a notification is due.
     private let interval = ServiceManager.watchdogTimeout.map { min($0 / 4, .milliseconds(200)) }
     private var nextNotificationTime = Instant.zero
 

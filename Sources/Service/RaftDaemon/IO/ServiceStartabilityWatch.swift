@@ -6,12 +6,12 @@ internal import RaftService
 
 /// Periodically checks whether this machine could start the user's service.
 ///
-/// For systemd units, the watch also checks their gates, the drop-ins that keep a unit from
-/// starting without the leader's lease.
+/// A follower never starts the service. Without this watch, a removed package or a masked unit
+/// would be noticed only at the next failover.
 ///
-/// A follower never starts the service, so without this watch, a removed package or a masked unit
-/// would be noticed only at the next failover. The checks run on a separate thread, because systemd
-/// may take seconds to answer and a network disk may hang.
+/// For a systemd unit, the watch also checks its gate, the drop-in that keeps the unit from
+/// starting without the leader's lease. The checks run on a separate thread, because systemd may
+/// take seconds to answer and a network disk may hang.
 struct ServiceStartabilityWatch {
     private var inspector: ServiceInspector?
     private var isInspecting = false
@@ -23,8 +23,8 @@ struct ServiceStartabilityWatch {
     /// Creates an inactive watch, for a peer without a service.
     init() {}
 
-    /// Creates a watch for the executable of the service's command or, if there is no command, for
-    /// the systemd units.
+    /// Creates a watch that checks the executable `program`, or the systemd `units` if there is no
+    /// program.
     init(program: String?, units: [UnitName], cluster: String) {
         // Checking a path under an automount would mount a disk that the leader may be using.
         if let program, Automounts.ofThisMachine.contains(program) { return }
@@ -61,15 +61,19 @@ private struct ServiceInspector: Sendable {
     private let unitNames: [UnitName]
     private let cluster: String
 
-    /// The paths of the gate drop-ins, which keep the units from starting without the lease.
+    /// The paths of the systemd drop-ins that keep the units from starting without the leader's
+    /// lease.
     ///
-    /// Only those that existed at their standard paths when the peer started are included.
+    /// The list has only the files that existed when the peer started, so that their removal can be
+    /// detected.
     private let dropIns: [String]
 
     private var units: [GatedUnit] = []
 
-    /// The modification times of the unit directories and drop-ins when `units` was last read
-    /// from systemd.
+    /// The modification times of the unit directories and drop-ins, as of the last query to
+    /// systemd.
+    ///
+    /// As long as they stay the same, the cached `units` are reused.
     private var modificationTimes: [Int?] = []
 
     private(set) var result: ServiceInspection?

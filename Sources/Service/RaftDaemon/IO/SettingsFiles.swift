@@ -28,7 +28,8 @@ struct SettingsFiles: Sendable {
 
     /// The results of loading the cluster file and the key file.
     ///
-    /// A property is `nil` if the peer has no such file, or if the file has not changed.
+    /// A property is `nil` if the peer has no such file, or if the file has not changed since the
+    /// previous read.
     struct Contents: Equatable {
         var configuration: LoadResult<ClusterConfiguration>?
         var keys: LoadResult<KeyRing>?
@@ -46,8 +47,7 @@ struct SettingsFiles: Sendable {
 
     /// Converts the loaded files into inputs for the server.
     ///
-    /// The given level is the current log level, which is needed to detect whether the cluster file
-    /// changes it.
+    /// `level` is compared with the log level in the cluster file, to detect a change.
     func inputs(for contents: Contents, currentLogLevel level: LogLevel) -> [ServerInput] {
         let keys: ServerInput? =
             switch contents.keys {

@@ -3,9 +3,9 @@ internal import RaftHost
 
 /// Reloads the cluster file and the key file after SIGHUP, and periodically with `--watch-config`.
 ///
-/// The reader polls the files by path, because Kubernetes updates them by replacing a symbolic link
-/// to a parent directory, which a watch on the files would miss. It reads on a separate thread,
-/// because a file system may hang.
+/// The files are polled instead of watched. Kubernetes updates them by replacing a symbolic link
+/// higher up in their path, and a watch on the files would miss that. The reads run on a separate
+/// thread, because a file system may hang.
 struct SettingsReader {
     private var jobs = BackgroundJobs<SettingsFiles, SettingsFiles.Contents> { $0.read() }
 
@@ -45,8 +45,9 @@ struct SettingsReader {
     /// A read that is already in progress does not satisfy the request.
     mutating func requestReload() { hasPendingRequest = true }
 
-    /// Starts a read of the settings files if one is due, and returns the changes that a finished
-    /// read has found.
+    /// Starts a background read of the settings files if one is due.
+    ///
+    /// - Returns: The contents of the changed files once a read has finished, and `nil` otherwise.
     mutating func advance(_ files: SettingsFiles, at now: Instant) -> SettingsFiles.Contents? {
         if isCurrentReadRequested != nil {
             return jobs.nextResult().map { finishRead($0, at: now) }

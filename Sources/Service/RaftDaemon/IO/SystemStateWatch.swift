@@ -4,9 +4,11 @@ internal import RaftService
 
 /// Reports to the server whether the machine is booting, running or shutting down.
 ///
-/// Without D-Bus, systemd answers only root, and `raftd` is not root if it runs a plain command or
-/// is a witness (a peer that only votes). So `raft-system-state.service` writes the state to a
-/// file. If that file is missing, as on a machine without systemd, the machine counts as running.
+/// `raftd` cannot always ask systemd for that state. Without D-Bus, systemd answers only root.
+/// `raftd` is not root if it runs a plain command or is a witness (a peer that only votes).
+///
+/// So the helper unit `raft-system-state.service` writes the state to a file, which this watch
+/// reads. If the file is missing, as on a machine without systemd, the machine counts as running.
 struct SystemStateWatch {
     private var state = SystemState.running
     private var nextReading = Instant.zero

@@ -9,9 +9,10 @@ internal import RaftStoreHTTP
 
 /// A Unix socket that serves the store's HTTP API to the user's service.
 final class StoreSocket {
-    /// The leader's term that this socket belongs to.
+    /// The term of leadership in which this socket is valid.
     ///
-    /// For a standby command, the value is `nil` until its request to lead is granted.
+    /// A standby (a command that warms up before it leads) has no term at first. The value is then
+    /// `nil` until its request to lead is granted.
     var term: Term? { service.term }
 
     private var listener: UnixSocketListener
@@ -63,8 +64,8 @@ final class StoreSocket {
     /// The descriptor that becomes readable when a client has connected or sent something.
     var descriptor: CInt { sockets.descriptor }
 
-    /// The latest time at which `receive(from:isCommand:at:)` must be called, even if no client
-    /// sends anything.
+    /// The latest time at which `receiveRequests(from:isCommand:at:)` must be called, even if no
+    /// client sends anything.
     var deadline: Instant? {
         (service.deadline ?? sockets.deadline ?? rejectedClients.first?.closeTime)?
             .orEarlier(sockets.deadline).orEarlier(rejectedClients.first?.closeTime)
@@ -72,10 +73,10 @@ final class StoreSocket {
 
     // MARK: Receiving
 
-    /// Reads requests from the clients that `isAdmitted` accepts, and returns them as inputs for
-    /// the server.
+    /// Reads the clients' requests, and returns them as inputs for the server.
     ///
-    /// Only clients for which `isCommand` returns `true` may ask to lead.
+    /// `isAdmitted` decides whether a client may use the store. `isCommand` recognizes the
+    /// processes of the service's command, which are the only clients that may ask to lead.
     ///
     /// - Throws: `SystemError` if the system has no memory for another connection.
     func receive(
@@ -121,7 +122,9 @@ final class StoreSocket {
 
     /// Sends responses to the clients whose requests have finished.
     ///
-    /// If a response needs a listing of keys first, the result contains a request for that listing.
+    /// A client that asked for a list of keys has to wait until that list has been built.
+    ///
+    /// - Returns: Inputs that ask the server to build such lists.
     func respond(
         with answers: [ClientResponse], listings: [FinishedKeyListing] = [], from store: Store,
         lead: PermissionToLead = .notYet, at now: Instant

@@ -9,12 +9,13 @@ internal import RaftStoreHTTP
 /// Manages the Unix socket through which the user's service accesses the replicated key-value
 /// store.
 ///
-/// Each term in which this peer leads gets its own socket. The socket is created before the service
-/// starts and is closed when the peer stops leading, so a process from an earlier term cannot
-/// change the store through it. The service finds the path in `RAFT_SOCKET`.
+/// Each term in which this peer leads gets its own socket, so a process from an earlier term cannot
+/// change the store. The socket is created before the service starts, and is closed when the peer
+/// stops leading. The service finds the path in `RAFT_SOCKET`.
 ///
-/// A standby (a command that starts without the lease in order to warm up) gets a socket for its
-/// run instead. That socket is also closed when the run ends.
+/// A standby is a command that starts without the lease in order to warm up. It has no term yet, so
+/// each run of a standby gets its own socket instead. That socket is closed when the run ends or
+/// the peer stops leading.
 ///
 /// This type decides when a socket has to exist, and recreates it if its file is deleted.
 /// `StoreSocket` serves the clients.
@@ -46,14 +47,14 @@ struct StoreSocketDriver {
     /// The value is `nil` if no command needs a socket, or if no suitable directory was found.
     private let directory: SocketDirectory?
 
-    /// A warning for the log if the service needs a socket but no directory for it was found.
+    /// The warnings to log about the store's socket.
     ///
-    /// Otherwise, the array is empty.
+    /// There is one if no directory for the socket could be found, and none otherwise.
     let problems: [String]
 
     private var socket: StoreSocket?
 
-    /// The socket that should exist now, and when to check next that its file is still there.
+    /// The socket that should currently exist, and the time of the next check for its file.
     ///
     /// The value is `nil` if no socket is needed.
     private var neededSocket: (scope: SocketLifetime, nextCheck: Instant)?
@@ -119,16 +120,16 @@ struct StoreSocketDriver {
     /// open.
     var descriptor: CInt? { socket?.descriptor }
 
-    /// The latest time at which `receive(from:isCommand:)` must be called, even if no client
-    /// sends anything.
+    /// The latest time at which `receiveRequests(from:isCommand:)` must be called, even if no
+    /// client sends anything.
     var deadline: Instant? { socket?.deadline }
 
-    /// Opens the store's socket if one of the guard orders will start the service.
+    /// Opens the store's socket if `orders` tell the guard process to start the service.
     ///
-    /// The current socket is also recreated if its file was deleted.
+    /// This method also recreates the current socket if its file was deleted.
     ///
-    /// - Returns: An input for the server if the socket was restored, or if creating it has begun
-    ///   to fail.
+    /// - Returns: An input that tells the server if the socket has been restored or could not be
+    ///   created. Repeated failures are reported only once.
     mutating func openIfNeeded(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
         for scope in orders.compactMap(\.neededSocketLifetime) {
             if neededSocket?.scope != scope { closeSocket() }
@@ -168,7 +169,8 @@ struct StoreSocketDriver {
     /// Sends the server's responses to the socket's clients, and closes the socket if its term or
     /// standby run is over.
     ///
-    /// - Returns: Requests to list keys, for clients whose response still needs such a listing.
+    /// - Returns: Inputs that ask the server to build the lists of keys that clients are waiting
+    ///   for.
     mutating func respondToClients(_ actions: ServiceActions, of server: ServiceServer<Store>)
         -> [ServiceInput]
     {
