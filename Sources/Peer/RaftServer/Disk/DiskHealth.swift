@@ -119,8 +119,8 @@ extension RaftServer {
 
     /// Tells the Raft node whether its storage is writable, unwritable or damaged.
     ///
-    /// The node votes, and saves what its membership record requires, only while the storage is
-    /// writable.
+    /// The node votes only while the storage is writable. Changes to its term that follow from a
+    /// new membership record also wait until then.
     mutating func updateStorageState(_ step: inout ServerStep) {
         if repair != nil {
             stepNode(.storage(.damaged), &step)

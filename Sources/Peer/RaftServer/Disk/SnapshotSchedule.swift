@@ -48,8 +48,10 @@ struct SnapshotSchedule: Hashable, Sendable {
     private struct DiscardedTrialSnapshot: Hashable {
         let size: Int
 
-        /// The bytes applied since the last saved snapshot, measured when this trial snapshot was
+        /// How many bytes had been applied since the last saved snapshot when the trial was
         /// discarded.
+        ///
+        /// The next trial is scheduled by how much the log has grown beyond this number.
         let appliedBytes: Int
 
         let nextTrial: Instant

@@ -4,11 +4,12 @@ internal import RaftWire
 
 /// The state for sending membership records to other machines, and for receiving theirs.
 struct MembershipRecordExchange: Hashable, Sendable {
-    /// The exchange of membership records with one known peer.
+    /// The progress of exchanging membership records with one peer.
     ///
-    /// It starts over whenever that peer's disk changes.
+    /// It is reset when the peer shows up with a different disk.
     struct RecordTransferState: Hashable {
-        /// The earliest time for the next offer or request of a membership record to that peer.
+        /// The earliest time to send this peer's membership record to the other peer again, or to
+        /// request the other peer's record.
         var nextOffer = Instant.zero
         var incoming: PartialRecord?
     }
@@ -20,9 +21,10 @@ struct MembershipRecordExchange: Hashable, Sendable {
         var pieces: PayloadAssembler
     }
 
-    /// The state for talking to one foreign peer.
+    /// The state that is needed to send datagrams to one foreign peer.
     ///
-    /// A foreign peer uses this cluster's name, but this peer does not work with it.
+    /// A foreign peer is a machine that uses this cluster's name, but whose Raft messages are
+    /// dropped here.
     struct ForeignPeerLink: Hashable, Sendable {
         /// How many bytes may still be sent to the foreign peer.
         ///
@@ -52,8 +54,10 @@ struct MembershipRecordExchange: Hashable, Sendable {
 extension RaftServer {
     /// Records the disk id and the configuration that a peer advertises in a datagram.
     ///
-    /// - Throws: `DropReason.stranger` if the sender is a duplicate: it uses the id of a member
-    ///   that still answers at another address, but has a different disk.
+    /// Two machines may use the same peer id. The sender is such a duplicate if the real member has
+    /// a different disk and still answers at another address.
+    ///
+    /// - Throws: `DropReason.stranger` if the sender is a duplicate.
     mutating func recordPeerDiskAndConfiguration(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
         _ step: inout ServerStep
@@ -135,9 +139,9 @@ extension RaftServer {
         if tryStartRecordExchange(with: peer, at: step.now) { sendProbe(to: peer, &step) }
     }
 
-    /// Limits the offers and requests of membership records to one every 20 ms for each peer.
+    /// Returns whether a membership record may be sent to `peer` or requested from it now.
     ///
-    /// Returns `true` and starts the next interval if one may be sent now.
+    /// This is allowed once every 20 ms for each peer. A result of `true` starts the next 20 ms.
     private mutating func tryStartRecordExchange(with peer: NodeID, at now: Instant) -> Bool {
         guard let next = recordExchange.transfers[peer]?.nextOffer, now >= next else {
             return false
@@ -195,8 +199,12 @@ extension RaftServer {
         if let record = MembershipRecord(bytes: bytes) { reconcileRecord(record, of: peer, &step) }
     }
 
-    /// Compares another peer's membership record with this peer's record, and adopts or spreads the
-    /// one that takes precedence.
+    /// Resolves a difference between this peer's membership record and the one received from
+    /// `peer`.
+    ///
+    /// If the received record takes precedence, this peer adopts it. If the local record takes
+    /// precedence, this peer sends it out. A conflict between two separate clusters is reported to
+    /// the membership policy.
     private mutating func reconcileRecord(
         _ theirs: MembershipRecord, of peer: NodeID, _ step: inout ServerStep
     ) {

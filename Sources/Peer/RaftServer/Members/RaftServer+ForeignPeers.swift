@@ -5,15 +5,19 @@ internal import RaftWire
 // Handles datagrams from foreign peers: machines that use this cluster's name, but that this peer
 // does not work with.
 extension RaftServer {
-    /// Checks whether a dropped datagram reveals a foreign peer, which runs under this cluster's
-    /// name but does not work with this peer.
+    /// Checks whether a dropped datagram comes from a foreign peer.
     ///
-    /// Only a sender that has a cluster id counts. It is evidence that bootstrapping or recovering
-    /// here would create a second cluster. If the foreign peer has missed a recovery or its own
-    /// removal, it is sent the current membership record.
+    /// A foreign peer uses this cluster's name, but its Raft messages are not accepted here.
     ///
-    /// A peer with an empty disk trusts any such datagram. A member that has keys requires a valid
-    /// signature.
+    /// If the sender has a cluster id, it already belongs to a cluster. Bootstrapping or recovering
+    /// here would then create a second one, so the sender is reported to the membership policy.
+    /// Senders without a cluster id are ignored.
+    ///
+    /// The sender may have missed a recovery or its own removal. In that case, it is sent the
+    /// current membership record.
+    ///
+    /// If this peer's disk is empty, the datagram needs no signature. If this peer is a member and
+    /// has keys, the signature must be valid.
     mutating func checkForForeignPeer(
         _ datagram: IncomingDatagram, _ reason: DropReason, _ step: inout ServerStep
     ) {

@@ -25,8 +25,9 @@ extension RaftServer {
     /// The new indexes must exceed any index that the lost peers may have reached.
     private static var indexJump: UInt64 { 1_000_000_000 }
 
-    /// The digest of this peer's cluster file together with its membership header, as sent in its
-    /// datagrams.
+    /// The configuration summary that this peer puts into its datagrams.
+    ///
+    /// It consists of the digest of the cluster file and the membership header.
     var advertisedConfiguration: ConfigurationDigest {
         var advertised = digest
         advertised.membershipHeader = node.membershipHeader

@@ -10,37 +10,44 @@ struct ReloadState: Hashable, Sendable {
     /// The changed keys of the cluster file that take effect only after a restart.
     fileprivate(set) var restartKeys: [String] = []
 
-    /// Whether the configured service has changed, so that this peer must restart to run the new
-    /// one.
+    /// Whether a reload has changed the service's configuration, which takes effect only after this
+    /// peer restarts.
     ///
-    /// Until the restart, the `preempt` setting is ignored.
+    /// Until then, the leader does not hand over to a peer of higher priority, even if `preempt` is
+    /// set.
     ///
     /// Suppose that one update changes the service and also gives peer 2 the highest priority. If
-    /// leader 1 handed over at once, peer 2 would start the old service, and its own restart would
-    /// move the service twice more. Instead, the leader restarts last, and then hands over to the
-    /// peer with the highest priority anyway.
+    /// leader 1 handed over at once, peer 2 would start the old service. Peer 2 would then have to
+    /// restart, which moves the service away and back again. Instead, peer 1 keeps leading and
+    /// restarts last. Its shutdown hands over to peer 2 anyway.
     var isServiceOutdated: Bool { restartKeys.contains("service") }
 
-    /// A reloaded cluster file that waits until this peer has a membership record, because it
-    /// changes the peer ids.
+    /// A reloaded cluster file that cannot be applied yet.
+    ///
+    /// The file changes the peer ids, and such a change must wait until this peer has a membership
+    /// record.
     fileprivate var postponedFile: ClusterFile?
 
-    /// A reload that is on hold because it gives a member's address to another id.
+    /// A reload that is on hold while this peer checks whether a member is still running.
     ///
-    /// It waits until probes have shown whether that member is still running.
+    /// The check is needed when the new cluster file assigns that member's address to a different
+    /// peer id.
     fileprivate(set) var awaitingProbes: ReloadAwaitingProbes?
 
-    /// The machines in the last refused cluster file, if it was refused for listing none of the
-    /// current members.
+    /// The machines listed in a refused cluster file.
     ///
-    /// This peer probes them, so that they learn that the cluster exists and do not bootstrap a
-    /// second one.
+    /// The value is set only if the file was refused because it contains none of the current
+    /// members.
+    ///
+    /// This peer probes those machines, so that they learn that the cluster exists and do not
+    /// bootstrap a second one.
     var peersOfRefusedFile: PeerDirectory?
 
-    /// The end of the period in which new machines are probed every 20 ms instead of every 100 ms.
+    /// Until this time, new machines are probed every 20 ms instead of every 100 ms.
     ///
-    /// The period follows a reload that replaces every address, because the new machines could
-    /// elect a leader of their own at once.
+    /// Fast probing begins when a reload replaces every address in the cluster file. The new
+    /// machines could then elect a leader of their own at once, so they must learn of this cluster
+    /// quickly.
     fileprivate(set) var fastProbingEnd = Instant.zero
 
     struct ReloadAwaitingProbes: Hashable {
@@ -83,10 +90,10 @@ extension RaftServer {
             change: change, displaced: displaced, until: step.now + node.contactTimeout * 3 / 2)
     }
 
-    /// Applies or refuses the reload that is waiting for probes, once its wait is over.
+    /// Applies or refuses a reload that was put on hold, once its waiting time is over.
     ///
-    /// Such a reload gives a member's address to another id. The probes show whether that member is
-    /// still running.
+    /// A reload is put on hold if it assigns a member's address to a different peer id. During the
+    /// wait, probes show whether that member is still running.
     mutating func finishReloadAfterProbing(_ step: inout ServerStep) {
         guard let held = reloadState.awaitingProbes, let file = held.change.file,
             step.now >= held.until
@@ -143,10 +150,11 @@ extension RaftServer {
         step.log(.configurationRefused(reason))
     }
 
-    /// Applies a cluster file that was postponed until this peer had a membership record.
+    /// Applies the postponed cluster file, if there is one, now that this peer has a membership
+    /// record.
     ///
-    /// The changed list of peers then no longer requires a restart, unless this peer's own address
-    /// has changed.
+    /// While the file was postponed, its list of peers was reported as needing a restart. That
+    /// report is withdrawn, unless the file changes this peer's own address.
     mutating func applyPostponedFile(_ step: inout ServerStep) {
         guard let file = reloadState.postponedFile.take() else { return }
         let own = file.peers.first { $0.id == node.id }?.address

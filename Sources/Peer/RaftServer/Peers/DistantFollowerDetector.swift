@@ -3,12 +3,12 @@ internal import RaftWire
 
 /// Finds *distant* followers, whose replies always arrive too late to renew the leader's lease.
 ///
-/// A late reply counts only if its request was sent after the previous late reply arrived. A single
-/// stall therefore counts once, however many replies it delays.
+/// A single stall can delay many replies, but should count only once. So after one late reply, the
+/// replies to requests that were already in flight are not counted as late.
 struct DistantFollowerDetector: Hashable, Sendable {
     private struct FollowerLatency: Hashable {
-        /// The number of further late replies after which the follower is reported as distant (too
-        /// slow to renew the lease).
+        /// How many more late replies it takes until the follower is reported as too slow to renew
+        /// the lease.
         ///
         /// Each late reply subtracts one, and a timely reply resets the number.
         var lateRepliesLeft = 1

@@ -31,8 +31,9 @@ enum SenderProof: Hashable, Sendable {
 
 /// Signs outgoing datagrams, and logs problems with the keys of other peers.
 ///
-/// A problem is logged again only if a datagram from that peer was accepted in between, and at most
-/// once a minute. Anybody can forge a peer's address, and could otherwise flood the log.
+/// Anybody can forge a peer's address, so the logging is limited to prevent a flood. The same
+/// problem is logged at most once a minute. It is repeated only if a datagram from that peer has
+/// been accepted in the meantime.
 struct PeerAuthentication: Hashable, Sendable {
     /// Signs and verifies datagrams.
     ///

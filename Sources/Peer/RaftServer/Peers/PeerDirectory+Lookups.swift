@@ -38,10 +38,10 @@ extension PeerDirectory {
     ///
     /// An empty result changes nothing.
     ///
-    /// An address belongs to only one peer. Normally that is the peer whose lookup returned it
-    /// last, because the address of a host that is gone may be given to another host. However, a
-    /// peer that was just heard keeps its addresses, because a name server may still return them
-    /// for the host that is gone.
+    /// An address can belong to only one peer. Suppose that the lookup for peer 2 returns an
+    /// address that peer 3 has in the directory. Normally peer 2 gets the address, because peer 3
+    /// may be gone and its address reused. But if peer 3 was just heard, it keeps the address,
+    /// because the name server's answer for peer 2 may be out of date.
     mutating func storeLookupResult(_ id: NodeID, endpoints: [SocketAddress], at now: Instant)
         -> Bool
     {
@@ -99,10 +99,10 @@ extension PeerDirectory.Entry {
         return lastHeardTime.map { now < $0 + PeerDirectory.silenceTimeout } ?? false
     }
 
-    /// Switches the next lookup to the other name of a peer that has moved and does not answer.
+    /// Alternates the DNS lookups between the two names of a peer that has moved and does not
+    /// answer.
     ///
-    /// The lookups alternate between the address in the membership record and the host name in the
-    /// cluster file.
+    /// One name comes from the membership record, and the other from the cluster file.
     fileprivate mutating func switchToAlternateName() {
         guard let other = outdatedFileEntry, other.endpoint == nil, !lookups.isUrgent else {
             return

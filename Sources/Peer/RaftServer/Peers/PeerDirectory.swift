@@ -34,8 +34,10 @@ struct PeerDirectory: Hashable, Sendable {
         /// The peer may still be there or may return there, so datagrams from these addresses are
         /// accepted too.
         var alternateEndpoints: [SocketAddress] = []
-        /// The peer's entry in the cluster file, if the membership record says that the peer has
-        /// moved away from that address.
+        /// The peer's entry in the cluster file, if its address there is out of date.
+        ///
+        /// The address is out of date if the membership record says that the peer has moved away
+        /// from it.
         var outdatedFileEntry: ClusterFile.Peer?
         /// The peer's address in the membership record.
         ///
@@ -92,7 +94,8 @@ struct PeerDirectory: Hashable, Sendable {
     /// yet.
     var peersWithUnconfirmedAddress: [NodeID] { ids { $0.hasUnconfirmedAddress } }
 
-    /// The peers that were last heard at an address that they have moved away from.
+    /// The peers that have been given a new address, but whose last datagram still came from the
+    /// old one.
     var peersAtOldAddress: [NodeID] {
         ids { $0.observedSource.map($0.alternateEndpoints.contains) ?? false }
     }
@@ -225,8 +228,9 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Returns where to reply to a datagram whose sender has not been authenticated yet.
     ///
-    /// The reply normally goes to the peer's usual address. It goes to the datagram's source
-    /// instead if the usual address may belong to another machine with the same id.
+    /// The reply normally goes to the same address as all other datagrams for peer `id`. However,
+    /// two machines may be using that id. If the usual address could belong to the other machine,
+    /// the reply goes to `source` instead.
     func endpoint(of id: NodeID, answering source: SocketAddress, at now: Instant) -> SocketAddress
     {
         guard let own = self[id]?.endpoints, own.contains(source),
@@ -306,12 +310,14 @@ struct PeerDirectory: Hashable, Sendable {
         entries.filter { $0.lastHeardTime.map { $0 >= instant } ?? false }.map(\.id)
     }
 
-    /// Records that a datagram has arrived from a peer, either from its own address or from another
-    /// port of its host.
+    /// Records that a datagram has arrived from a peer.
     ///
-    /// The next DNS lookup is postponed only if the sender has the disk id that the membership
-    /// record lists for it (`isMember`). A machine that was replaced may keep running, and must not
-    /// prevent its replacement from being found.
+    /// `source` is the peer's own address, or another port of its host.
+    ///
+    /// Hearing a peer normally postpones the next DNS lookup of its name. However, a replaced
+    /// machine may keep sending, and must not keep its replacement from being found. So the lookup
+    /// is postponed only if `isMember` is true, which means that the sender's disk id matches the
+    /// membership record.
     mutating func recordContact(
         _ id: NodeID, with disk: UInt64?, from source: SocketAddress, isMember: Bool,
         at now: Instant

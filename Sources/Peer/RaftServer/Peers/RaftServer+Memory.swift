@@ -13,10 +13,11 @@ extension RaftServer {
         for peer in node.others { sendProbe(to: peer, &step) }
     }
 
-    /// Handles the discovery that this peer's disk was restored from an old copy.
+    /// Makes the Raft node start over if this peer's disk was found to be restored from an old
+    /// copy.
     ///
-    /// The Raft node continues as if its disk were empty. A leader hands over first, so that the
-    /// next fencing token is a new one.
+    /// The node then continues as if its disk were empty. A leader hands over first, so that the
+    /// next leader has a new term, and therefore a new fencing token.
     ///
     /// - Returns: Whether this call has made the node start over.
     mutating func handleDiskRollback(_ step: inout ServerStep) -> Bool {

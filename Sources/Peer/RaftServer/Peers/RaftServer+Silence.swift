@@ -1,11 +1,10 @@
 package import Raft
 
 extension RaftServer {
-    /// Returns the other members from which no datagram has arrived for the minimum election
-    /// timeout.
+    /// Returns the other members that have been silent for at least the minimum election timeout.
     ///
-    /// If the previous leader was replaced because it fell silent, it is in this list when its
-    /// successor's lease begins.
+    /// A leader that was replaced because it fell silent is already in this list when the new
+    /// leader's lease begins.
     package func silentMembers(at now: Instant) -> [NodeID] {
         let timeout = node.timing.electionTimeout.lowerBound
         return node.others.filter { peers.isSilent($0, for: timeout, at: now) }

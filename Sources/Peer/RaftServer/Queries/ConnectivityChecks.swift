@@ -44,9 +44,10 @@ struct ConnectivityChecks: Hashable, Sendable {
         if !checks.isEmpty { checks.removeAll { $0.peer == peer } }
     }
 
-    /// Returns how long a member may be silent before its path is checked.
+    /// Returns how long a member may be silent before this peer starts to check whether it is
+    /// reachable.
     ///
-    /// A member is reported only after twice this time.
+    /// Clients are told about the member only after twice this time.
     private func silenceThreshold(_ node: RaftNode) -> Duration {
         max(.milliseconds(500), node.timing.heartbeatInterval * 3 / 2)
     }

@@ -7,11 +7,13 @@ extension RaftServer {
     /// A peer id and its socket address from the cluster file.
     typealias PeerEndpoint = (id: NodeID, endpoint: SocketAddress)
 
-    /// Whether there is no machine to query for its membership record, and none to announce this
-    /// cluster to.
+    /// Whether this peer can skip all queries about membership in this step.
     ///
-    /// This is nearly always true. Checking it first saves each step from building the lists of
-    /// machines to contact.
+    /// That is the case if no machine has to be asked for its membership record, and none has to be
+    /// told that this cluster exists.
+    ///
+    /// The value is nearly always true. Checking it first avoids building the lists of machines in
+    /// every step.
     var knowsEveryMachine: Bool {
         guard case .none = reloadState.peersOfRefusedFile, case .none = reloadState.awaitingProbes
         else {
@@ -73,10 +75,10 @@ extension RaftServer {
         }
     }
 
-    /// Returns the addresses at which an unknown cluster may be running.
+    /// Returns the addresses of the machines that should be asked which cluster they belong to.
     ///
-    /// A new peer may find an existing cluster there, a member may find a second cluster, and a
-    /// removed peer may find the cluster that it belonged to.
+    /// A new peer asks in order to find an existing cluster. A member asks in order to detect a
+    /// second cluster. A removed peer asks in order to find its former cluster.
     private func endpointsToQuery(at now: Instant) -> [PeerEndpoint] {
         guard node.hasRecord else { return peers.peerEndpoints(of: unheardPeers) }
         guard node.isLeader else {
@@ -96,12 +98,14 @@ extension RaftServer {
 // A member announces its cluster to the new machines in its cluster file, so that they do not
 // bootstrap a second cluster.
 extension RaftServer {
-    /// Returns the interval at which to announce this cluster to new machines, or `nil` if no
-    /// machine could bootstrap a second cluster.
+    /// Returns how often to tell new machines that this cluster exists, so that they do not
+    /// bootstrap a second one.
     ///
-    /// New machines that cannot reach one of their peers wait for an election timeout before they
-    /// bootstrap. If every machine in a cluster file is new, however, they elect a leader at once,
-    /// so the interval is shorter in that case.
+    /// The result is `nil` if there is no such machine.
+    ///
+    /// New machines normally wait for an election timeout before they bootstrap, because they
+    /// cannot reach one of their peers. But if every machine in their cluster file is new, they
+    /// elect a leader at once. The interval is shorter in that case.
     func announcementInterval(at now: Instant) -> Duration? {
         guard node.hasRecord, node.isMember,
             !announcementTargets(at: now).isEmpty
@@ -122,10 +126,10 @@ extension RaftServer {
             + (now < reloadState.fastProbingEnd ? peers.peerEndpoints(of: peers.movingPeers) : [])
     }
 
-    /// Sends a probe to a new machine, which shows it that this cluster exists.
+    /// Sends a probe to a new machine, to show it that this cluster exists.
     ///
-    /// The probe is signed outside the regular session for that id, because another machine may be
-    /// using the same id.
+    /// Another machine may be using the same peer id. The probe is therefore signed in a separate
+    /// session, not in the regular session for that id.
     private mutating func announceCluster(_ target: PeerEndpoint, _ step: inout ServerStep) {
         let probe = Datagram.peer(
             from: node.id, to: target.id, sequence: node.sequence(at: step.now),

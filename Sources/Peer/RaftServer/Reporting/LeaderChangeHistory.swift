@@ -37,7 +37,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// The Raft node forgets this time when the term ends, so it is kept here.
     private var lastLeaderContact = Instant.zero
 
-    /// The last election that another peer started on a TimeoutNow from the leader.
+    /// The most recent election that another peer started because it received a TimeoutNow request.
     private var timeoutNowElection: TimeoutNowElection?
 
     private struct TimeoutNowElection: Hashable, Sendable {
@@ -49,11 +49,16 @@ struct LeaderChangeHistory: Hashable, Sendable {
     ///
     /// `node` is the state after the step that made the observation.
     ///
-    /// A follower dates the end of a leadership in one of two ways, which clients tell apart by the
-    /// term. If the election was ordered with TimeoutNow, the follower records the time of that
-    /// order under the new term. The order comes from the leader, or from its guard process after
-    /// the leader has died. Otherwise, the follower records when it last heard the leader, under
-    /// the old term.
+    /// A follower cannot see exactly when a leader stops, so it has to estimate that time. Suppose
+    /// that the leader of term 4 is replaced in term 5:
+    ///
+    /// - If a TimeoutNow request started the election, the follower uses the time of that request,
+    ///   and records the loss under term 5. Such a request comes from the leader, or from its guard
+    ///   process after the leader has died.
+    /// - Otherwise, the follower uses the time at which it last heard the leader, and records the
+    ///   loss under term 4.
+    ///
+    /// Clients can tell from the term which estimate was used.
     mutating func record(
         _ observation: Observation, after event: Event?, of node: RaftNode, at now: Instant
     ) {
@@ -95,18 +100,19 @@ struct LeaderChangeHistory: Hashable, Sendable {
 
     /// Returns whether the leader was heard within the last two heartbeat intervals.
     ///
-    /// If it was not, an order to start an election does not show when the leader stopped working,
-    /// because the leader may have hung for a while before it was killed.
+    /// Only then is the time of a TimeoutNow request a good estimate of when the leader stopped
+    /// working. A leader that has been silent for longer may have hung for a while before it was
+    /// killed.
     private func hasJustHeardLeader(_ timing: Timing, at now: Instant) -> Bool {
         now - lastLeaderContact <= timing.heartbeatInterval * 2
     }
 
-    /// Records that the old leader was lost, if this peer learns of that only by hearing the new
+    /// Records the loss of the old leader after the fact, when this peer first hears the new
     /// leader.
     ///
     /// Suppose that leader 1 is killed, and its guard process orders peer 2 to take over. Peer 3
-    /// only votes. If peer 3 did not record the time without a leader, only peer 2 would know of
-    /// it, and it would be forgotten when peer 2 restarts.
+    /// only votes, and never notices that the leader is missing. Without this method, only peer 2
+    /// would record the time without a leader, and that record would be lost when peer 2 restarts.
     private mutating func recordMissedLeaderLoss(
         before term: Term, cause: ElectionCause?, at now: Instant
     ) {
@@ -162,8 +168,9 @@ struct LeaderChangeHistory: Hashable, Sendable {
         }
     }
 
-    /// Records the start of an outage, because the leader's work has ended or could not start in
-    /// the given term.
+    /// Records the start of a service outage in the given term.
+    ///
+    /// An outage starts when the leader's work ends or fails to start.
     mutating func recordServiceDowntime(
         _ cause: ServiceDowntime.Cause, of id: NodeID, in term: Term, at end: Instant
     ) {

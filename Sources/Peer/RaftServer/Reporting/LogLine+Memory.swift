@@ -47,10 +47,12 @@ extension LogLine {
                 + "goes on as if the directory were empty, and votes when all others have answered")
     }
 
-    /// Reports that the peer will not vote until its earlier promises to a leader have expired.
+    /// Reports that the restarted peer does not vote yet, because it may still be bound by a
+    /// promise to a leader.
     ///
-    /// `saved` is the election timeout under which it made them. If `saved` is `nil`, the peer
-    /// assumes the longest possible timeout.
+    /// A follower promises not to vote against its leader for one minimum election timeout. `saved`
+    /// is the timeout that was in use before the restart. If it is `nil`, the peer assumes the
+    /// longest possible timeout.
     static func notVotingUntilPromiseExpires(_ saved: Duration?) -> LogLine {
         let milliseconds = (saved ?? Timing.longestMinimumTimeout).milliseconds
         let reason =

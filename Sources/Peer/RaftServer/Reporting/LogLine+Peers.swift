@@ -61,8 +61,8 @@ extension LogLine {
 
     /// Reports that a peer uses a different cluster name.
     ///
-    /// Anybody can forge that name, so the caller passes `name` only if it matches this cluster's
-    /// name apart from letter case.
+    /// Anybody can forge a datagram with an arbitrary name, so that name is normally kept out of
+    /// the log and `name` is `nil`. It is passed only if it differs from `own` just in letter case.
     static func clusterNameMismatch(_ peer: NodeID, _ name: String?, than own: String) -> LogLine {
         let consequence = "neither accepts the other until both have the same name in cluster.json"
         return LogLine(

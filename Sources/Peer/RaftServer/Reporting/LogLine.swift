@@ -25,11 +25,13 @@ package struct LogLine: Hashable, Sendable {
         content = .observed(observation)
     }
 
-    /// Creates a line for an observation, adding reasons that the public `Observation` enum cannot
-    /// express.
+    /// Creates a log line for an observation of the Raft node.
     ///
-    /// `isReconfiguration` is true if the observation was caused by a change of the membership
-    /// instead of an `Event`.
+    /// Where the public `Observation` enum cannot express why something happened, the reason is
+    /// taken from `node`.
+    ///
+    /// `isReconfiguration` is true if a membership change caused the observation, and false if an
+    /// `Event` did.
     init(_ observation: Observation, of node: borrowing RaftNode, isReconfiguration: Bool) {
         let message: String? =
             switch observation {

@@ -23,9 +23,9 @@ struct AppendEntriesBatch {
     ///
     /// Later datagrams are compared with it, so that they need not be fully decoded.
     private var template: (datagram: IncomingDatagram, proof: SenderProof)?
-    /// The bytes of `template` that a later datagram must share in order to skip full decoding.
+    /// A decoder that extracts just the entries from datagrams that otherwise match `template`.
     ///
-    /// The value is computed when first needed.
+    /// It is created when first needed.
     private var frame: AppendEntriesBurstCodec?
 
     init(

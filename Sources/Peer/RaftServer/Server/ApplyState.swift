@@ -37,9 +37,11 @@ struct ApplyState: Hashable, Sendable {
     /// Returns whether the state machine is far enough along to serve a read that needs the entries
     /// up to `position`.
     ///
-    /// If the state machine has its own thread, the read does not wait for an empty backlog. Under
-    /// load, the backlog of a slow state machine is never empty. However, a read is never queued
-    /// behind commands of earlier terms, where it would keep waiting even after a hand-over.
+    /// A state machine on its own thread may be slow, so that its backlog is never empty under
+    /// load. A read therefore waits only until `position` has been queued for that thread.
+    ///
+    /// However, the thread must have finished the commands of earlier terms. A read that was queued
+    /// behind them would keep waiting even after this peer has handed over its leadership.
     func canServeRead(after position: LogPosition) -> Bool {
         guard let term = queue?.lastApplied.term else { return isCurrent }
         guard term == cursor.lastApplied.term else { return false }

@@ -140,11 +140,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         peer.fitness = work.state == .stuck ? .unable(.stuck) : fitness
     }
 
-    /// Whether the state machine is too far behind for the leader's work to start at once on this
-    /// peer.
+    /// Whether the state machine is so far behind that the leader's work could not start at once on
+    /// this peer.
     ///
-    /// A leader that has already caught up never counts as warming, so a slow state machine does
-    /// not cost it the leadership.
+    /// The value is always false on a leader that has already caught up, so that a slow state
+    /// machine does not cost it the leadership.
     private var isWarming: Bool {
         let isSlow = health.isLagging || health.isBlocked
         guard !peer.node.isLeader else {

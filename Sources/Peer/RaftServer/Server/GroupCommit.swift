@@ -69,8 +69,8 @@ struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
     ///
     /// Returns `nil` if there is nothing to save, or if a write is already in progress.
     ///
-    /// After a write has found the disk full, only a change to the file `state`, such as a term or
-    /// a vote, starts another write, unless `isRetrying` is true.
+    /// If the last write found the disk full, changes to the log wait until `isRetrying` is true. A
+    /// change to the file `state`, such as a term or a vote, still starts a write at once.
     @inlinable
     mutating func beginWrite(isRetrying: Bool = true) -> DurableChange? {
         // Pattern matching avoids the copy of each change that a comparison with `nil` would make.

@@ -1,9 +1,11 @@
 internal import Raft
 
-/// Detects that another peer has led without its work failing, and has then handed over.
+/// Detects that another peer has run the leader's work successfully and has then handed over the
+/// leadership.
 ///
-/// A follower sees which peer hands over, but not why. It learns the reason only when it leads
-/// itself, because a peer whose work has failed says so in its replies to the leader.
+/// A follower sees that a leader hands over, but cannot see whether a failure was the reason. Peers
+/// report their failures only in their replies to the leader. So this type remembers who has handed
+/// over, and checks their replies once this peer leads.
 struct HandOverTracker: Hashable, Sendable {
     private var leader: NodeID?
     private var term = Term.zero
@@ -27,13 +29,13 @@ struct HandOverTracker: Hashable, Sendable {
         return true
     }
 
-    /// Returns whether any former leader handed over without a failure.
+    /// Returns whether another peer has handed over the leadership without its work having failed.
     ///
-    /// Only a leader can tell.
+    /// Only a leader can tell, because peers report their failures in their replies to the leader.
     ///
-    /// A peer that does not reply counts as a success, because a `raftd` that is being stopped
-    /// hands over and exits. A peer that is still warming up does not count yet, because it may
-    /// have handed over without running anything.
+    /// A peer that does not reply is assumed not to have failed, because a `raftd` that is being
+    /// stopped hands over and exits. A peer that reports that it is not ready yet is ignored for
+    /// now, because it may have handed over without running anything.
     mutating func hasPeerHandedOverWithoutFailure(_ node: RaftNode, at now: Instant) -> Bool {
         guard !formerLeaders.isEmpty, !node.awaitsFirstReplies(at: now) else { return false }
         formerLeaders.removeAll { node.fitness(of: $0).failure != nil }

@@ -31,21 +31,21 @@ struct LeaderWorkController: Hashable, Sendable {
 
     /// When `update` last checked whether the work can start.
     ///
-    /// `deadline(of:)` ignores earlier times, or the event loop would spin.
+    /// `nextUpdateTime(for:)` ignores earlier times, or the event loop would spin.
     private var lastStartCheck = Instant.zero
 
     /// How long a hand-over waits for cancelled work to end.
     static let cancellationTimeout = Duration.seconds(10)
 
-    /// The minimum time for which the current lease must allow the work to run.
+    /// The work starts only if the current lease lets it run for at least this long.
     ///
-    /// With less time left, the work does not start until the lease is renewed.
+    /// With less time left, the work waits until the lease is renewed.
     private static let minimumRunTime = Duration.milliseconds(40)
 
-    /// The smallest extension of the lease for which the work's cancellation is postponed.
+    /// How much the lease must grow before the scheduled cancellation of the work is postponed.
     ///
-    /// The lease of a peer without other members grows continuously, which would otherwise cause a
-    /// new order in every step.
+    /// In a single-peer cluster, the lease grows continuously. Without this minimum, every step
+    /// would issue a new order to postpone the cancellation.
     private static let minimumExtension = Duration.milliseconds(10)
 
     var state: WorkState {

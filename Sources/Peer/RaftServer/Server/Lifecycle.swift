@@ -39,9 +39,11 @@ enum Lifecycle: Hashable, Sendable {
     ///
     /// `nil` lets the Raft node choose the successor.
     case transferring(to: NodeID?)
-    /// The peer hands over to a preferred leader as soon as its work has ended.
+    /// The peer hands over to a preferred leader, such as one with a higher priority, as soon as
+    /// its work has ended.
     ///
-    /// The successor is chosen again at that point, and may be a different peer or none.
+    /// The successor is chosen again at that point. It may then be a different peer, or the
+    /// hand-over may be dropped.
     case yielding(to: NodeID)
     /// The peer's work has failed.
     ///

@@ -24,9 +24,9 @@ package struct ClientResponse: Hashable, Sendable {
         ///
         /// It has had no effect and never will.
         case refused(ProposalRefusal)
-        /// The command was refused because too many other commands are waiting to be saved.
+        /// The command was refused because the leader cannot take more commands right now.
         ///
-        /// It has had no effect.
+        /// Usually too many other commands are waiting to be saved. The command has had no effect.
         case busy
         /// This peer lost its leadership while the command was pending, so the command may or may
         /// not take effect.
@@ -51,8 +51,8 @@ struct PendingClientRequests: Hashable, Sendable {
 
     /// When `takeResponses(of:_:at:)` last ran.
     ///
-    /// `deadline(of:)` ignores a lease that had already expired by then, or the event loop would
-    /// spin.
+    /// `nextCheckTime(for:)` ignores a lease that had already expired by then, or the event loop
+    /// would spin.
     private var lastCheckTime = Instant.zero
 
     private struct PendingCommand: Hashable {
@@ -98,11 +98,13 @@ struct PendingClientRequests: Hashable, Sendable {
         commands[command].applied = applied
     }
 
-    /// Returns when the pending requests must be checked again, which is when the leases of all
-    /// earlier leaders have expired.
+    /// Returns when to check the pending requests again, even if no input arrives.
     ///
-    /// Responses may then become possible without any new input. Returns `nil` if no request is
-    /// pending, or if that time has already been handled.
+    /// Responses are held back until the leases of all earlier leaders have expired, so that is the
+    /// time returned.
+    ///
+    /// The result is `nil` if no request is pending, or if the requests have already been checked
+    /// since that time.
     func deadline(of node: RaftNode) -> Instant? {
         guard !commands.isEmpty || !reads.isEmpty else { return nil }
         return node.leaseFreeFrom.flatMap { $0 > lastCheckTime ? $0 : nil }

@@ -29,7 +29,8 @@ extension RaftServer {
 
     /// Drops a datagram if its sender requires signatures and this peer has no keys.
     ///
-    /// That way, both peers notice the mismatch.
+    /// The sender rejects this peer's unsigned datagrams anyway. Dropping datagrams in both
+    /// directions makes both peers notice the mismatch.
     private mutating func rejectIfSenderRequiresKeys(
         _ claimed: UnverifiedSignature?, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) {

@@ -147,12 +147,15 @@ extension RaftServer {
     /// Identifies a peer whose source port a NAT router has changed, so that its signature can be
     /// checked.
     ///
-    /// The port changes when a peer's container is replaced. The router still maps the peer's own
-    /// port to the old container, because the heartbeats keep that mapping alive.
+    /// This happens when a peer's container is replaced. Heartbeats keep the router's mapping for
+    /// the old container alive. The configured port is therefore still taken, and the new container
+    /// gets a different one.
     ///
-    /// Returns `nil` unless the datagram names a silent peer and comes from that peer's host.
-    /// Without keys, any process on that host could claim to be the peer, so the change is only
-    /// logged and the result is also `nil`.
+    /// The datagram must name a silent peer as its sender, and must come from that peer's host.
+    /// Otherwise, the result is `nil`.
+    ///
+    /// Without keys, any process on that host could claim to be the peer. In that case, the changed
+    /// port is only logged, and the result is `nil` too.
     private mutating func identifyPeerBehindNAT(
         _ datagram: IncomingDatagram, _ step: inout ServerStep
     ) -> NodeID? {
@@ -175,12 +178,14 @@ extension RaftServer {
         }
     }
 
-    /// Compares a peer's configuration with this peer's, and throws if the two cannot safely work
-    /// together.
+    /// Compares a peer's configuration with the local one, and throws if the two peers cannot
+    /// safely work together.
     ///
-    /// That is the case if the timing differs, or if the peer ids differ while there is no
-    /// membership record to settle who the members are. `other` is `nil` for a peer that runs an
-    /// earlier release, which does not send its configuration.
+    /// Different timing settings are always unsafe. Different lists of peer ids are unsafe unless a
+    /// membership record settles who the members are.
+    ///
+    /// `other` is `nil` for a peer that runs an earlier release, which does not send its
+    /// configuration.
     private mutating func checkConfiguration(
         _ other: ConfigurationDigest?, of peer: NodeID, _ step: inout ServerStep
     ) throws(DropReason) {

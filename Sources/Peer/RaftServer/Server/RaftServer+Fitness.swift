@@ -15,8 +15,10 @@ extension RaftServer {
 
     /// Whether this peer is a witness, which votes but is not meant to lead.
     ///
-    /// That is the case if the cluster file gives it priority 0. If the file omits the peer, it is
-    /// a witness unless it is still a member with a higher priority.
+    /// A witness has priority 0 in the cluster file.
+    ///
+    /// A peer that is missing from the cluster file also counts as a witness, unless it is still a
+    /// member with a priority above 0.
     package var isWitness: Bool {
         let mayLead = node.membership.contains(node.id) && node.membership.priority(of: node.id) > 0
         return settings.peers.first { $0.id == node.id }.map { $0.priority == 0 } ?? !mayLead
@@ -24,8 +26,8 @@ extension RaftServer {
 
     /// Whether this peer has been left out of the cluster.
     ///
-    /// That is the case if the membership record does not list its disk, and no leader is
-    /// replicating the log to it.
+    /// That is the case if the membership record does not list this peer's disk, and no leader is
+    /// sending log entries to this peer.
     package var isDismissed: Bool { membersPolicy.isExcludedFromCluster(node) }
 
     /// Whether this peer has no service configured although another member has one.

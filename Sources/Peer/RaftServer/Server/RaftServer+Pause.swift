@@ -21,11 +21,12 @@ extension RaftServer {
         return nil
     }
 
-    /// Ends `raftctl pause` on this peer once another peer leads, because the new leader has
-    /// started the service.
+    /// Ends the effect of `raftctl pause` on this peer once another peer has become the leader.
     ///
-    /// The pause continues if the new leader is a witness (a peer with priority 0), which leads
-    /// only to pass on its entries.
+    /// The pause has to end because the new leader has started the service.
+    ///
+    /// The exception is a new leader with priority 0 (a witness). It leads only to pass on its
+    /// entries, so the pause continues.
     mutating func endPauseIfAnotherPeerLeads(_ step: inout ServerStep) {
         guard isPaused, let leader = node.leader, leader != node.id,
             !node.membership.contains(leader) || node.membership.priority(of: leader) > 0

@@ -204,9 +204,11 @@ extension RaftServer {
 
     /// Returns why the successor is unfit to take over, or `nil` if the transfer may go ahead.
     ///
-    /// A successor is always refused if its last run of the service has not ended, because it could
-    /// not start another run. It is also refused if its health check fails. The exception is a
-    /// successor that the client has named while this leader's check fails too.
+    /// A successor whose previous run of the service has not ended is always refused, because it
+    /// could not start another run.
+    ///
+    /// A successor whose health check fails is normally refused too. It is accepted only if the
+    /// client has named it as `target`, and the health check also fails on this leader.
     private func reasonSuccessorIsUnfit(_ target: NodeID?, at now: Instant) -> String? {
         guard let successor = target ?? node.successors(at: now).first else { return nil }
         let reason = node.fitness(of: successor).reason
@@ -236,8 +238,10 @@ extension RaftServer {
 
     /// Handles `raftctl vouch`, and returns the reason if the request is refused.
     ///
-    /// With that command, the operator asserts that no process has run under this id before, or
-    /// that the cluster file is current (`isForFile`).
+    /// With that command, the operator assures a peer that it is safe to vote.
+    ///
+    /// If `isForFile` is true, the operator guarantees that the cluster file is current. Otherwise,
+    /// the operator guarantees that no process has run under this peer id before.
     private mutating func handleVouchRequest(
         _ isForFile: Bool, _ request: UInt64, _ step: inout ServerStep
     )

@@ -29,12 +29,13 @@ extension RaftServer {
         pendingRequests.addRead(ticket, at: step.now, after: readBarrier)
     }
 
-    /// The current term paired with the commit index, which is the position that a read has to wait
-    /// for.
+    /// The log position that the state machine must reach before a new read is answered.
     ///
-    /// Positions compare by term first. An entry at or after this position therefore follows every
-    /// entry that is committed now, including those that a new leader does not yet know to be
-    /// committed (§8).
+    /// It consists of the current term and the commit index.
+    ///
+    /// The commit index alone is not enough, because a new leader does not yet know which entries
+    /// are committed (§8). Positions compare by term first, so the read also waits for an entry of
+    /// the current term.
     ///
     /// Suppose that leader 1 commits entry 10 in term 4, acknowledges it, and dies. Peer 2 has
     /// entry 10 and wins term 5, but its commit index is still 9. A read that waited only for index
@@ -132,11 +133,12 @@ extension RaftServer {
             .restore(snapshot, like: Applier(current, at: cursor)))
     }
 
-    /// Returns a snapshot that covers all committed entries.
+    /// Returns a snapshot that covers all committed entries, or `nil` if it is not ready yet.
     ///
-    /// A leader needs it in order to replace its whole log. A state machine on its own thread takes
-    /// a while to produce the snapshot. Until it has, the result is `nil`, and the caller should
-    /// try again in a later step.
+    /// A leader needs such a snapshot in order to replace its whole log.
+    ///
+    /// A state machine on its own thread takes a while to produce the snapshot, so the caller
+    /// should try again in a later step.
     mutating func fullSnapshot(_ step: inout ServerStep) -> [UInt8]? {
         guard !isStateMachineDetached else {
             return applyState?.queue?.takeFullSnapshot(in: node.durable.term)

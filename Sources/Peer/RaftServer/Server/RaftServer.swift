@@ -68,7 +68,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The other peers that have said that they run a service when they lead.
     var peersWithCommand: Set<NodeID> = []
 
-    /// The earliest time for this peer's next hand-over on account of failing or unready work.
+    /// The earliest time at which this peer may again hand over because its work is failing or not
+    /// ready.
+    ///
+    /// This limits how often such hand-overs happen.
     var nextFitnessHandOver = Instant.zero
 
     /// Whether the state machine has been up to date with the committed log at least once since

@@ -97,14 +97,15 @@ package struct ServerActions: Hashable, Sendable {
 
     /// Whether to make a backup of the saved log before saving ``record``.
     ///
-    /// If the backup fails, saving the record fails too.
+    /// If the cluster was recovered without this peer, its old log may hold the last copy of a
+    /// committed entry. The log must not change before the host has made the backup. So the server
+    /// accepts no entry or snapshot from the recovered cluster until the record is saved.
     ///
-    /// The backup is made only when the action is performed. The server must therefore accept no
-    /// entry or snapshot from the recovered cluster until the record is saved, and must set this
-    /// flag again for each retry.
+    /// If the backup fails, saving the record fails too. The server must then set this flag again
+    /// for each retry.
     package internal(set) var backsUpLog = false
 
-    /// This peer's notes about the other peers, if they are due to be saved.
+    /// What this peer remembers about the other peers, if it is due to be saved.
     ///
     /// No action waits for this save.
     package internal(set) var memory: ClusterMemory?

@@ -31,14 +31,15 @@ package struct ServerSettings: Hashable, Sendable {
     /// replied.
     package var memory = ClusterMemory()
 
-    /// How long after a restart the peer must keep its earlier promise not to vote against a
-    /// leader.
+    /// How long the peer must refrain from voting after a restart, because of a promise that it may
+    /// have made to a leader.
     ///
-    /// This is the minimum election timeout that it used before the restart, as saved on its disk.
-    /// The value is `nil` if no duration was saved.
+    /// A follower promises not to vote against its leader for one minimum election timeout. This
+    /// value is the timeout that was in use before the restart, as saved on the disk. It is `nil`
+    /// if none was saved.
     ///
-    /// The default is correct only for a peer whose timing never changes. Any other peer must set
-    /// this property.
+    /// The default is the current minimum election timeout. That is correct only if the timing
+    /// never changes, so any other peer must set this property.
     package var promiseDuration: Duration?
 
     /// The random id of the data directory.

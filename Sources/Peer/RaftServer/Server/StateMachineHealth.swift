@@ -25,10 +25,10 @@ struct StateMachineHealth: Hashable, Sendable {
     private var currentCall: Int?
     private var callStartTime = Instant.zero
 
-    /// An earlier commit index that the state machine has not reached yet.
+    /// A past commit index that is used to measure the lag of the state machine.
     ///
-    /// The time that it takes to get there is the state machine's lag. The value is `nil` if the
-    /// state machine is up to date.
+    /// The lag is the time that the state machine takes to reach this index. The value is `nil` if
+    /// the state machine is up to date.
     private var targetIndex: LogIndex?
     private var targetSetTime = Instant.zero
 

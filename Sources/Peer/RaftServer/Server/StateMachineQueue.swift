@@ -31,12 +31,14 @@ package enum StateMachineJob: Hashable, Sendable {
     case report(StateMachineProgress)
 }
 
-/// A position in the queue of jobs for the state machine's thread.
+/// A marker in the queue of jobs for the state machine's thread.
+///
+/// It records how much had been queued up to that point.
 package struct StateMachineProgress: Hashable, Sendable {
-    /// The last log entry that was queued before this position.
+    /// The last log entry that was queued before this marker.
     package internal(set) var position = LogPosition.zero
 
-    /// The total size in bytes of all entries and snapshots that were queued before this position.
+    /// The total size in bytes of all entries and snapshots that were queued before this marker.
     var bytes = 0
 }
 
@@ -47,11 +49,11 @@ package struct StateMachineProgress: Hashable, Sendable {
 /// state machine has caught up. It learns of progress by queuing an occasional
 /// ``StateMachineJob/report(_:)``, which the thread sends back.
 struct StateMachineQueue: Hashable, Sendable {
-    /// The position after the last job that was queued.
+    /// The progress marker for the current end of the queue.
     private var end = StateMachineProgress()
-    /// The position of the last progress report that was queued.
+    /// The last progress marker that was queued for the state machine's thread.
     private var lastRequestedReport = StateMachineProgress()
-    /// The position of the last progress report that the thread has sent back.
+    /// The last progress marker that the state machine's thread has sent back.
     private var lastReceivedReport = StateMachineProgress()
 
     /// The size in bytes of the committed entries that are waiting for space in the queue.
@@ -81,13 +83,14 @@ struct StateMachineQueue: Hashable, Sendable {
 
     /// The maximum size of the queue in bytes.
     ///
-    /// A leader's further proposals wait until there is space.
+    /// Further committed entries wait in the backlog until there is space.
     static let capacity = 1 << 18
 
-    /// The limit on `waitingBytes` above which a follower stops acknowledging new entries.
+    /// A follower stops acknowledging new entries while `waitingBytes` exceeds this limit.
     ///
-    /// The leader resumes sending only after the next heartbeat, so the limit is large enough to
-    /// keep the state machine busy for one heartbeat interval at 40 MB/s.
+    /// The leader then stops sending, and resumes only after the next heartbeat. The state machine
+    /// should not run out of work in the meantime, so the limit covers one heartbeat interval at 40
+    /// MB/s.
     static let maximumWaitingBytes = 1 << 22
 
     var hasRoom: Bool { end.bytes - lastReceivedReport.bytes < Self.capacity }
@@ -95,12 +98,13 @@ struct StateMachineQueue: Hashable, Sendable {
     /// The last entry that the state machine is known to have applied.
     var lastApplied: LogPosition { lastReceivedReport.position }
 
-    /// Records that more work has been queued, and returns a job for a progress report if one is
-    /// needed.
+    /// Records that `bytes` more bytes have been queued for the state machine's thread, up to the
+    /// entry at `position`.
     ///
-    /// Each report wakes the peer's thread, so most commands do not get one. The server needs a
-    /// report only to learn that the queue has space, that the first entry of a term has been
-    /// applied, or that `catchUpTarget` has been reached.
+    /// The result is a job that makes the thread report its progress, or `nil` if no report is
+    /// needed. Each report wakes the server's thread, so most commands do not get one. The server
+    /// needs a report only to learn that the queue has space, that the first entry of a term has
+    /// been applied, or that `catchUpTarget` has been reached.
     mutating func extendQueue(to position: LogPosition, by bytes: Int) -> StateMachineJob? {
         end.position = position
         end.bytes += bytes
@@ -141,10 +145,11 @@ struct StateMachineQueue: Hashable, Sendable {
     /// The value is `nil` if the leader is not waiting for one.
     var sealedTerm: Term? { fullSnapshotRequest?.term }
 
-    /// Removes and returns the snapshot of the whole log, if it has arrived.
+    /// Returns the snapshot of the whole log if it is ready, and otherwise requests it and returns
+    /// `nil`.
     ///
-    /// Otherwise, this method requests the snapshot and returns `nil`. Nothing may be appended to
-    /// the log while the request is open.
+    /// The snapshot is returned only once. Nothing may be appended to the log while the request is
+    /// open.
     mutating func takeFullSnapshot(in term: Term) -> [UInt8]? {
         if fullSnapshotRequest?.term != term {
             fullSnapshotRequest = FullSnapshotRequest(term: term)

@@ -2,13 +2,16 @@ package import Raft
 
 /// Tracks the failures of the leader's work on this peer, and the backoff that follows them.
 ///
-/// Each failure has three consequences. The work is not started again before `backoffEnd`. After a
-/// hand-over, the peer does not take the leadership back on account of its priority before
-/// `unpreferredUntil`. And the failure extends a *streak* of consecutive failures, which clients
-/// see as a crash loop.
+/// A failure has three consequences:
 ///
-/// Both delays double with each failure, and are reset by a run that lasts a minute. A streak ends
-/// when a run outlasts its *probation*, which is twice as long as the last failed run.
+/// - The work is not started again before `backoffEnd`.
+/// - If the peer hands over, its priority does not win it the leadership back before
+///   `unpreferredUntil`.
+/// - The *streak* of consecutive failures grows. Clients see a streak as a crash loop.
+///
+/// The two delays double with each failure, and are reset by a run that lasts a minute. The streak
+/// ends when a run lasts twice as long as the last failed run. That required length is called the
+/// *probation*.
 package struct WorkFailureTracker: Hashable, Sendable {
     /// The most recent failure.
     ///
@@ -27,10 +30,11 @@ package struct WorkFailureTracker: Hashable, Sendable {
     /// It doubles each time, until a run lasts long enough to count as healthy.
     private var nextBackoff = WorkFailureTracker.backoffRange.lowerBound
 
-    /// How long this peer will wait after its next resignation before it preempts another leader.
+    /// How long this peer will wait before it takes the leadership back, the next time that it
+    /// hands over after a failure.
     ///
-    /// The delay doubles like the backoff, but only a long run on this peer resets it. Otherwise a
-    /// preferred machine that stays broken would take the work away from a healthy machine every
+    /// The delay doubles with each failure, and only a long run on this peer resets it. Otherwise,
+    /// a broken machine with a high priority would take the work away from a healthy machine every
     /// minute.
     private var nextPreemptionDelay = WorkFailureTracker.preemptionDelayRange.lowerBound
 
@@ -56,10 +60,9 @@ package struct WorkFailureTracker: Hashable, Sendable {
     /// How long a streak of failures is remembered after it was last extended.
     private static let streakLifetime = Duration.seconds(60)
 
-    /// The shortest and the longest time for which the work must run before it stops counting as
-    /// failing.
+    /// The bounds of the probation, which is how long a run must last to end a streak of failures.
     ///
-    /// Within this range, the required time is twice the length of the last failed run.
+    /// Within these bounds, the probation is twice the length of the last failed run.
     package static let probationRange = Duration.seconds(5)...Duration.seconds(60)
 
     package init() {}
@@ -110,11 +113,13 @@ package struct WorkFailureTracker: Hashable, Sendable {
 
     /// Forgets the streak of failures and its backoff once they are outdated.
     ///
-    /// That is the case when the streak has not been extended for a minute, or when another peer
-    /// has run the work and handed over without failing.
+    /// Call this in every step.
     ///
-    /// Call this in every step. ``last`` is kept, so that every other peer is still tried before
-    /// this one.
+    /// A streak is outdated if it has not been extended for a minute. It is also outdated if
+    /// another peer has run the work and handed over without failing.
+    ///
+    /// The most recent failure (``last``) is not forgotten, so that all other peers are still
+    /// preferred to this one as leader.
     package mutating func forgetFailureStreakIfOutdated(_ node: RaftNode, at now: Instant) {
         guard let lastUpdate = streakUpdateTime else { return }
         // Work that crashes every 10 s takes over a minute to go around seven peers. So the streak
