@@ -20,8 +20,10 @@ extension MembersPolicy {
     /// How long a change may be blocked for the same reason before that reason is logged.
     private static let blockerReportDelay = Duration.seconds(3)
 
-    /// Updates the policy's state from a planned step, and returns the step's decision together
-    /// with any report that is due.
+    /// Records a planned step of a membership change, and returns the actions that the server
+    /// should take.
+    ///
+    /// If the change has been blocked for a while, the actions include logging the reason.
     mutating func apply(_ step: MembershipChangeStep) -> [PolicyDecision] {
         keepsLeading = step.keepsLeading ?? keepsLeading
         var decisions = step.decision.map { [$0] } ?? []
@@ -36,11 +38,12 @@ extension MembersPolicy {
         return decisions
     }
 
-    /// Returns whether the leader has nothing to change, because its members already match the
-    /// cluster file.
+    /// Returns whether the members already match the leader's cluster file, so that there is
+    /// nothing to change.
     ///
-    /// A different address or priority counts only if a majority of the peers' cluster files agree
-    /// with the leader's file. The result is nearly always true, so this check has to be cheap.
+    /// Differences in addresses or priorities are ignored unless a majority of the peers has the
+    /// same settings in their cluster files. The result is nearly always true, so this check has to
+    /// be cheap.
     func membersMatchFile(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest)
         -> Bool
     {
@@ -65,9 +68,10 @@ extension MembersPolicy {
         return agreeingPeers <= peers.count / 2
     }
 
-    /// Returns whether every peer has reported its disk id and has no membership record yet.
+    /// Returns whether the leader knows enough to write the cluster's first membership record.
     ///
-    /// The leader can then write the first record.
+    /// Every other peer must be responsive, must have reported its disk id, and must have no record
+    /// yet.
     func knowsDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
             guard let header = contacts[peer]?.membershipHeader else { return false }
@@ -75,11 +79,11 @@ extension MembersPolicy {
         }
     }
 
-    /// Returns whether this peer ran as a single-peer cluster under an earlier release, and so has
-    /// no membership record.
+    /// Returns whether this peer must create a membership record that lists only itself.
     ///
-    /// Such a peer needs a record and a cluster id before it meets any newcomers, because they may
-    /// have bootstrapped a cluster of their own.
+    /// That is the case if it ran as a single-peer cluster under an earlier release, which wrote no
+    /// records. The peer needs a record and a cluster id before it meets any newcomers, because
+    /// they may have bootstrapped a cluster of their own.
     package func needsSingleMemberRecord(_ node: RaftNode, remembered members: [NodeID]) -> Bool {
         !node.hasRecord && node.disk != nil && members == [node.id]
             && node.durable.votingRights != nil && node.storage == .writable
@@ -97,8 +101,9 @@ extension MembersPolicy {
 
 // A leader changes the members to those in its cluster file, by way of a joint consensus (§6).
 extension MembershipPlanner {
-    /// How long a new peer must have been replying before it gets a vote, so that a peer that keeps
-    /// crashing does not become a member.
+    /// How long a new peer must keep replying before it gets a vote.
+    ///
+    /// This keeps a peer that crashes repeatedly from becoming a member.
     private static let probation = Duration.seconds(2)
 
     /// Returns a cluster's first membership record, with a new random cluster id.
@@ -155,8 +160,9 @@ extension MembershipPlanner {
             now: now)
     }
 
-    /// Returns the step that is needed to commit the current membership record, or `nil` if the
-    /// record is committed and may be replaced.
+    /// Plans the next step towards committing the current membership record.
+    ///
+    /// The result is `nil` if the record is already committed.
     private func stepToCommit(_ record: MembershipRecord) -> MembershipChangeStep? {
         guard !node.mayReplaceRecord(at: now) else { return nil }
         let rewrite: PolicyDecision =
@@ -172,8 +178,8 @@ extension MembershipPlanner {
 
     /// Returns whether the operator has reverted the removal of this leader.
     ///
-    /// That is the case if the leader's cluster file lists the leader again, and a majority of the
-    /// old members has the same ids in their files.
+    /// The leader's cluster file must list the leader again. A majority of the old members must
+    /// also have cluster files with the same ids as the leader's.
     private func isRemovalReverted(from record: MembershipRecord) -> Bool {
         file.lists(node.id) && record.ids.count(where: listsSamePeerIDs) > record.ids.count / 2
     }
@@ -215,8 +221,7 @@ extension MembershipPlanner {
         return reason
     }
 
-    /// Returns the reason why a member's new disk cannot be given the member's vote yet, or `nil`
-    /// if it can.
+    /// Returns why a member's vote cannot be transferred to its new disk yet, or `nil` if it can.
     private func diskReplacementBlocker(for peer: NodeID, isDisputed: Bool) -> String? {
         if let reason = catchUpBlocker(for: peer) { return reason }
         guard !isDisputed, !context.peersAtOldAddress.contains(peer) else {
@@ -226,11 +231,12 @@ extension MembershipPlanner {
             ? nil : "too few members answer to give the new disk of peer \(peer) a vote"
     }
 
-    /// Returns the reason why the peers in the leader's cluster file cannot become the members yet,
-    /// or `nil` if they can.
+    /// Returns why the members cannot be changed to match the leader's cluster file yet, or `nil`
+    /// if they can.
     ///
-    /// A majority of the old members and a majority of the new members must have the same ids in
-    /// their own files. That keeps a later leader with an outdated file from undoing the change.
+    /// Every peer has its own copy of the cluster file. A majority of the old members and a
+    /// majority of the new members must have copies with the same ids as the leader's. Otherwise a
+    /// later leader with an outdated copy could undo the change.
     private func memberChangeBlocker(after record: MembershipRecord) -> String? {
         if let error = file.validationError(against: record) { return error }
         let wanted = file.ids

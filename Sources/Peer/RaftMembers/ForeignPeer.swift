@@ -4,14 +4,16 @@ package import Raft
 ///
 /// Its address may be unknown to this peer, or it may have different keys or a different timing.
 package struct ForeignPeer: Hashable, Sendable {
-    /// What hearing a foreign peer means for this peer.
+    /// How a foreign peer affects this peer.
     ///
-    /// A foreign peer uses this cluster's name, but its messages are not accepted.
+    /// A foreign peer is a machine that uses this cluster's name, but whose messages are not
+    /// accepted.
     package enum Kind: String, Hashable, Sendable {
         /// The machine belongs to an existing cluster, so this peer must not bootstrap a new one.
         case elder
-        /// The machine has the disk of a member that seemed to be missing, so this peer must not
-        /// start a recovery.
+        /// The machine is a member that seemed to be missing, as its disk id shows.
+        ///
+        /// So this peer must not start a recovery from a lost majority.
         case member
         /// The machine belongs to a cluster with a different cluster id, which may be running a
         /// second copy of the service.

@@ -5,9 +5,8 @@ package import RaftAddress
 /// address.
 ///
 /// A foreign peer is a machine that uses this cluster's name but whose messages this peer does not
-/// accept. Such machines are the evidence that bootstrapping or recovering would be wrong. Their
-/// addresses, keys or timing may be unknown, so they are tracked separately from the regular
-/// contacts.
+/// accept. Hearing one can show that it would be wrong to bootstrap or recover a cluster. Its
+/// address, keys or timing may be unknown, so it is tracked separately from the regular peers.
 package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable {
     struct Entry: Hashable {
         let id: NodeID

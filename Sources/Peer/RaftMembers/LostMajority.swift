@@ -17,7 +17,7 @@ extension MembersPolicy {
     /// Starts to recover from a lost majority without an operator, if that is safe.
     ///
     /// It is safe if no committed entry can be lost, or if none of the missing disks can come back.
-    /// Only the peer with the lowest id in the cluster file does this.
+    /// Only the peer with the lowest id in the cluster file starts such a recovery.
     mutating func recoverUnattended(
         _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
@@ -79,8 +79,8 @@ extension MembersPolicy {
 
     /// Returns whether the responsive members are certain to be able to elect a leader.
     ///
-    /// A peer that has lost its log does not count. It votes only for a sufficiently up-to-date
-    /// log, and all such logs may have been lost with the majority.
+    /// A member that has lost its log is not counted. Such a member votes only for a candidate with
+    /// a sufficiently up-to-date log, and every such candidate may be gone.
     func canElectLeader(_ node: RaftNode, at now: Instant) -> Bool {
         node.record?.membership().isQuorum { peer in
             isResponsiveVoter(peer, to: node, at: now) && hasWholeLog(peer, node)
@@ -95,10 +95,11 @@ extension MembersPolicy {
             ? node.hasWholeLog : contacts[peer]?.lastProbeResult?.reply.hasWholeLog != false
     }
 
-    /// Adds to a probe reply whether this peer has its whole log, and whether it opposes a recovery
-    /// from a lost majority.
+    /// Adds information for recoveries to an outgoing probe reply.
     ///
-    /// The receiver needs these answers before it starts a recovery or discards a damaged log.
+    /// The reply says whether this peer has its whole log, and whether it opposes a recovery from a
+    /// lost majority. The receiver needs these answers before it starts a recovery or discards a
+    /// damaged log.
     package func annotateProbeReply(_ reply: inout Probe.Reply, of node: RaftNode, at now: Instant)
     {
         guard let record = node.record else { return }
@@ -125,9 +126,12 @@ extension MembershipPlanner {
     /// Assesses the risks of recovering from a lost majority.
     ///
     /// The result is `nil` if a majority is present, or if a recovery is not possible yet.
-    /// `isLossless` means that the missing disks are too few to have committed an entry on their
-    /// own. `isNoneSilent` means that every missing disk has been replaced, because a different
-    /// disk now replies at its address.
+    /// Otherwise it has two parts:
+    ///
+    /// - `isLossless`: No committed entry can be lost, because the missing disks are too few to
+    ///   have committed one on their own.
+    /// - `isNoneSilent`: No missing disk can still be running, because a different disk now replies
+    ///   at each one's address.
     fileprivate func assessLostMajority(of record: MembershipRecord)
         -> (isLossless: Bool, isNoneSilent: Bool)?
     {
@@ -215,17 +219,18 @@ extension MembershipPlanner {
         return isSame ? nil : "peer \(peer) knows other members"
     }
 
-    /// The amount by which a recovery raises the term, so that it exceeds any term that only the
-    /// lost peers have seen.
+    /// The amount by which a recovery raises the term.
     ///
-    /// The amount includes the time of day, so that two survivors that recover separately, one
-    /// after the other, get different fencing tokens.
+    /// The new term should exceed any term that the lost peers have reached. The amount also grows
+    /// with the wall-clock time. So if two survivors recover separately, one after the other, they
+    /// get different fencing tokens.
     private var termJump: UInt64 {
         min(MembershipRecord.minimumTermJump + min(context.secondsSince2026, 1 << 32), 1 << 32)
     }
 
-    /// Returns the membership record that starts a recovery, with a new cluster id and the peers of
-    /// the cluster file as its members.
+    /// Returns the membership record that starts a recovery from a lost majority.
+    ///
+    /// The record has a new cluster id, and its members are the peers in the cluster file.
     fileprivate func makeRecoveryRecord(
         from old: MembershipRecord, as phase: MembershipRecord.Phase, jumpsTerms: Bool,
         using generator: inout some RandomNumberGenerator

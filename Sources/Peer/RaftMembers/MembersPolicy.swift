@@ -1,15 +1,16 @@
 package import Raft
 
-/// Decides when a peer should record, change or recover the members of its cluster, and when it
-/// should hold back because a second cluster may exist.
+/// Decides when a peer should change the members of its cluster, or recover from a lost majority.
 ///
-/// The work is divided between this policy and `RaftNode`. The policy decides what is desirable, by
-/// comparing the cluster file (`cluster.json`) with the agreed `MembershipRecord` and with what the
+/// The policy also keeps the peer from voting and leading while a second cluster may exist.
+///
+/// The work is divided between this policy and `RaftNode`. The policy decides what is desirable. It
+/// compares the cluster file (`cluster.json`) with the agreed `MembershipRecord`, and with what the
 /// other peers report. The node decides what is safe, so a bug in the policy cannot give a term two
-/// leaders. However, bootstrapping and recovering both create a cluster with a new id, and only the
+/// leaders. However, bootstrapping and recovering both create a cluster with a new id. Only the
 /// policy can prevent that while the old cluster is still alive.
 ///
-/// What the policy does depends on the peer's ``PeerPhase``:
+/// What the policy does depends on the peer's ``PeerMembershipPhase``:
 ///
 /// - The leader of a cluster without a record writes the first record, once it knows every disk.
 /// - A leader whose members differ from its cluster file starts a joint consensus, and later
@@ -19,9 +20,11 @@ package import Raft
 ///   that it neither votes nor leads.
 ///
 /// The policy performs no I/O. The server reports every datagram that it receives. After each batch
-/// of inputs, and at the ``deadline``, the server calls ``updateLeaderSearch(_:at:)``, passes the
-/// result of ``reconfigurations(for:_:at:)`` to the node, and carries out what
-/// ``decide(_:_:using:)`` returns.
+/// of inputs, and at the ``deadline``, the server does three things:
+///
+/// 1. It calls ``updateLeaderSearch(_:at:)``.
+/// 2. It passes the result of ``reconfigurations(for:_:at:)`` to the node.
+/// 3. It carries out what ``decideActions(_:_:using:)`` returns.
 package struct MembersPolicy: Hashable, Sendable {
     package internal(set) var contacts: [NodeID: PeerContact] = [:]
 
@@ -43,9 +46,9 @@ package struct MembersPolicy: Hashable, Sendable {
     /// The value is `nil` until this peer has written a membership record as the leader.
     var keepsLeading: Bool?
 
-    /// The end of the startup wait in a single-member cluster.
+    /// The time until which the sole member of a cluster waits after startup before it may lead.
     ///
-    /// Until then, the member waits to hear from the other peers in its cluster file.
+    /// Its cluster file may list other peers, and they may have a newer membership record.
     let startupWaitEnd: Instant
 
     /// The id of the request that started the last recovery, so that a retransmitted request does
@@ -77,8 +80,8 @@ package struct MembersPolicy: Hashable, Sendable {
         /// When the event loop last ran.
         var lastIterationTime: Instant
 
-        /// Whether the peer sends no probes, because neither its membership record nor its cluster
-        /// file lists it.
+        /// Whether the peer has stopped probing for a leader, because it is neither a member nor
+        /// listed in its cluster file.
         var isIdle = false
 
         /// Whether the search has lasted long enough for several elections to have taken place.
@@ -114,31 +117,32 @@ package struct MembersPolicy: Hashable, Sendable {
 
     var isLeaderless: Bool { search != nil }
 
-    /// Returns whether this peer has been left out of the cluster: its disk is not a member, and no
-    /// leader sends it the log.
+    /// Returns whether this peer has been left out of the cluster.
     ///
-    /// A newcomer is not a member either, so the result becomes true only after the peer has been
-    /// without a leader for several election timeouts.
+    /// The membership record must give this peer's disk no vote, and no leader may have contacted
+    /// the peer for several election timeouts. The wait is needed because a newcomer has no vote at
+    /// first either.
     package func isExcludedFromCluster(_ node: RaftNode) -> Bool {
         search?.isLong == true && node.record?.hasVoter(node.id, disk: node.disk) == false
     }
 
-    /// Returns whether a backup of the node's log should be made before its new membership record
-    /// is saved.
+    /// Returns whether to back up the node's log before saving its new membership record.
     ///
-    /// The cluster was recovered without this peer, so its log may hold the last copy of a
-    /// committed entry.
+    /// A backup is needed if the cluster recovered from a lost majority without this peer. This
+    /// peer's log may then hold the last copy of a committed entry.
     package func needsLogBackup(_ node: RaftNode) -> Bool {
         node.awaitsRecordSave && node.record?.ancestors.isEmpty == false && node.log.last != .zero
     }
 
     // MARK: Inputs
 
-    /// Records that an iteration of the event loop has started.
+    /// Records that an iteration of the event loop has started, in order to notice when the process
+    /// was suspended.
     ///
-    /// Call this before handling the iteration's inputs. A long gap since the previous iteration
-    /// means that the process was suspended. It has heard nothing in the meantime and its queued
-    /// datagrams are stale, so the time for which it has listened for other members starts again.
+    /// Call this before handling the iteration's inputs. A peer without a leader listens for other
+    /// members for a while before it concludes that they are gone. A suspended process hears
+    /// nothing, and its queued datagrams are stale. So after a long gap between two iterations, the
+    /// listening period starts again.
     package mutating func beginEventLoopIteration(at now: Instant) {
         guard let last = search?.lastIterationTime else { return }
         if now > last + LeaderSearch.maximumIterationInterval * 2 { search?.listeningSince = now }
@@ -198,7 +202,7 @@ package struct MembersPolicy: Hashable, Sendable {
         return requests
     }
 
-    /// Returns whether ``decide(_:_:using:)`` can be skipped.
+    /// Returns whether ``decideActions(_:_:using:)`` can be skipped.
     ///
     /// That is the case if this peer follows a live leader, or if it is the leader and the members
     /// match its cluster file.
@@ -248,9 +252,9 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// Records whether this peer is currently probing for a leader.
     ///
-    /// When it starts to probe, it also restarts the time for which it has listened for other
-    /// members. The other peers send nothing to a removed peer unless it asks, so their earlier
-    /// silence proves nothing.
+    /// A peer listens for other members for a while before it concludes that they are gone. That
+    /// period starts again when the probing begins. The members send nothing to a removed peer
+    /// unless it probes them, so their earlier silence proves nothing.
     mutating func markLeaderSearchIdleOrActive(
         of node: RaftNode, _ file: ClusterFile, at now: Instant
     ) {
@@ -267,8 +271,8 @@ package struct MembersPolicy: Hashable, Sendable {
         return hasReportedBootstrapWait ? [] : [.report(event)]
     }
 
-    /// Returns whether this peer has been listening without a leader for so long that it would have
-    /// heard from any live member.
+    /// Returns whether this leaderless peer has listened long enough to have heard from every live
+    /// member.
     package func hasListenedLongEnoughForMembers(_ node: RaftNode, at now: Instant) -> Bool {
         search.map { now >= $0.listeningSince + node.contactTimeout } ?? false
     }

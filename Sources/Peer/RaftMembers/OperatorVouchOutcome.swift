@@ -13,11 +13,12 @@ package enum OperatorVouchOutcome: Hashable, Sendable {
 }
 
 extension MembersPolicy {
-    /// Decides what to do when the operator vouches for this peer.
+    /// Decides what to do when the operator runs `raftctl vouch` to assure this peer that voting is
+    /// safe.
     ///
-    /// The operator vouches either that the cluster file is current (`isForFile`), or that no
-    /// process has ever run under this peer's id. Each statement removes only its own reason for
-    /// not voting.
+    /// If `isForFile` is true, the operator guarantees that the cluster file is current. Otherwise
+    /// the operator guarantees that no process has ever run under this peer's id. A guarantee is
+    /// refused if the peer has a different reason for not voting.
     package func outcomeOfOperatorVouch(
         isForFile: Bool, _ node: RaftNode, _ file: ClusterFile, at now: Instant
     )

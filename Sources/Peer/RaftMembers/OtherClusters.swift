@@ -11,10 +11,10 @@ extension MembersPolicy {
         /// earlier release.
         var membershipHeader: MembershipHeader?
 
-        /// The time until which the foreign peer counts as being at an address from the cluster
+        /// The time until which the foreign peer is assumed to run at an address from the cluster
         /// file.
         ///
-        /// It is set when the peer replies to a query that was sent to such an address.
+        /// It is set when the foreign peer answers a query that was sent to such an address.
         var confirmedUntil = Instant.zero
 
         /// How the foreign peer was classified when it was last logged, or `nil` if it has not been
@@ -92,24 +92,25 @@ extension MembersPolicy {
         }
     }
 
-    /// Returns the foreign peers that show that a cluster with this name already exists.
+    /// Returns the foreign peers whose presence shows that a cluster with this name already exists.
     ///
-    /// They keep this peer from bootstrapping, or from continuing without a membership record. The
-    /// result is empty if this peer has a record.
+    /// While there are any, this peer must not bootstrap a cluster, vote or lead. The result is
+    /// always empty once this peer has a membership record.
     private func peersOfExistingCluster(_ node: RaftNode, at now: Instant) -> [NodeID] {
         node.hasRecord ? [] : foreignPeers(node, at: now).map(\.id)
     }
 
-    /// Returns a member that seems to be missing but is alive, because its disk is sending from an
-    /// unknown address.
+    /// Returns a supposedly missing member that has been heard at an unknown address, or `nil` if
+    /// there is none.
     ///
-    /// The result is `nil` if no such member has been heard.
+    /// The member is recognized by its disk id.
     func memberAtUnknownAddress(_ node: RaftNode, at now: Instant) -> ForeignPeer? {
         foreignPeers(node, at: now).first { $0.kind == .member }
     }
 
-    /// Returns whether a foreign peer has missed a recovery of this cluster, or has missed the
-    /// change that removed it.
+    /// Returns whether the sender of `header` is unaware of an important change to this cluster.
+    ///
+    /// Either the cluster has recovered from a lost majority, or it has removed the sender.
     package static func hasMissedRecoveryOrRemoval(
         _ id: NodeID, _ header: MembershipHeader, by node: RaftNode
     )
@@ -134,20 +135,23 @@ extension MembersPolicy {
         let mustYield: Bool
     }
 
-    /// Records that a peer belongs to a different cluster, and returns an event to log if the
+    /// Records that `peer` belongs to a different cluster, and returns an event to log if the
     /// conflict is new.
     ///
-    /// This peer yields to the other cluster if it has no membership record itself. With a record,
-    /// it yields only to a leader that is not in that record, and whose own record lists this peer
-    /// as a voter at this address.
+    /// This method also decides whether this peer must *yield*, which means that it stops voting
+    /// and leading. A peer without a membership record always yields. A peer with a record yields
+    /// only if the other cluster claims it, which requires all of the following:
+    ///
+    /// - `peer` is a leader.
+    /// - `peer` is not listed in this peer's record.
+    /// - `theirs` lists this peer as a voter, at the same address as this peer's record does.
     ///
     /// Suppose that peer 1 forms a cluster on its own, and the operator adds peers 2 and 3. They
     /// start with empty disks, cannot reach peer 1, and bootstrap a second cluster because they are
     /// a majority of their cluster file. Later they receive the record of peer 1. If their logs are
     /// still empty, they simply adopt it. But if they have committed entries, joining would
     /// overwrite those entries, and carrying on would run the service twice. So they keep their
-    /// data and stop voting and leading until the operator has chosen a cluster. Peer 1 keeps
-    /// running.
+    /// data and yield until the operator has chosen a cluster. Peer 1 keeps running.
     package mutating func recordClusterConflict(
         _ theirs: MembershipRecord, of peer: NodeID, _ node: RaftNode, _ now: Instant
     ) -> MembershipEvent? {
@@ -173,8 +177,9 @@ extension MembersPolicy {
         return now < conflict.until
     }
 
-    /// Returns the peers that belong to a different cluster, so that an operator has to choose
-    /// which cluster to keep.
+    /// Returns the peers that belong to a different cluster.
+    ///
+    /// If there are any, an operator has to choose which cluster to keep.
     package func peersOfOtherClusters(_ node: RaftNode, at now: Instant) -> [NodeID] {
         Set(
             conflictingPeers(at: now)
@@ -203,12 +208,12 @@ extension MembersPolicy {
         return (ends + conflicts.values.map(\.until) + [startupWaitEnd]).filter { $0 > now }.min()
     }
 
-    /// Returns whether this peer's single-member record may be outdated, because other peers in its
-    /// cluster file may have a newer one.
+    /// Returns whether this peer may be wrong in believing that it is the cluster's only member.
     ///
-    /// This applies only just after startup. Suppose that a data directory is restored from the
-    /// time when the cluster had one member. Without this check, the peer would become the leader
-    /// immediately, and undo the other peers' changes.
+    /// Suppose that a data directory is restored from the time when the cluster had one member. The
+    /// peer would become the leader immediately, and undo the other peers' changes. So just after
+    /// startup, it waits to learn whether the other peers in its cluster file have a newer
+    /// membership record.
     package func singleMemberRecordMayBeOutdated(_ node: RaftNode, at now: Instant) -> Bool {
         guard now < startupWaitEnd, let record = node.record, record.ids == [node.id],
             record.phase == .settled

@@ -1,10 +1,10 @@
 package import Raft
 package import RaftAddress
 
-/// What another peer has reported about itself since its disk last changed.
+/// What this peer knows about another peer from the datagrams that it has received.
 ///
-/// The policy keeps a contact for each peer in the cluster file or the membership record that it
-/// has heard from.
+/// There is one contact for each peer that has been heard and is listed in the cluster file or the
+/// membership record. The contact is replaced when that peer's disk changes.
 package struct PeerContact: Hashable, Sendable {
     /// The digest of the peer's cluster file, including the peer's membership header.
     ///
@@ -55,16 +55,16 @@ package struct PeerContact: Hashable, Sendable {
     }
 }
 
-/// The result of comparing the disk id in a datagram with the disk id that was last seen for its
-/// sender.
+/// Whether a peer still uses the same disk as in its previous datagram.
 package enum SenderDiskComparison: Hashable, Sendable {
     /// The datagram comes from the same disk as the sender's previous datagram.
     case sameDisk
     /// This is the first datagram from the peer, or the peer now has a different disk.
     case otherDisk
-    /// The datagram comes from a second disk that uses the id of a member, and should be ignored.
+    /// The datagram should be ignored, because a second machine with a different disk is using a
+    /// member's id.
     ///
-    /// The member itself is still replying from another address.
+    /// The real member is still replying from another address.
     case duplicate
 }
 
@@ -94,11 +94,11 @@ extension MembersPolicy {
         return .otherDisk
     }
 
-    /// Records whether a message shows its sender to be a leader, and remembers probe replies from
-    /// this cluster.
+    /// Records what a message reveals about its sender.
     ///
-    /// Call this for every message whose sender has a contact, even if the node ignores the
-    /// message.
+    /// A message can show that the sender is a leader. A probe reply is stored as well, if it comes
+    /// from this cluster. Call this for every message whose sender has a `PeerContact`, even if the
+    /// node ignores the message.
     package mutating func observeMessage(
         _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ node: RaftNode,
         _ now: Instant
@@ -143,9 +143,9 @@ extension RaftNode {
 
     /// How long a new peer may be silent before its probation starts again.
     ///
-    /// A new peer must reply for a probation period before it gets a vote. The silence is limited
-    /// to six heartbeat intervals, because a long election timeout would exceed that whole period,
-    /// and then even a dead peer would pass.
+    /// A new peer must keep replying for a probation period before it gets a vote. The limit is
+    /// normally the maximum election timeout, but at most six heartbeat intervals. Without that
+    /// cap, the limit could exceed the whole probation period, and even a dead peer would pass.
     var probationSilenceLimit: Duration {
         // This runs for every datagram, and multiplying a `Duration` directly is slow.
         min(contactTimeout, Duration(attoseconds: timing.heartbeatInterval.attoseconds * 6))

@@ -1,6 +1,6 @@
 package import Raft
 
-/// The stage that a peer has reached in becoming, being or ceasing to be a member of its cluster.
+/// A peer's stage in the life cycle of cluster membership, from empty through member to removed.
 package enum PeerPhase: Hashable, Sendable {
     /// The peer has no term, vote or membership record, so it will either bootstrap a cluster or
     /// join one.

@@ -6,8 +6,9 @@ package enum ReloadOutcome: Hashable, Sendable {
     /// The file takes effect immediately.
     case applied
 
-    /// The file lists different ids, so it takes effect only when this peer gets a membership
-    /// record or restarts.
+    /// The file cannot take effect yet, because it lists different ids.
+    ///
+    /// It is applied when this peer gets a membership record or restarts.
     case postponed
 
     /// The file is rejected for the given reason.
@@ -18,11 +19,10 @@ package enum ReloadOutcome: Hashable, Sendable {
 }
 
 extension MembersPolicy {
-    /// Finds the addresses that a new cluster file takes from a member and gives to another peer
-    /// id.
+    /// Finds the members whose addresses a new cluster file gives to a different peer id.
     ///
-    /// Each result names the current owner and the peer that would get the address. `address`
-    /// returns the address that is currently in use for a member, including this peer itself.
+    /// Each result names the member that has the address now, and the peer that would get it. The
+    /// closure `address` returns the current address of a member, which may be this peer itself.
     package func reassignedAddresses(
         by file: ClusterFile, _ node: RaftNode, address: (NodeID) -> String?
     ) -> [(owner: NodeID, by: ClusterFile.Peer)] {
@@ -67,13 +67,15 @@ extension MembersPolicy {
         isSearchingForLeader(node, file) ? node.others + node.learners : conflictingPeers(at: now)
     }
 
-    /// Returns the silent members that the cluster file no longer lists, so that they can be
-    /// queried before a recovery leaves them out.
+    /// Returns the members to query before a recovery from a lost majority leaves them out.
     ///
-    /// This is needed only if this peer is not a member. Members ignore probes from a peer that
-    /// they do not know, so this peer has to query them as a client. A removed peer that now runs
-    /// at a different address is assumed to be a rescued copy. It queries no members, because they
-    /// would not adopt its record anyway.
+    /// These are the silent members that the cluster file no longer lists. The queries are needed
+    /// only if this peer is not a member itself. Members ignore probes from an unknown peer, so
+    /// this peer has to query them as a client.
+    ///
+    /// The result is empty if this peer was removed and now runs at a different address. It is then
+    /// assumed to run on a rescued copy of a data directory, and the members would not adopt its
+    /// membership record anyway.
     package func unlistedMembersToQuery(_ node: RaftNode, _ file: ClusterFile, at now: Instant)
         -> [NodeID]
     {
@@ -94,10 +96,10 @@ extension MembersPolicy {
             && node.record?.members.allSatisfy { $0.status != .lost } == true
     }
 
-    /// Returns the members that were given up in a recovery from a lost majority, and that may
-    /// still be running the old cluster.
+    /// Returns the former members that were given up in a recovery from a lost majority.
     ///
-    /// Only the leader probes them, so the result is empty on any other peer.
+    /// They may still be running the old cluster, so the leader probes them until they report the
+    /// new cluster id. The result is empty on any peer but the leader.
     package func lostPeers(_ node: RaftNode) -> [NodeID] {
         guard node.isLeader, let record = node.record else { return [] }
         return record.members.filter { member in
@@ -106,11 +108,12 @@ extension MembersPolicy {
         }.map(\.id)
     }
 
-    /// Returns the machines in the cluster file that have not joined yet, if they are numerous
-    /// enough to bootstrap a second cluster.
+    /// Returns the newcomers in the cluster file, if they are numerous enough to bootstrap a second
+    /// cluster.
     ///
-    /// The members have to contact these machines first, because a newcomer cannot probe a member
-    /// that its own cluster file omits.
+    /// A newcomer is a listed machine that has not joined yet. The members have to contact the
+    /// newcomers first. A newcomer's own cluster file may omit a member, and then the newcomer
+    /// cannot probe that member.
     package func newcomersThatMayBootstrap(_ node: RaftNode, _ file: ClusterFile) -> [NodeID] {
         let newcomers = node.learners.filter {
             contacts[$0]?.membershipHeader?.clusterID != node.record?.clusterID

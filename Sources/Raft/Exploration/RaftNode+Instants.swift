@@ -1,8 +1,8 @@
-/// The purpose for which a node stores an instant, which determines what the instant is compared
-/// with.
+/// The role that a stored instant plays in a node, such as a deadline or the time of the last
+/// contact.
 ///
-/// The state-space explorer uses this to try only those values of an instant that can lead to
-/// different behaviour.
+/// The role determines what the instant is compared with. The state-space explorer uses this to try
+/// only those values that can lead to different behaviour.
 package enum InstantPurpose: Hashable, Sendable {
     /// The time at which some action becomes due, which is compared with the clock.
     case deadline
@@ -16,16 +16,18 @@ package enum InstantPurpose: Hashable, Sendable {
     case resend
     /// The time of a follower's last contact with its leader.
     ///
-    /// It is compared with the clock minus the minimum election timeout, with the time of the next
-    /// heartbeat, and with the sequence numbers of replies.
+    /// The node checks whether a minimum election timeout has passed since then. It also compares
+    /// this time with the time of the next heartbeat, and with the sequence numbers of replies.
     case lastContact
     /// The time of a leader's last contact with a follower.
     ///
-    /// It is compared with the clock minus the minimum and the maximum election timeout, and with
-    /// the sequence numbers of replies.
+    /// The node checks whether the minimum or the maximum election timeout has passed since then.
+    /// It also compares this time with the sequence numbers of replies.
     case contact
-    /// The time at which a request was first sent, which is compared with the sequence numbers of
-    /// replies.
+    /// The time at which a request was first sent.
+    ///
+    /// A reply's sequence number encodes the send time of its request, and is compared with this
+    /// time.
     case request
 }
 
@@ -67,10 +69,10 @@ extension RaftNode {
 }
 
 extension Roster {
-    /// Forgets which peers have saved older membership records, because that can no longer affect a
-    /// decision.
+    /// Forgets which peers have saved older versions of the membership record.
     ///
-    /// Only a leader reads these confirmations, and only those of its current membership record.
+    /// No decision depends on these confirmations any longer. Only a leader reads confirmations,
+    /// and only those for its current record.
     fileprivate mutating func discardStaleRecordConfirmations(hasOwnRecord: Bool) {
         if !hasOwnRecord { lastWritten = nil }
         for index in senders.indices where senders[index].confirmedVersion != lastWritten?.version {

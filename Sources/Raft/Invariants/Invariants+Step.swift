@@ -119,7 +119,7 @@ extension Invariants {
 }
 
 extension DurableState {
-    /// Whether the peer's voting rights do not allow it to vote in its current term.
+    /// Whether the peer is not allowed to vote in its current term.
     fileprivate var lacksRightToVoteInTerm: Bool { votingRights.map { term <= $0.floor } ?? true }
 }
 

@@ -145,8 +145,8 @@ extension Invariants {
 }
 
 extension Follower {
-    /// Whether the leader's machine has refused a connection, and this follower is waiting briefly
-    /// in case the leader is still alive.
+    /// Whether this follower is waiting briefly to confirm that its leader is down, after the
+    /// leader's machine refused a connection.
     fileprivate var isVerifyingRefusal: Bool {
         if case .connectionRefused = failureDetector { true } else { false }
     }

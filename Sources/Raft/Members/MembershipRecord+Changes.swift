@@ -9,8 +9,8 @@
 extension MembershipRecord {
     /// Starts a joint consensus that transfers a member's vote to a new disk.
     ///
-    /// The new disk votes only among the new members. Among the old members, this member counts as
-    /// not responding.
+    /// The new disk counts only towards the majority of the new members. For the majority of the
+    /// old members, the member is treated as not responding.
     package mutating func replaceDisk(of id: NodeID, by disk: UInt64) {
         guard let index = members.firstIndex(where: { $0.id == id && $0.isVoting }) else { return }
         members[index].disk = disk
@@ -80,8 +80,9 @@ extension MembershipRecord {
 
     /// Whether the record is internally consistent.
     ///
-    /// The ids must be sorted and unique, there must be at least one old and one new member, and
-    /// the old and new members must differ exactly when the record is joint.
+    /// The ids must be sorted and unique. There must be at least one old member and one new member.
+    /// The old and the new members must differ in a joint record, and must be the same in any other
+    /// record.
     package var isWellFormed: Bool {
         zip(members, members.dropFirst()).allSatisfy { $0.id < $1.id } && !ids.isEmpty
             && !nextIDs.isEmpty && hasMembersInTransition == (phase == .joint)

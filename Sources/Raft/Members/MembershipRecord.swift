@@ -114,7 +114,8 @@ package struct MembershipRecord: Hashable, Sendable {
 
     /// The minimum amount by which the term is raised when a cluster recovers from a lost majority.
     ///
-    /// The jump applies if the recovery leaves an unresponsive member behind, or may lose entries.
+    /// The term jumps only if the recovery may lose entries, or if it excludes a silent member that
+    /// may still be running.
     package static let minimumTermJump: UInt64 = 1_000_000
 
     /// A random number that identifies the cluster.
@@ -167,11 +168,13 @@ package struct MembershipRecord: Hashable, Sendable {
     /// Returns the voters and quorum sizes that this record defines.
     ///
     /// `vacancies` are the members that now reply from a different disk than the recorded one. They
-    /// count as not responding. A member whose disk is being replaced also counts as not responding
-    /// among the old members, and does not reduce their quorum.
+    /// count as not responding.
     ///
-    /// During a recovery the quorum is *every* remaining peer, so that the peer with the most
-    /// up-to-date log wins the election.
+    /// A member whose disk is being replaced cannot vote among the old members. The quorum of the
+    /// old members keeps its size nevertheless.
+    ///
+    /// During a recovery from a lost majority, the quorum is *every* remaining peer. So the peer
+    /// with the most up-to-date log wins the election.
     package func membership(
         vacancies: [NodeID] = [], priorities: [NodeID: Int] = [:]
     ) -> Membership {

@@ -36,7 +36,7 @@ package enum Reconfiguration: Hashable, Sendable {
     /// second cluster may exist.
     case quarantined(Bool)
 
-    /// Sets whether this peer may be the leader during a joint consensus that removes it.
+    /// Sets whether this peer may still lead while a membership change is removing it.
     case leadsWhileLeaving(Bool)
 
     /// Asks the new leader to commit its whole log after a recovery from a lost majority.
@@ -50,11 +50,11 @@ package enum Reconfiguration: Hashable, Sendable {
     /// The snapshot's index is far beyond the end of every peer's log.
     case skipAhead(Snapshot)
 
-    /// Whether handling this request may make the node save a new term or new voting rights, to
-    /// match its membership record.
+    /// Whether the node must update its term and voting rights from its membership record after
+    /// this request.
     ///
-    /// The other requests cause no writes before the first message arrives, so the server can make
-    /// them immediately at startup.
+    /// That update may write to disk. The other requests cause no writes before the first message
+    /// arrives, so the server can make them immediately at startup.
     fileprivate var mayCauseWrite: Bool {
         switch self {
         case .write, .adopt, .saved, .storage: true
@@ -145,8 +145,9 @@ extension RaftNode {
 
     /// Returns whether a cluster file with these peers can take effect without a restart.
     ///
-    /// Majorities of two different files need not overlap. So a peer without a membership record
-    /// keeps its list of ids once it has entered a term.
+    /// A peer without a membership record takes its members from the cluster file. A majority of
+    /// the old file need not overlap a majority of the new file. So once such a peer has entered a
+    /// term, it accepts only a file with the same ids.
     package func canApplyClusterFile(_ file: Membership) -> Bool {
         if record != nil || file.members == membership.members { return true }
         return durable.isEmpty && file.contains(id)

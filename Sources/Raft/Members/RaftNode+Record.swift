@@ -4,8 +4,9 @@ package enum RecordPrecedence: Hashable, Sendable {
     case adoptTheirs
     /// The other peer should adopt this peer's record.
     case sendOwn
-    /// This peer is the leader, and should write its own record again so that the record has the
-    /// later term.
+    /// This peer is the leader, and should write its record again in the current term.
+    ///
+    /// The record's version then exceeds that of the other peer's record.
     case rewriteOwn
     /// Nothing needs to be done, because the records are equal or the other record does not matter.
     case neither
@@ -32,14 +33,17 @@ extension RaftNode {
     /// Returns whether the current membership record is committed, so that this leader may replace
     /// it with the next one.
     ///
-    /// A majority under the current record must have saved the record, must have caught up with the
-    /// log, and must have answered a heartbeat since the quorums changed. This carries the
-    /// committed entries and the lease over to the next set of members.
+    /// Three conditions carry the committed entries and the lease over to the next set of members.
+    /// Each refers to a majority as the current record defines it:
+    ///
+    /// - A majority has saved the record.
+    /// - A majority has caught up with the log.
+    /// - A majority has answered a heartbeat since the quorums changed.
     ///
     /// Suppose that peers 1, 2 and 3 are being replaced by peers 3, 4 and 5, and that entry 10 was
-    /// committed on peers 1 and 2 only. If the leader left the joint record as soon as the record
-    /// itself was saved, peers 4 and 5 could elect a leader that lacks entry 10. So the leader
-    /// waits until two of peers 3, 4 and 5 have that entry.
+    /// committed on peers 1 and 2 only. If the leader ended the joint consensus as soon as the
+    /// joint record was saved, peers 4 and 5 could elect a leader that lacks entry 10. So the
+    /// leader waits until two of peers 3, 4 and 5 have that entry.
     package func mayReplaceRecord(at now: Instant) -> Bool {
         guard hasOwnRecord, let roster, let lastWritten = roster.lastWritten,
             let leader = role.leader
@@ -164,8 +168,9 @@ extension RaftNode {
 
     // MARK: State that a record requires
 
-    /// Brings the term and the voting rights in line with the membership record, provided that the
-    /// disk is writable.
+    /// Updates this peer's term and voting rights to those that its membership record requires.
+    ///
+    /// Nothing changes while the disk is not writable.
     mutating func alignStateWithRecord(_ step: inout Step) {
         guard let record, storage == .writable else { return }
         if awaitsRecordSave {
@@ -221,8 +226,9 @@ extension RaftNode {
 }
 
 extension MembershipRecord {
-    /// Returns whether the peer with the given id and disk should replace its record `other` with
-    /// this record.
+    /// Returns whether this record should replace the record `other`.
+    ///
+    /// `id` and `disk` identify the peer that holds `other`.
     fileprivate func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
         if clusterID == other.clusterID { return version > other.version }
         if ancestors.contains(other.clusterID) { return true }

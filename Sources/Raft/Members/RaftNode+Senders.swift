@@ -26,10 +26,10 @@ extension RaftNode {
         dispatch(message, from: peer, &step)
     }
 
-    /// Returns whether a message comes from this peer's own cluster.
+    /// Returns whether to accept a message, judging by the sender's membership header.
     ///
-    /// A request for a vote must also come from a candidate with the same version of the membership
-    /// record.
+    /// The sender must belong to this peer's cluster. A candidate that asks for a vote must also
+    /// have the same version of the membership record.
     package func admits(_ message: Message, from peer: NodeID, _ header: MembershipHeader?) -> Bool
     {
         guard disk != nil else { return true }
@@ -54,15 +54,17 @@ extension RaftNode {
 
     /// Returns whether to accept messages from a peer whose cluster file lists different ids.
     ///
-    /// That is safe only if at least one of the two peers has a membership record. If both took
-    /// their members from their files, their majorities might not overlap.
+    /// That is safe only if the sender or this peer has a membership record. Otherwise each takes
+    /// its members from its own cluster file, and their majorities might not overlap.
     package func admitsDifferentPeerList(from header: MembershipHeader?) -> Bool {
         guard disk != nil else { return false }
         return hasRecord || header?.clusterID != nil
     }
 
-    /// Returns whether a peer has the same cluster id as this peer, or is an original member that
-    /// has not received the first record yet.
+    /// Returns whether `peer` belongs to the same cluster as this peer.
+    ///
+    /// Normally the cluster ids must be equal. But an original member has no cluster id until it
+    /// receives the first membership record, so it is recognized by its disk id.
     package func isInSameCluster(as peer: NodeID, _ header: MembershipHeader) -> Bool {
         guard let record, header.clusterID == nil else {
             return header.clusterID == record?.clusterID
@@ -72,10 +74,12 @@ extension RaftNode {
 
     /// Returns whether the state of this peer's disk allows it to handle a message.
     ///
-    /// A peer with a damaged log handles no messages. A peer that cannot write ignores any message
-    /// that could change its term or its vote, because all later replies would have to wait for
-    /// that write. Such a peer keeps working in its current term, so if it is the leader, its store
-    /// can still be exported.
+    /// A peer with a damaged log handles no messages.
+    ///
+    /// A peer with an unwritable disk ignores any message that could change its term or its vote.
+    /// It could not save the change, and all later replies would wait for that write. By staying in
+    /// its current term, the peer keeps working. If it is the leader, its store can still be
+    /// exported.
     package func storageAllowsHandling(_ message: Message) -> Bool {
         guard storage == .unwritable else { return storage == .writable }
         switch message {
@@ -103,10 +107,11 @@ extension RaftNode {
         updateQuorums(&step)
     }
 
-    /// Records on the leader which version of the membership record a peer has saved.
+    /// Records which version of the membership record a follower has saved, so that the leader can
+    /// tell when the record is committed.
     ///
-    /// The report is ignored if the peer is already in a later term than the record. The peer may
-    /// have voted in that term while it still used the previous record.
+    /// The report is ignored if the follower is already in a later term than the record. The
+    /// follower may have voted in that later term while it still used the previous record.
     private mutating func confirmSavedVersion(
         _ header: MembershipHeader, of peer: NodeID, in term: Term
     ) {

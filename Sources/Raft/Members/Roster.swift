@@ -3,15 +3,15 @@
 ///
 /// The cluster file says which members the operator wants, and the membership record says who the
 /// members are. Until the first record exists, the peers in the cluster file are the members. A
-/// node without a roster keeps those members forever.
+/// node that lacks this state keeps those members forever.
 struct Roster: Hashable, Sendable {
     /// The random id of this peer's disk.
     let disk: UInt64
 
     /// The peers in the cluster file.
     ///
-    /// Their priorities override those in the record, and any of them that are not members receive
-    /// the log as learners.
+    /// The priorities in the file override those in the membership record. A listed peer that is
+    /// not a member receives the log as a learner.
     var file: Membership
 
     /// The newest membership record, which takes effect even before it is saved (§6).
@@ -25,11 +25,11 @@ struct Roster: Hashable, Sendable {
     /// The version of the record that is on disk, or `nil` if no record has been saved.
     var savedVersion: MembershipRecord.Version?
 
-    /// Whether this peer has just joined the record's cluster, and must stay silent until it has
-    /// saved the record.
+    /// Whether this peer has just joined a cluster, and must stay silent until it has saved that
+    /// cluster's membership record.
     var awaitsRecordSave = false
 
-    /// Whether this peer may be the leader during a joint consensus that removes it.
+    /// Whether this peer may still lead while a membership change is removing it.
     var leadsWhileLeaving: Bool
 
     /// The peers from which this peer has received messages.
@@ -47,10 +47,10 @@ struct Roster: Hashable, Sendable {
         /// The value is `nil` if the peer runs an earlier release, which has no disk id.
         let disk: UInt64?
 
-        /// The newest version of the membership record that the peer has confirmed saving, or `nil`
-        /// if there is none.
+        /// The newest version of the membership record that the peer has saved, or `nil` if it has
+        /// confirmed none.
         ///
-        /// A confirmation counts only if the peer's term was no later than the version's term.
+        /// A confirmation is ignored if the peer had already entered a later term than the record.
         var confirmedVersion: MembershipRecord.Version?
     }
 
@@ -62,7 +62,9 @@ struct Roster: Hashable, Sendable {
         /// The index of the leader's last entry when the record was written.
         let index: LogIndex
 
-        /// When the record was written, or zero if the record did not change the quorums.
+        /// When the record was written, if it starts or continues a change of the members.
+        ///
+        /// For a `settled` record, the value is zero.
         let quorumChangeTime: Instant
     }
 
@@ -82,8 +84,10 @@ struct Roster: Hashable, Sendable {
 
     func sender(_ id: NodeID) -> Sender? { senders.first { $0.id == id } }
 
-    /// Forgets the peers that are in neither the record nor the cluster file, because their ids may
-    /// be reused with other disks.
+    /// Forgets the disk ids of peers that are in neither the membership record nor the cluster
+    /// file.
+    ///
+    /// Their peer ids may later be reused with other disks.
     mutating func forgetFormerSenders() {
         senders = senders.filter { record?[$0.id] != nil || file.contains($0.id) }
     }
@@ -122,8 +126,9 @@ extension RaftNode {
     /// The value is `nil` while the members come from the cluster file.
     package var record: MembershipRecord? { roster?.record }
 
-    /// Whether this peer has a membership record, which is cheaper to check than ``record`` because
-    /// nothing is copied.
+    /// Whether this peer has a membership record.
+    ///
+    /// This is cheaper than comparing ``record`` with `nil`, because nothing is copied.
     package var hasRecord: Bool { roster?.record?.clusterID != nil }
 
     /// The random id of this peer's disk.
@@ -138,7 +143,7 @@ extension RaftNode {
     /// cluster's membership record.
     package var awaitsRecordSave: Bool { roster?.awaitsRecordSave ?? false }
 
-    /// Whether this peer may be the leader during a joint consensus that removes it.
+    /// Whether this peer may still lead while a membership change is removing it.
     package var leadsWhileLeaving: Bool { roster?.leadsWhileLeaving ?? false }
 
     /// Whether this peer, with its current disk, is an established member of the cluster.
@@ -161,8 +166,7 @@ extension RaftNode {
         record?.members.contains { $0.id == id && !$0.isVoting } ?? false
     }
 
-    /// The other members whose latest message came from a different disk than the one in the
-    /// membership record.
+    /// The other members that now use a different disk than the membership record lists for them.
     package var vacancies: [NodeID] { membership.vacancies.filter { $0 != id } }
 
     /// The disk id, cluster id and record version that this peer sends with every message.

@@ -1,8 +1,9 @@
-/// What a peer remembers about its cluster across restarts, in order to detect an outdated
-/// `cluster.json` or a disk that was restored from an old copy.
+/// What a peer remembers about its cluster across restarts, in order to detect an operator's
+/// errors.
 ///
-/// This is an extra defence against an operator's errors. None of Raft's guarantees depends on it.
-/// ``ClusterMemoryTracker`` keeps it up to date.
+/// Two errors are detected: an outdated `cluster.json`, and a disk that was restored from an old
+/// copy. This is an extra defence, and none of Raft's guarantees depends on it.
+/// ``ClusterMemoryTracker`` keeps the memory up to date.
 package struct ClusterMemory: Hashable, Sendable {
     /// The sorted ids of the members, as of the last time that this peer led or followed a leader.
     package private(set) var members: [NodeID]
@@ -37,16 +38,16 @@ package struct ClusterMemory: Hashable, Sendable {
 }
 
 extension ClusterMemory {
-    /// Compares the configured members with the remembered ones, and returns a mismatch if they
-    /// differ by more than one peer.
+    /// Returns a mismatch if the configured members differ from the remembered members by more than
+    /// one peer.
     ///
     /// With such a difference, a majority of one set need not overlap a majority of the other, so
     /// the peer must not vote. The result is `nil` if voting is safe, or if no members are
     /// remembered.
     ///
-    /// Suppose that a cluster grew from peers 1 to 3 to peers 1 to 5, and that peers 1 and 2
-    /// restart with the old cluster file. They are a majority of the three peers in that file,
-    /// while peers 3, 4 and 5 are a majority of the five. Each group could elect its own leader.
+    /// Suppose that a cluster grew from three peers to five, and that peers 1 and 2 restart with
+    /// the old cluster file. They are a majority of the three peers in that file, while peers 3, 4
+    /// and 5 are a majority of the five. Each group could elect its own leader.
     package func mismatch(with membership: Membership) -> MembershipMismatch? {
         guard !members.isEmpty else { return nil }
         let removed = members.count { !membership.contains($0) }
@@ -99,8 +100,8 @@ extension ClusterMemory {
 extension ClusterMemory {
     /// The leader of a term, identified by both its peer id and its process.
     ///
-    /// Two values are distinct even if the same peer led the same term twice, which can happen
-    /// after disks were rolled back.
+    /// After disks were rolled back, the same peer can win the same term a second time. Only the
+    /// process tells those two leaders apart.
     package struct ObservedLeadership: Hashable, Sendable {
         package let term: Term
         package let leader: NodeID
@@ -117,19 +118,20 @@ extension ClusterMemory {
             self.sequence = sequence
         }
 
-        /// The largest difference between two sequence numbers that still count as coming from the
-        /// same process.
+        /// The largest difference between two sequence numbers from the same process.
         ///
-        /// The value is ten years in microseconds. In about one case in 30, a different process
-        /// chooses an offset within this range and goes undetected.
+        /// The value is ten years in microseconds. Each process adds its own random offset to its
+        /// sequence numbers. In about one case in 30, the offsets of two processes are this close,
+        /// so they are mistaken for one process.
         private static let maximumDistance: UInt64 = 10 * 365 * 86_400 * 1_000_000
 
-        /// How long a heartbeat may be delayed relative to later heartbeats, which is one hour in
-        /// microseconds.
+        /// How far a delayed heartbeat may lag behind a later one from the same process.
+        ///
+        /// The value is one hour in microseconds.
         private static let maximumDelay: UInt64 = 3_600 * 1_000_000
 
-        /// Returns whether this heartbeat and the one recorded in `earlier` can have come from the
-        /// same process.
+        /// Returns whether this observation and `earlier` may be of the same leader process,
+        /// judging by their sequence numbers.
         fileprivate func mayBeSameProcess(as earlier: ObservedLeadership) -> Bool {
             let distance = (sequence &- earlier.sequence &+ Self.maximumDelay) & (1 << 53 - 1)
             return leader == earlier.leader && distance < Self.maximumDistance

@@ -19,8 +19,8 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     package enum Rollback: Hashable, Sendable {
         /// This peer's own disk was rolled back.
         ///
-        /// The first value is the term that was on disk at startup. The second is the peer that
-        /// noticed the rollback. That peer has received a reply from this peer in the later term
+        /// The `Term` is the term that was on disk at startup. The `NodeID` is the peer that
+        /// revealed the rollback, because it remembers a reply from this peer in the later term
         /// `remembers`.
         case ownDisk(Term, NodeID, remembers: Term)
         /// Two different processes have led the same term.
@@ -31,8 +31,8 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
 
     /// The term that was on disk at startup.
     ///
-    /// The value is `nil` if the peer started without voting rights, in which case it already
-    /// assumes that it has forgotten its promises.
+    /// The value is `nil` if the peer started without voting rights. Such a peer needs no check for
+    /// a rollback, because it already assumes that it has forgotten its votes.
     private let restoredTerm: Term?
 
     /// The latest term in which this process has replied to each of the other peers.
@@ -40,23 +40,23 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
 
     /// The latest term in which this process was the leader, or `nil` if it has never led.
     ///
-    /// The term is deliberately not saved. In a crash, a leader can lose entries that its followers
-    /// have already saved, so having led before a restart proves nothing about its log.
+    /// The term serves as proof that this peer has the committed entries, so it is deliberately not
+    /// saved. In a crash, a leader can lose entries that its followers have already saved.
     private var ledTerm: Term?
 
     /// When this process started.
     private let start: Instant
 
-    /// When each peer sent its first reply in its latest known term.
+    /// For each peer, when this peer first received a reply from it in its latest term.
     private var firstReplyTimes: [NodeID: Instant] = [:]
 
-    /// The time until which to keep probing each peer for the last term in which it heard from this
-    /// peer.
+    /// The time until which to keep probing each peer that has not answered since startup.
     ///
-    /// A peer is removed once it has answered.
+    /// The answer says which term the peer remembers for this peer, which can reveal a rollback of
+    /// this peer's disk.
     private var probeDeadlines: [NodeID: Instant] = [:]
 
-    /// The memory as it was when the caller was last asked to save it.
+    /// The last version of `memory` that was handed to the caller for saving.
     private var saved: ClusterMemory
 
     /// When the memory first differed from `saved`, or `nil` if there is nothing to save.
@@ -75,8 +75,8 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     /// How long to wait for further changes before saving the memory.
     ///
     /// An election changes the terms of all peers in quick succession, and the delay combines these
-    /// changes into one write. The same interval separates the probes that ask a peer what it
-    /// remembers.
+    /// changes into one write. The value is also the interval between the probes that check for a
+    /// rollback.
     package static let saveDelay = Duration.milliseconds(100)
 
     package init(
@@ -90,21 +90,21 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
         for peer in others { probeDeadlines[peer] = now }
     }
 
-    /// Returns the peers to ask for the last term in which they heard from this peer.
+    /// Returns the peers to probe in order to learn whether this peer's disk was rolled back.
     ///
-    /// These are the peers that were heard from recently but have not reported that term yet. The
-    /// server has to probe them itself, because the node stops its own startup probes when it hears
-    /// from a leader.
+    /// A probe reply says in which term its sender last heard from this peer. The result lists the
+    /// recently heard peers that have not sent such a reply yet. The server has to probe them,
+    /// because the node stops its own startup probes when it hears from a leader.
     package func peersToProbe(at now: Instant) -> [NodeID] {
         probeDeadlines.isEmpty ? [] : probeDeadlines.filter { now < $0.value }.keys.sorted()
     }
 
-    /// Adds the receiver's last known term to an outgoing probe or probe reply, so that the
-    /// receiver can detect a rollback of its disk.
+    /// Adds to an outgoing probe or probe reply the latest term in which `peer` has replied to this
+    /// peer.
     ///
-    /// That is the latest term in which the receiver has replied to this peer. Other messages are
-    /// returned unchanged. The tracker also records the terms in which this process replies, so
-    /// every outgoing message must pass through this method.
+    /// With that term, `peer` can detect that its disk was rolled back. Other messages are returned
+    /// unchanged. Every outgoing message must still pass through this method, because it also
+    /// records the terms in which this process replies.
     package mutating func attachRememberedTerm(
         to message: Message, for peer: NodeID, at now: Instant
     ) -> Message {
@@ -156,12 +156,15 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
         }
     }
 
-    /// Checks whether this peer's disk was rolled back, given the last term in which `peer`
-    /// remembers a reply from it.
+    /// Returns evidence of a rollback if `peer` remembers a term that this peer's disk has
+    /// forgotten.
     ///
-    /// The remembered term must be later than the term that was on disk at startup, and the reply
-    /// must have come from an earlier process. That is certain if this process has sent no reply in
-    /// that term, or if the reply's `age` is greater than this process's uptime.
+    /// `remembered` is the latest term in which `peer` has received a reply from this peer, and
+    /// `age` is how old that reply is. The disk was rolled back if both of these hold:
+    ///
+    /// - `remembered` is later than the term that was on disk at startup.
+    /// - The reply was sent before this process started. That is certain if this process has sent
+    ///   no reply in that term, or if `age` exceeds its uptime.
     private mutating func checkOwnDiskForRollback(
         _ remembered: Term?, for age: Duration, by peer: NodeID, at now: Instant
     ) -> Rollback? {
@@ -214,9 +217,9 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
 }
 
 extension Message {
-    /// Whether the message's term was on the sender's disk when the message was sent.
+    /// Whether the sender must have saved this message's term to disk before sending the message.
     ///
-    /// That is not guaranteed for a request, or for the reply to a pre-vote.
+    /// That holds for every reply except the reply to a pre-vote. It does not hold for requests.
     fileprivate var hasSavedTerm: Bool {
         if case .requestVoteReply(let reply) = self, reply.isPreVote { return false }
         return kind != .request

@@ -106,11 +106,14 @@ extension LogRepair {
 }
 
 extension Probe.Reply {
-    /// Returns whether the sender's log has every entry that was, or ever will be, committed in
-    /// `term` or an earlier term.
+    /// Returns whether the sender of this reply has all committed entries of the terms up to
+    /// `term`.
     ///
-    /// That is true if the sender has led that term or a later one, or if its log is whole and
-    /// contains an entry from a later term (§5.4.3).
+    /// This includes entries of those terms that are committed in the future. Either of two facts
+    /// proves it (§5.4.3):
+    ///
+    /// - The sender has been the leader in `term` or a later term.
+    /// - The sender has lost no entries, and has an entry from a term after `term`.
     fileprivate func hasAllCommittedEntries(upTo term: Term) -> Bool {
         if let ledTerm, ledTerm >= term { return true }
         return hasWholeLog == true && lastLog.term > term

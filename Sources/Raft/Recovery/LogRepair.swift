@@ -49,8 +49,8 @@ package struct LogRepair: Hashable, Sendable {
 
     /// The interval between two rounds of probes.
     ///
-    /// Peers with empty disks wait longer than this for a missing peer before they bootstrap a new
-    /// cluster, so a probe reaches them in time to prevent that.
+    /// The probes also keep peers with empty disks from bootstrapping a new cluster. Those peers
+    /// wait longer than this interval for a missing peer, so a probe reaches them in time.
     package static let probeInterval = Duration.milliseconds(100)
 
     /// The minimum time for which a reply stays valid.
@@ -74,8 +74,10 @@ package struct LogRepair: Hashable, Sendable {
         }
     }
 
-    /// Records a reply, provided that it answers a recent probe from this process and is not older
-    /// than the peer's previous reply.
+    /// Records a peer's reply to a recent probe from this process.
+    ///
+    /// Replies to other probes are ignored, and so is a reply that is older than the peer's
+    /// previous one.
     package mutating func recordReply(
         _ reply: Probe.Reply, from peer: NodeID, _ header: MembershipHeader?, _ sequence: UInt64
     ) {
@@ -97,10 +99,10 @@ package struct LogRepair: Hashable, Sendable {
         }
     }
 
-    /// Returns the current reasons for waiting if they should be logged, because they have changed
-    /// since the last report.
+    /// Returns why the repair is still waiting, if the reasons have changed since they were last
+    /// logged.
     ///
-    /// The result is `nil` if there is nothing new to log.
+    /// Otherwise the result is `nil`.
     package mutating func waitReasonsToReport(
         of node: RaftNode, _ memory: ClusterMemory, at now: Instant
     )

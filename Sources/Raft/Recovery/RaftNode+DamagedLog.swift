@@ -14,10 +14,10 @@ extension RaftNode {
         return lastSaved >= votingRights.log
     }
 
-    /// Stops bootstrapping a new cluster if a probe comes from an existing peer with a damaged log.
+    /// Stops bootstrapping a new cluster if the probe shows that a cluster already exists.
     ///
-    /// If that peer has entered a term, the cluster is not new. Such a peer does not reply to
-    /// probes, so its own probe is the only way to find out.
+    /// A peer with a damaged log sends probes, but does not reply to any. So only its own probe can
+    /// show that it has entered a term, and that the cluster is not new.
     mutating func stopBootstrapIfPeerIsDamaged(_ probe: Probe, _ step: inout Step) {
         guard probe.isLogDamaged, probe.term > .zero, isBootstrapping, recovery != nil else {
             return

@@ -26,12 +26,12 @@ struct EarlierLeasePromise: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// Keeps the node from voting while a lease may rely on an acknowledgement from before its
-    /// restart.
+    /// Keeps a restarted node from voting until any lease that it acknowledged before the restart
+    /// has expired.
     ///
     /// That is necessary if the election timeout used to be longer. `saved` is the minimum election
-    /// timeout that was stored on disk. If it is `nil`, the node assumes the longest timeout that
-    /// can be configured. A peer without voting rights assumes nothing, because it gains those
+    /// timeout from the disk. If it is `nil`, the node assumes the longest timeout that can be
+    /// configured. A node without voting rights skips this assumption, because it gains those
     /// rights only in a new cluster or after all other peers have replied.
     ///
     /// Call this once at startup. Afterwards, never pass the node a message from a peer with a
@@ -59,17 +59,18 @@ extension RaftNode {
     /// election timeout before its restart.
     package var isBoundByEarlierPromise: Bool { abstains(because: .earlierPromise) }
 
-    /// Whether this peer's disk shows that its election timeout was longer before the restart, so
-    /// that an old lease may still be valid.
+    /// Whether this peer knows for certain that its election timeout was longer before the restart,
+    /// and is still waiting for an old lease to expire.
     ///
-    /// Such a peer does not reply to probes. A peer without a saved timeout would take the reply as
-    /// a sign that no such lease remains.
+    /// During that wait it does not reply to probes. The prober may have no saved timeout, and
+    /// would then take a reply to mean that no old lease remains.
     var knowsEarlierPromise: Bool { earlierPromise != nil && earlierPromise?.timingProbes == nil }
 
-    /// Lets this peer vote again once no lease can rely on its acknowledgements from before the
-    /// restart.
+    /// Ends the wait for a lease from before the restart, once that lease must have expired.
     ///
-    /// Until then, it repeats any probes that are due.
+    /// The peer may then vote again.
+    ///
+    /// While the wait lasts, this method resends the probes that could end it early.
     mutating func handleLeasePromiseTimers(_ step: inout Step) {
         guard let promise = earlierPromise else { return }
         guard step.now < promise.end else { return endWaitForEarlierLeasePromise(&step) }
@@ -84,9 +85,9 @@ extension RaftNode {
     /// Records that `peer` has replied to a probe, which proves that it uses the same timing as
     /// this peer.
     ///
-    /// If this peer is waiting only because no election timeout was saved, the wait ends once all
-    /// other peers have replied. No leader with a longer lease can be left at that point. Replies
-    /// to probes from before the restart do not count.
+    /// If no election timeout was saved, a restarted peer assumes that a leader with a longer lease
+    /// may exist, and does not vote. Once all other peers have replied, none of them can be such a
+    /// leader, so the wait ends. Replies to probes from before the restart do not count.
     mutating func recordPeerWithSameTiming(_ peer: NodeID, _ step: inout Step) {
         guard let query = earlierPromise?.timingProbes, let sendTime = step.requestSendTime,
             sendTime >= query.requests.firstSendTime
@@ -97,9 +98,9 @@ extension RaftNode {
 
     /// Stops waiting for a lease from before the restart, if that lease was only assumed to exist.
     ///
-    /// This peer has heard from a leader with the same timing. A majority has elected that leader,
-    /// and each of those voters waited for its own earlier promises to expire. A peer whose disk
-    /// shows that it really had a longer timeout keeps waiting.
+    /// Call this after hearing from a leader with the same timing. A majority has elected that
+    /// leader, and each of those voters first waited for the old leases that it had acknowledged.
+    /// The wait continues if this peer's disk shows that its timeout really was longer.
     mutating func stopAssumingEarlierLeasePromise() {
         if !knowsEarlierPromise { earlierPromise = nil }
     }

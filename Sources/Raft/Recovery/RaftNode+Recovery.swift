@@ -23,7 +23,9 @@ struct VotingRightsRecovery: Hashable, Sendable {
 
     var replies: [NodeID: Reply] = [:]
 
-    /// The peers whose own probes this peer has already answered with a probe in the current round.
+    /// The peers that have been probed in response to their own probes.
+    ///
+    /// Each peer gets at most one such probe per round.
     private var probedInReturn: Set<NodeID> = []
 
     /// The peers whose machines have refused a probe, because no process was listening.
@@ -32,10 +34,10 @@ struct VotingRightsRecovery: Hashable, Sendable {
     /// The peers that were last reported in the log as not having replied.
     var reportedMissingPeers: [NodeID] = []
 
-    /// The mismatch between the configured and the remembered members, if that is why this peer
-    /// does not vote.
+    /// How the configured members differ from the remembered ones, if that difference keeps this
+    /// peer from voting.
     ///
-    /// The value is `nil` if the peer is instead probing because it may have forgotten its votes.
+    /// The value is `nil` if the peer does not vote because it may have forgotten its votes.
     let mismatch: MembershipMismatch?
 
     /// The parts of a probe reply that determine the voting rights.
@@ -53,11 +55,11 @@ struct VotingRightsRecovery: Hashable, Sendable {
 
     func lacksReply(from peer: NodeID) -> Bool { replies[peer] == nil }
 
-    /// Returns whether to answer a probe from `peer` with an immediate probe in return, and records
-    /// that decision.
+    /// Returns whether to probe `peer` immediately, because a probe from it has just arrived.
     ///
-    /// The peer may have started only after this peer's last probe was sent. It is probed in return
-    /// at most once per round, or two distant peers could keep probing each other forever.
+    /// `peer` may have started only recently and missed the last probe. This method returns true at
+    /// most once per peer and round. Otherwise two distant peers could keep probing each other
+    /// forever.
     mutating func shouldProbeInReturn(_ peer: NodeID, at now: Instant) -> Bool {
         let mayBeLost =
             refusingPeers.contains(peer)
@@ -150,8 +152,8 @@ extension RaftNode {
     /// Grants voting rights because the operator has guaranteed that this peer has forgotten no
     /// vote or acknowledgement.
     ///
-    /// As long as the peer's disk is empty, the peer keeps reporting that to the other peers, just
-    /// as a bootstrapping peer does.
+    /// If the disk is empty, the peer behaves as if it were bootstrapping a cluster. It keeps
+    /// telling the other peers that its disk is empty.
     mutating func grantVotingRightsVouchedByOperator(_ step: inout Step) {
         guard recovery != nil else { return }
         recovery = nil
@@ -223,15 +225,17 @@ extension RaftNode {
     /// The value is `nil` while the peer is recovering its rights, or while its list of members may
     /// be outdated.
     ///
-    /// A bootstrapping peer saves its rights only when it enters its first term, and until then it
-    /// reports an empty disk. Otherwise the next peer to bootstrap would not find a majority of
-    /// empty peers.
+    /// A peer that is bootstrapping a cluster has its rights only in memory, and saves them when it
+    /// enters its first term. Until then it keeps reporting an empty disk. The other peers need
+    /// that report, because each of them bootstraps only if it finds a majority of empty disks.
     var votingRights: VotingRights? {
         guard !mayHaveOutdatedMembers else { return nil }
         return durable.votingRights ?? (isBootstrapping ? .unlimited : nil)
     }
 
-    /// Enters a later term, which completes a bootstrap and discards any partly received snapshot.
+    /// Enters a later term.
+    ///
+    /// This also completes any bootstrap in progress, and discards any partly received snapshot.
     mutating func advance(to term: Term) {
         if isBootstrapping {
             durable.grantVotingRights(.unlimited)
@@ -245,23 +249,23 @@ extension RaftNode {
     }
 }
 
-/// A mismatch between a peer's configured members and the members that it remembers, classified by
-/// how the peer can resume voting.
+/// A dangerous difference between the members in a peer's cluster file and the members that the
+/// peer remembers.
 ///
-/// If the two sets differ by more than one peer, a majority of one set and a majority of the other
-/// may have no peer in common. The peer then stops voting, because its cluster file may be
-/// outdated.
+/// If the two sets differ by more than one peer, a majority of one set need not overlap a majority
+/// of the other. The peer then stops voting, because its cluster file may be outdated. The cases
+/// say what allows it to vote again.
 package enum MembershipMismatch: Hashable, Sendable {
-    /// The peer may vote again once all configured peers have replied.
+    /// The peer may vote again once all peers in its cluster file have replied.
     ///
-    /// The peers that the cluster file omits are not a majority of the remembered set, so they
-    /// cannot elect a leader on their own.
+    /// The file omits at most half of the remembered members. The omitted members cannot elect a
+    /// leader on their own.
     case resolvedByAllReplies
-    /// The peer may vote again only after it hears from a leader, or the operator vouches for the
-    /// cluster file.
+    /// The peer may vote again only after it hears from a leader, or after the operator vouches for
+    /// the cluster file.
     ///
-    /// The peers that the cluster file omits are a majority of the remembered set, so they may have
-    /// a leader of their own.
+    /// The file omits a majority of the remembered members. The omitted members may have a leader
+    /// of their own.
     case resolvedByLeader
 }
 
@@ -281,9 +285,9 @@ extension RaftNode {
 
     /// Resumes voting after all other peers have replied.
     ///
-    /// This peer then votes only in later terms than they reported, and only for logs that are at
-    /// least as up to date as theirs. A majority of a different set of members may have elected a
-    /// leader or committed entries without this peer.
+    /// While its cluster file was in doubt, this peer may have missed elections and commits among a
+    /// different set of members. So it votes only in terms above those in the replies, and only for
+    /// logs that are at least as up to date as those in the replies.
     private mutating func resumeVoting(_ votingRights: VotingRights, _ step: inout Step) {
         recovery = nil
         let log = max(votingRights.log, durable.votingRights?.log ?? .zero)

@@ -7,16 +7,18 @@ package enum CatchUpProgress: Hashable, Sendable {
     case snapshot(received: UInt64, of: UInt64)
 }
 
-/// A committed entry that a follower was missing, used to measure how quickly the follower catches
-/// up.
+/// Tracks how long a follower waits for one committed entry that it lacks.
+///
+/// The wait shows how quickly the follower is catching up.
 struct MissingCommittedEntry: Hashable, Sendable {
     let index: LogIndex
 
     /// When the follower learned that the entry is committed.
     let since: Instant
 
-    /// Whether the follower has waited for this entry for longer than a leadership transfer may
-    /// take.
+    /// Whether the follower has waited too long for this entry.
+    ///
+    /// The limit is the timeout of a leadership transfer.
     var isOverdue = false
 
     /// Whether the previously tracked entry was overdue.
@@ -45,12 +47,12 @@ extension PerLeaderFollowerState {
 }
 
 extension RaftNode {
-    /// The progress of this follower in catching up with the leader, for status reports.
+    /// How far this follower has caught up with the leader, for status reports.
     ///
     /// The value is `nil` if this peer follows no leader. It is also `nil` if at most 512 entries
-    /// are missing, because a busy cluster has that many in flight. On a slow network, even a few
-    /// missing entries are reported if they take longer to arrive than a leadership transfer may
-    /// take.
+    /// are missing, because a busy cluster has that many in flight. The exception is a slow
+    /// network: even a few missing entries are reported once they are overdue. An entry is overdue
+    /// after the timeout of a leadership transfer.
     package var catchUp: CatchUpProgress? {
         guard let following = role.follower?.following else { return nil }
         if let incomingSnapshot {

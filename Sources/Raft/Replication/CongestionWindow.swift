@@ -31,10 +31,11 @@ package struct CongestionWindow: Hashable, Sendable {
     /// The amount by which the latest round trip exceeded `baseRoundTrip`, in microseconds.
     private var queueDelay: Int64 = 0
 
-    /// The latest consecutive round-trip times that were measured while this stream was nearly
-    /// idle, in microseconds.
+    /// The latest consecutive round-trip times from a period with almost no traffic, in
+    /// microseconds.
     ///
-    /// Such a stream sends too little to cause a queue.
+    /// The sender cannot have caused a queue in such a period, so these samples may raise
+    /// `baseRoundTrip`.
     private var quietRoundTrips: [Int64] = []
 
     /// When the most recent datagram was sent.
@@ -93,14 +94,16 @@ package struct CongestionWindow: Hashable, Sendable {
         isNearlyIdle(inFlight: inFlight, at: now) ? 0 : queueDelay
     }
 
-    /// Records a round-trip time, which must exclude any time for which the receiver held back its
-    /// reply.
+    /// Records a measured round-trip time, and updates the estimate of the queueing delay.
     ///
-    /// The base round trip has to increase when the route becomes longer, but not when the sender's
-    /// own datagrams build up a queue. So the base increases only after three consecutive samples
-    /// that were taken while this stream was nearly idle. For such a sample, the caller passes the
-    /// queueing delay that the other streams cause, in microseconds. Otherwise the caller passes
-    /// `nil`.
+    /// `roundTrip` must exclude any time for which the receiver held back its reply.
+    ///
+    /// The base round trip has to increase when the route becomes longer. It must not increase when
+    /// the sender's own datagrams build up a queue. So it increases only after three consecutive
+    /// samples from a nearly idle stream.
+    ///
+    /// Pass `delayFromOtherStreams` only if this stream is nearly idle. It is the queueing delay
+    /// that the other streams cause, in microseconds, and is subtracted from the sample.
     package mutating func recordRoundTrip(
         _ roundTrip: Duration, delayFromOtherStreams: Int64? = nil
     ) {
@@ -117,9 +120,9 @@ package struct CongestionWindow: Hashable, Sendable {
 
     /// Adjusts the window after `count` of the datagrams in flight were acknowledged.
     ///
-    /// Record the round trip of the acknowledgement first. A full window doubles with every round
-    /// trip while nothing is queued, and halves with every round trip while the queueing delay is
-    /// too long.
+    /// Call `recordRoundTrip` for the acknowledgement first. While nothing is queued, a full window
+    /// doubles with every round trip. While the queueing delay is too long, the window halves with
+    /// every round trip.
     package mutating func recordDelivery(_ count: Int, of inFlight: Int, _ timing: Timing) {
         guard count > 0, let base = baseRoundTrip else { return }
         deliveredSinceLoss = min(deliveredSinceLoss + count, Self.maximumSize)
@@ -136,11 +139,12 @@ package struct CongestionWindow: Hashable, Sendable {
         }
     }
 
-    /// Returns the longest queueing delay that does not shrink the window, in microseconds.
+    /// Returns how much queueing delay is tolerated before the window shrinks, in microseconds.
     ///
-    /// The limit is a third of the time by which a heartbeat may be late, clamped to between 4 and
-    /// 30 ms. On a long route the limit may be as high as the base round trip, because jitter grows
-    /// with distance and must not be mistaken for a queue.
+    /// A heartbeat can be somewhat late without endangering the leader's lease. The result is a
+    /// third of that slack, but at least 4 ms and normally at most 30 ms. On a long route, the
+    /// upper bound is the `base` round trip instead. Jitter grows with distance, and must not be
+    /// mistaken for a queue.
     private static func toleratedQueueDelay(beyond base: Int64, _ timing: Timing) -> Int64 {
         let slack = timing.leaseDuration - timing.leaseNotice - timing.heartbeatPeriod
         return min(max((slack.microseconds - base) / 3, 4_000), max(base, 30_000))

@@ -15,14 +15,15 @@ struct HeartbeatSchedule: Hashable, Sendable {
     /// leader restarts or immediately wins another election.
     var next: [Instant]
 
-    /// The maximum extra delay per heartbeat while the leader staggers the heartbeats of its two
-    /// groups of followers.
+    /// The most that one heartbeat is delayed in order to stagger the heartbeats to different
+    /// followers.
     static let longestDrift = Duration.milliseconds(4)
 
-    /// Creates a schedule whose rounds are all due at `instant`.
+    /// Creates a schedule whose first heartbeats are all due at `instant`.
     ///
-    /// A single round is enough if there is only one follower, or if probing is off so that
-    /// followers do not react to a late heartbeat.
+    /// The followers normally get their heartbeats in two staggered rounds, so that they notice a
+    /// failed leader sooner. One round is enough if there is only one follower. It is also enough
+    /// if probing is off, because followers then do not react to a late heartbeat.
     init(from instant: Instant, followers: Int, _ timing: Timing) {
         next = Array(repeating: instant, count: timing.isProbing && followers > 1 ? 2 : 1)
     }
@@ -36,10 +37,11 @@ struct HeartbeatSchedule: Hashable, Sendable {
         if wanted.next.count != next.count { self = wanted }
     }
 
-    /// Postpones the earlier round to the time of the later round.
+    /// Makes both groups of followers due for a heartbeat at the same time, by postponing the
+    /// earlier group.
     ///
     /// Call this when followers may have changed groups. Otherwise a follower that moved to the
-    /// earlier round would receive its next heartbeat too soon.
+    /// earlier group would receive its next heartbeat too soon.
     mutating func alignRounds() { postpone(until: next.max() ?? .zero) }
 
     var rounds: Range<Int> { next.indices }

@@ -5,8 +5,9 @@
 /// The tracker therefore picks the leader's last entry as a target, measures how long the follower
 /// takes to save that entry, and then picks the next target.
 struct LagTracker: Hashable, Sendable {
-    /// The entry that the follower has to save next, which was the leader's last entry at
-    /// `targetSetAt`.
+    /// The entry whose arrival on the follower's disk is being timed.
+    ///
+    /// It was the leader's last entry at `targetSetAt`.
     private var target: LogIndex
 
     /// When `target` was chosen.
@@ -55,8 +56,8 @@ struct LagTracker: Hashable, Sendable {
 extension Progress {
     /// Updates the follower's lag, given the index of the leader's last entry.
     ///
-    /// If the follower has fallen behind, this also resets `steadySince`, the time since which it
-    /// has been a suitable successor.
+    /// A follower that has fallen behind is not a suitable next leader, so its `steadySince` is
+    /// reset.
     mutating func updateLag(upTo last: LogIndex, at now: Instant, _ timing: Timing) {
         if !keepsUp(at: now, timing) { steadySince = nil }
         guard match < last else {

@@ -1,8 +1,8 @@
 extension Progress {
-    /// Updates `roundTrip` with a new sample.
+    /// Updates `roundTrip`, the slowest recent round trip, with a new sample.
     ///
-    /// The previous maximum decays with elapsed time instead of with each reply. Otherwise
-    /// thousands of fast replies a second would immediately hide a slow one.
+    /// The stored value decays as time passes, not with each reply. Otherwise thousands of fast
+    /// replies a second would immediately hide a slow one.
     private mutating func updateRoundTrip(_ sample: Duration, sentAt sent: Instant) {
         let heartbeat = Duration.milliseconds(100)
         let elapsed = lastAnsweredSendTime.map { min(max(sent - $0, .zero), heartbeat) } ?? .zero
@@ -13,8 +13,9 @@ extension Progress {
 
     /// Updates the follower's progress from its reply to a request that was sent at `sent`.
     ///
-    /// `last` is the index of the leader's last entry. `linkQueueDelay` is the longest queueing
-    /// delay that the data for any follower is causing, in microseconds.
+    /// `last` is the index of the leader's last entry. All followers share the leader's outgoing
+    /// link. `linkQueueDelay` is the longest queueing delay that the traffic to any of them causes,
+    /// in microseconds.
     mutating func handleReply(
         _ reply: AppendEntries.Reply, sentAt sent: Instant, at now: Instant, _ last: LogIndex,
         linkQueueDelay: Int64, _ timing: Timing
@@ -53,8 +54,9 @@ extension Progress {
 
     /// Records that the follower is alive, and whether it is willing to lead.
     ///
-    /// Nothing changes if the follower has already answered a later request. A silence of `gap` or
-    /// longer interrupts the period of good health that `steadySince` measures.
+    /// `sent` is when the answered request was sent. Nothing changes if the follower has already
+    /// answered a later request. After a silence of `gap` or longer, the follower has not been
+    /// continuously healthy, so `steadySince` starts again.
     private mutating func recordContact(_ sent: Instant, _ isWilling: Bool, within gap: Duration) {
         if let latest = lastAnsweredSendTime, sent < latest { return }
         let previousContact = lastAnsweredSendTime ?? .zero

@@ -33,8 +33,9 @@ struct Progress: Hashable, Sendable {
     /// Limits how many requests may be in flight to the follower.
     var window: CongestionWindow
 
-    /// Whether the leader's log is empty although the follower has entries, or has acknowledged
-    /// some in the past.
+    /// Whether the follower has reported being ahead of a leader whose log is empty.
+    ///
+    /// That is the case if the follower has entries, or has acknowledged some in the past.
     var isAhead = false
 
     /// When the leader sent the most recent request that the follower has answered.
@@ -111,8 +112,10 @@ struct Progress: Hashable, Sendable {
         let previous: LogIndex
         var last: LogIndex
 
-        /// Whether another request was sent at the same instant, so that the two share a sequence
-        /// number and their replies cannot be distinguished.
+        /// Whether a reply to this request could be mistaken for the reply to another request.
+        ///
+        /// That happens if both were sent at the same instant, because they then share a sequence
+        /// number.
         var isAmbiguous: Bool
 
         /// Whether the request is too long to be repeated in a heartbeat.
@@ -130,8 +133,9 @@ struct Progress: Hashable, Sendable {
         window = CongestionWindow(oneOf: followers)
     }
 
-    /// Returns whether the follower is responsive, meaning that it has answered a request that is
-    /// less than one minimum election timeout old.
+    /// Returns whether the follower has answered a recent request.
+    ///
+    /// A request is recent if it was sent less than one minimum election timeout ago.
     func isLive(at now: Instant, _ timing: Timing) -> Bool {
         lastAnsweredSendTime.map { now < $0 + timing.electionTimeout.lowerBound } ?? false
     }
@@ -153,14 +157,16 @@ extension Progress {
     /// The result is `nil` if the follower lacks nothing, or if the leader has to wait for a reply
     /// first.
     ///
-    /// New entries are sent immediately if no request is in flight. While one is in flight, they
-    /// wait until the next reply arrives or until they fill a datagram, so entries are batched
-    /// while a disk or the network is busy. Once a burst of requests has begun, the remaining
-    /// entries are sent with it even if they do not fill a datagram. Otherwise the end of a long
-    /// command would cost the follower a second flush.
+    /// New entries are sent immediately if no request is in flight. Otherwise they wait until the
+    /// next reply arrives or until they fill a datagram. This batches entries while a disk or the
+    /// network is busy.
     ///
-    /// The entries in a heartbeat fill at most half of a request, so that the leader keeps its
-    /// lease even on a network path that drops large datagrams.
+    /// `isInBurst` means that the leader is sending several requests in a row. The last entries are
+    /// then sent even if they do not fill a datagram. Otherwise the end of a long command would
+    /// cost the follower a second flush.
+    ///
+    /// The entries in a heartbeat fill at most half of a request. So the leader keeps its lease
+    /// even on a network path that drops large datagrams.
     mutating func nextRequest(
         from log: Log, within limits: ReplicationLimits, asHeartbeat: Bool, isInBurst: Bool = false,
         at now: Instant
@@ -244,7 +250,7 @@ extension Progress {
         return transfer.nextPieces(bytes: bytes, asHeartbeat: asHeartbeat, within: &window, at: now)
     }
 
-    /// The highest index that this follower probably no longer needs from the leader's log.
+    /// The index up to which the leader can probably discard its log without harming this follower.
     var lastUnneededIndex: LogIndex {
         switch mode {
         case .probe: next.previous

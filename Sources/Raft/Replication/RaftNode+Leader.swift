@@ -172,12 +172,12 @@ extension RaftNode {
         return isTooLong ? .tooLong(limit: limits.commandBytes) : nil
     }
 
-    /// Whether this leader should append an empty entry in order to find out which earlier entries
+    /// Whether this leader should append an empty entry, in order to learn which earlier entries
     /// are committed (§8).
     ///
-    /// A cluster that is used only for leader election has empty logs and needs no such entry, so
-    /// it never writes to its logs. It is not enough for the leader's own log to be empty, though.
-    /// A follower may have a leftover entry, which only a newer entry can replace.
+    /// If a cluster is used only for leader election, all of its logs are empty. It needs no such
+    /// entry, and never writes to its logs. But the entry is needed if any follower has a leftover
+    /// entry, even if the leader's log is empty. Only a newer entry can replace the leftover one.
     public var lacksOwnEntry: Bool {
         guard log.last.term < durable.term, isLeader, let leader = role.leader,
             leader.transfer == nil

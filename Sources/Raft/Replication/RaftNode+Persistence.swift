@@ -16,9 +16,9 @@ struct DeferredReply: Hashable, Sendable {
 extension RaftNode {
     /// The index up to which this peer's log is certain to be on disk.
     ///
-    /// An entry does not count while a pending change will rewrite it, even if an earlier change
-    /// saved an identical entry. Until the pending change is saved, the disk may hold a different
-    /// entry at that index.
+    /// The result stops before the first index that a pending write will rewrite. That holds even
+    /// if an identical entry was saved there earlier, because the disk may hold a different entry
+    /// until the write completes.
     package var persistedIndex: LogIndex {
         unsavedChanges.lazy.compactMap(\.firstRewrittenIndex).min()?.previous ?? log.last.index
     }
@@ -127,8 +127,8 @@ extension RaftNode {
 
     /// Tells the leader up to which entry this follower's disk matches the leader's log.
     ///
-    /// The reply is a success only if it covers the entry at `last`, because a leader that runs an
-    /// earlier release takes a success to mean that everything it sent has been saved.
+    /// The reply reports success only if the entry at `last` has been saved. A leader that runs an
+    /// earlier release takes success to mean that everything it sent is on disk.
     mutating func acknowledge(upTo last: LogIndex, to peer: NodeID, _ step: inout Step) {
         let saved = min(persistedIndex, max(last, role.follower?.following?.matchIndex ?? last))
         let match = min(saved, lastAcceptableIndex ?? saved)

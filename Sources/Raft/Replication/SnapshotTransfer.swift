@@ -19,10 +19,11 @@ struct SnapshotTransfer: Hashable, Sendable {
     /// The pieces that have been sent but not yet confirmed, in the order of their offsets.
     private var piecesInFlight: [InFlightPiece] = []
 
-    /// Whether the leader sends only one piece at a time, because it needs the reply to learn where
-    /// to continue.
+    /// Whether the leader still has to learn at which offset the follower wants the snapshot to
+    /// continue.
     ///
-    /// A follower that runs an earlier release never sends such a reply.
+    /// Until a reply says so, the leader sends one piece at a time. A follower that runs an earlier
+    /// release never sends such a reply.
     private var isProbing = true
 
     private struct InFlightPiece: Hashable, Sendable {
@@ -68,13 +69,14 @@ struct SnapshotTransfer: Hashable, Sendable {
             bytes: Array(snapshot.data[nextOffset...].prefix(bytes)))
     }
 
-    /// Records how many bytes the follower has confirmed, and returns whether its reply shows that
-    /// pieces were lost.
+    /// Records how many bytes the follower has confirmed, and returns whether pieces were lost.
     ///
-    /// `sent` is the time at which the answered request was sent. A reply that shows no progress
-    /// indicates a loss only if the missing piece was sent no later than that request. A reply with
-    /// fewer bytes than before means that the follower has restarted, unless the reply is merely
-    /// older than the previous one.
+    /// `sent` is when the answered request was sent. Two kinds of reply show a loss:
+    ///
+    /// - The count is unchanged, although the next piece was sent no later than the answered
+    ///   request.
+    /// - The count has decreased, so the follower has restarted. This does not apply to an old
+    ///   reply that merely arrived late.
     mutating func handleReply(received bytes: Int, sentAt sent: Instant, at now: Instant) -> Bool {
         guard sent >= since, bytes <= snapshot.data.count else { return false }
         if bytes > received {
@@ -93,8 +95,10 @@ struct SnapshotTransfer: Hashable, Sendable {
         return true
     }
 
-    /// Replaces the start time by the result of `mapping`, and discards the times of individual
-    /// pieces, for the state-space explorer.
+    /// Normalizes the stored times, so that the state-space explorer can merge states that differ
+    /// only in their timing.
+    ///
+    /// The start time is replaced by the result of `mapping`, and the other times are discarded.
     mutating func mapInstants(_ mapping: InstantMapping) {
         since = mapping(.request, since)
         receivedAt = .zero
