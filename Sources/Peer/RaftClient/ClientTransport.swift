@@ -42,20 +42,22 @@ package struct ClientTransport: ~Copyable {
     /// Some of them arise while requests are being sent.
     private var events: [PeerQuery.Event] = []
 
-    /// The earliest time at which to look again for local peers that listen at an unexpected
-    /// address (see `LocalRedirect`).
+    /// The earliest time at which to check for `LocalRedirect`s again.
+    ///
+    /// With a redirect, a peer on this machine announces that it is not at the address in the
+    /// cluster file.
     private var nextRedirectCheckTime = Instant.zero
 
     /// How long the client waits for a peer's reply before it looks for that peer at another
     /// address on this machine.
     private static let redirectCheckDelay = Duration.milliseconds(20)
 
-    /// A request such as Drain, which changes the peer that receives it and so must reach the right
-    /// peer.
+    /// A request that changes the state of its receiver, such as Drain.
     ///
-    /// Requests do not name their receiver, and a peer without keys cannot tell that a request was
-    /// meant for another. So each attempt first sends GetState, and the real request goes only to
-    /// the address from which the expected peer id replies.
+    /// Such a request must not reach the wrong peer. But requests do not name their receiver, so a
+    /// peer without keys would obey one that was meant for another peer. Each attempt therefore
+    /// begins with GetState. The real request follows only if the reply carries the expected peer
+    /// id, and goes only to the address of that reply.
     ///
     /// Suppose that an operator drains peer 2, but the client's cluster file lists the address
     /// where peer 3 is listening. Sent directly, the request would drain peer 3. Instead, the reply
@@ -115,11 +117,12 @@ package struct ClientTransport: ~Copyable {
         }
     }
 
-    /// Returns the address to which a peer's control request was sent, if the peer's address has
-    /// changed since.
+    /// Returns the address to which a peer's control request went, if that is no longer one of the
+    /// peer's addresses.
     ///
-    /// A new name lookup can cause such a change. The request must not go to a second address, so
-    /// its reply can only come from the old one.
+    /// A new name lookup can change a peer's address while a control request, such as Drain, is
+    /// unanswered. The request is never sent to a second address. So the client must keep using the
+    /// old address until the reply arrives.
     private func outdatedControlAddress(of index: Int) -> SocketAddress? {
         controlRequests[index]?.receiver.flatMap {
             peerAddresses.addresses(of: index).contains($0) ? nil : $0
@@ -155,10 +158,10 @@ package struct ClientTransport: ~Copyable {
         }
     }
 
-    /// Learns the actual addresses of local peers that do not listen where the cluster file says.
+    /// Learns the actual addresses of the peers on this machine.
     ///
-    /// Such peers announce their address with a `LocalRedirect`. The check runs at most once a
-    /// second.
+    /// A peer that does not listen where the cluster file says announces its address with a
+    /// `LocalRedirect`. This method reads those announcements at most once a second.
     private mutating func applyLocalRedirects() {
         guard .now >= nextRedirectCheckTime else { return }
         nextRedirectCheckTime = .now + .seconds(1)
@@ -257,8 +260,10 @@ extension ClientTransport {
         if case .state = reply { sendControlRequest(sequence, to: index, at: source) }
     }
 
-    /// Sends a peer its pending control request, if any, now that the peer has confirmed its id
-    /// from `source`.
+    /// Sends the control request, such as Drain, that is waiting for a peer to confirm its id.
+    ///
+    /// The caller has just received that confirmation from `source`. Nothing is sent if no request
+    /// is waiting, or if an earlier attempt went to another address.
     private mutating func sendControlRequest(
         _ sequence: UInt64, to index: Int, at source: SocketAddress
     ) {

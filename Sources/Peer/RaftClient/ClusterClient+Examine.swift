@@ -6,12 +6,13 @@ internal import RaftWire
 // Collects the input for the cluster's health verdict: the state of each peer after it has probed
 // its network paths.
 extension ClusterClient {
-    /// Collects the state of all peers for a health check, and returns it with each peer's latest
-    /// round-trip time.
+    /// Polls all peers for a health check.
     ///
     /// A failover or a startup takes only a moment, and should not be reported as a fault. So while
     /// `isGood` rejects the view, the client keeps polling for up to `settlingTime`. All polling
     /// ends at the deadline.
+    ///
+    /// - Returns: The last view of the cluster, and the latest round-trip time to each peer.
     package func pollClusterHealth(
         until deadline: Instant, settlingTime: Duration = .milliseconds(500),
         isGood: (ClusterView) -> Bool
@@ -67,14 +68,15 @@ extension ClusterView {
         reports.contains { $0.membersBeingProbed.contains { report(of: $0) != nil } }
     }
 
-    /// Marks the connection between two peers as broken if probing has failed for several round
-    /// trips.
+    /// Edits the view so that probes that have gone unanswered for too long count as failed.
     ///
-    /// With a long election timeout, the peers would reach that conclusion themselves only after
-    /// the client's deadline.
+    /// A peer that hears nothing from another member probes that member, and eventually reports it
+    /// as silent. With a long election timeout, that report would come after the client's deadline.
+    /// So the client draws the conclusion itself once probing has lasted for several round trips.
     ///
-    /// A connection to or from the leader needs no probing, because heartbeats have already failed
-    /// on it. It counts as broken even if a slow peer has left no time for several round trips.
+    /// Probes between the leader and another peer count as failed at once, because heartbeats have
+    /// already failed on that connection. This matters if a slow peer has left the client no time
+    /// for several round trips.
     package mutating func markUnconfirmedPathsAsCut(of query: PeerQuery, since start: Instant) {
         let slowestRoundTrip = query.targets.compactMap(\.roundTrip).max() ?? .zero
         let probeDuration = .milliseconds(200) + slowestRoundTrip * 3

@@ -21,7 +21,8 @@ package struct MembersReport: Hashable, Sendable {
     /// It is `nil` if the peer has none, or if some of its pieces did not arrive.
     package let record: MembershipRecord?
 
-    /// A machine that sends datagrams under this cluster's name, but is not accepted as a member.
+    /// A machine that claims to belong to this cluster, but that the peer does not accept as a
+    /// member.
     ///
     /// It is `nil` if the peer hears from no such machine.
     package let foreignPeer: ForeignPeer?
@@ -66,9 +67,10 @@ extension ClusterClient {
         return addMembers(from: record)
     }
 
-    /// Adds any unknown members from a view's reports to this client's configuration.
+    /// Fetches the newest membership record if the view mentions members that this client does not
+    /// know.
     ///
-    /// Returns whether any were added.
+    /// Those members are added to the client's configuration. Returns whether any were added.
     package func discoverMembers(in view: ClusterView, until deadline: Instant) -> Bool {
         guard view.hasUnknownMembers, let id = view.newestMembershipReport?.id else { return false }
         return discoverMembers(from: id, until: deadline)
@@ -83,11 +85,12 @@ extension ClusterClient {
         try setConfiguration(file.including(here))
     }
 
-    /// Forgets former members that the cluster file does not list, and returns whether there were
-    /// any.
+    /// Removes former members from the client's configuration, and returns whether it removed any.
     ///
-    /// A peer is kept if the caller or a `LocalRedirect` says that it runs on this machine. The
-    /// caller must restart any query that is in progress.
+    /// A peer is always kept if the cluster file lists it. It is also kept if the caller or a
+    /// `LocalRedirect` says that it runs on this machine.
+    ///
+    /// The caller must restart any query that is in progress.
     package func dropFormerMembers(in view: ClusterView) -> Bool {
         guard let members = view.newestMembershipReport?.members else { return false }
         let kept = configuration.peers.indices.filter { index in

@@ -22,11 +22,13 @@ extension ClusterClient {
         (try? localPeerIndices())?.contains { configuration.peers[$0].id == id } ?? false
     }
 
-    /// Learns the new addresses of moved peers from another peer's state report, and returns the
-    /// moved peers' indices.
+    /// Records the new addresses of peers that have moved, if `event` is a state report that
+    /// mentions any.
     ///
-    /// The report is used only if one of the queries is waiting for it, because anybody could forge
+    /// The report is used only if one of `queries` is waiting for it, because anybody could forge
     /// an unsolicited reply.
+    ///
+    /// - Returns: The indices of the peers that got a new address.
     func findMovedPeers(in event: PeerQuery.Event, of queries: [PeerQuery]) -> [Int] {
         guard case .reply(.state(let report), let sender, let sequence) = event,
             queries.contains(where: { $0.isAwaitingReply(sequence, from: sender) })
@@ -48,9 +50,11 @@ extension ClusterClient {
         }
     }
 
-    /// Finds peers that have moved, by asking all peers where the others' datagrams come from.
+    /// Searches for peers that are not at their address in the cluster file, and returns whether it
+    /// found any.
     ///
-    /// Returns whether any peer replies from an address other than the one in the cluster file.
+    /// The client asks all peers for their state, because each peer reports which members send from
+    /// an unexpected address. A moved peer counts as found once it replies from its new address.
     package func findMovedPeers(until deadline: Instant) throws(SystemError) -> Bool {
         var search = makeQuery(.state)
         try run(
@@ -60,10 +64,10 @@ extension ClusterClient {
         }
     }
 
-    /// Runs a query until it finishes or the deadline passes, searching for peers that have moved.
+    /// Runs a query until it finishes or the deadline passes.
     ///
-    /// If a peer cannot be reached, the client also asks all peers for their state, because their
-    /// reports say where the missing peer is now.
+    /// A peer that cannot be reached may have moved to another address. In that case, the client
+    /// also asks all peers for their state, because their reports can reveal the new address.
     func runSearchingForMovedPeers(_ query: inout PeerQuery, until deadline: Instant)
         throws(SystemError)
     {
@@ -84,8 +88,9 @@ extension ClusterClient {
 
     /// Returns whether a search for moved peers can end.
     ///
-    /// A search waits for the first reply, and then for the peers that are reported at new
-    /// addresses. It never waits for a peer that is simply dead.
+    /// The search needs at least one reply. If a reply gives a new address for some peer, the
+    /// search also waits to hear from that peer. It does not wait for other silent peers, which may
+    /// simply be dead.
     private func isSearchFinished(_ search: PeerQuery) -> Bool {
         let hasReply = search.targets.contains { !$0.replies.isEmpty }
         let isWaitingForMovedPeer = search.targets.indices.contains {
@@ -95,11 +100,13 @@ extension ClusterClient {
         return hasReply && !isWaitingForMovedPeer
     }
 
-    /// Sends all further requests for local peers to the addresses that those peers have announced.
+    /// Makes the client use the addresses that peers on this machine have announced.
     ///
     /// A peer announces its address with a `LocalRedirect` if the cluster file omits the peer or
-    /// lists it elsewhere. This method may therefore add peers, in which case the caller must
-    /// restart any query that is in progress.
+    /// lists it elsewhere. Further requests for that peer go only to the announced address.
+    ///
+    /// An omitted peer is added to the configuration. The caller must then restart any query that
+    /// is in progress.
     package func followLocalRedirects() throws(SystemError) {
         for redirect in LocalRedirect.all(for: configuration) {
             if index(of: redirect.id) == nil, let address = try? PeerAddress("\(redirect.address)")

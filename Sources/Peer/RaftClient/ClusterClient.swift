@@ -165,8 +165,9 @@ package final class ClusterClient {
 
     /// Asks every peer for its state, and returns the replies as a view of the cluster.
     ///
-    /// The call returns early once `isEnough` accepts the view. A caller that wants to rely on the
-    /// leader's lease must pass `Query.lease`.
+    /// The call returns early once `isEnough` accepts the view. To rely on the leader's lease, pass
+    /// `Query.lease` as `request`. The leader then promises not to hand over leadership before the
+    /// reported lease expires.
     package func view(
         asking request: Query = .state, until deadline: Instant,
         isEnough: (ClusterView) -> Bool = { _ in false }
@@ -186,7 +187,7 @@ package final class ClusterClient {
 
     /// Asks a peer whether it holds the leader lease.
     ///
-    /// The caller may rely on a reported lease until it expires, which has a cost. Until then, the
+    /// Asking has a cost, because the reply is a promise. Until the reported lease expires, the
     /// peer cannot hand over leadership, and any successor must wait. So ask only a peer that
     /// probably holds the lease.
     package func hasLease(
@@ -201,8 +202,8 @@ package final class ClusterClient {
 
     /// Polls until the peers agree on a leader that satisfies `isWanted`, or until the deadline.
     ///
-    /// - Returns: The leader, or `nil` if the deadline passed first, and the last view of the
-    ///   cluster.
+    /// - Returns: The leader and the last view of the cluster. The leader is `nil` if the deadline
+    ///   passed first.
     package func leader(
         until deadline: Instant,
         where isWanted: (LeaderAndTerm, ClusterView) -> Bool = { _, _ in true }
@@ -236,9 +237,9 @@ extension ClusterClient {
 
     /// Returns the indices of the peers that run on this machine.
     ///
-    /// If the caller has named the local peer, the result is just that peer. Otherwise it is every
-    /// peer that has one of this machine's addresses, which leaves out peers whose host names are
-    /// not resolved yet.
+    /// If the caller has used ``designateLocalPeer(_:)``, the result is just the designated peer.
+    /// Otherwise it is every peer whose address belongs to this machine. A peer can be missed while
+    /// its host name is not resolved yet.
     package func localPeerIndices() throws(SystemError) -> [Int] {
         if let index = designatedLocalPeer { return [index] }
         let own = try SocketAddress.ownAddresses()
@@ -271,8 +272,9 @@ extension ClusterClient {
         return peers.lookupFailure(of: index) ?? peers.unresolvedHostReason(of: index, at: .now)
     }
 
-    /// Sentences that explain why some peers cannot reach each other at their configured addresses,
-    /// as far as this machine can tell.
+    /// Messages about configured addresses that keep peers from reaching each other.
+    ///
+    /// They cover only the problems that this machine can detect.
     package var addressProblems: [String] {
         configuration.addressProblems { peer in
             guard let index = index(of: peer.id) else { return [] }
@@ -283,21 +285,22 @@ extension ClusterClient {
         }
     }
 
-    /// Declares that a peer runs on this machine, so that the client also tries to reach it at this
-    /// machine's own addresses.
+    /// Declares that a peer runs on this machine.
     ///
-    /// The peer's configured address may belong to a NAT router that does not forward datagrams
-    /// back to the machine they came from.
+    /// The client then also tries this machine's own addresses for that peer. This helps behind
+    /// NAT. There the peer's configured address belongs to the router, which may not forward a
+    /// datagram back to the machine that sent it.
     package func designateLocalPeer(_ id: NodeID) {
         designatedLocalPeer = index(of: id)
         if let index = designatedLocalPeer { transport.peerAddresses.markAsLocal(index) }
     }
 
-    /// Finds the leader, and returns early if it is a peer on this machine that holds the lease.
+    /// Finds the leader, relying on a peer on this machine where possible.
     ///
-    /// A lease needs no confirmation from other peers. Otherwise the result is the leader that a
-    /// majority agrees on. If the query ends without such an agreement, the result is the leader
-    /// that the local peer knows.
+    /// If a local peer leads and holds the lease, it is returned at once, because a lease needs no
+    /// confirmation from other peers. Otherwise the client waits for a majority to agree on a
+    /// leader. If the query ends without agreement, the result is the leader that the local peer
+    /// reports.
     package func leaderPreferringLocalPeer(
         until deadline: Instant
     ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {

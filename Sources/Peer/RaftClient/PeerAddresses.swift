@@ -19,7 +19,7 @@ struct PeerAddresses {
     /// The IP addresses of this machine, with the port set to 0.
     private let machineAddresses: [SocketAddress]
 
-    /// How long a peer's own reply outweighs other peers' reports that it has moved.
+    /// How long after a peer's reply the client ignores reports that the peer has moved.
     private static let recentReplyPeriod = Duration.seconds(1)
 
     private struct PeerAddressState {
@@ -31,8 +31,9 @@ struct PeerAddresses {
         ///
         /// It is reset to `nil` when the peer replies at the address in the file.
         var alternateAddress: SocketAddress?
-        /// Whether requests go only to `alternateAddress`, because the peer is known to run there
-        /// on this machine.
+        /// Whether requests for the peer go only to `alternateAddress`.
+        ///
+        /// This is the case when the peer is known to listen there, on this machine.
         var isPinned = false
         /// The address that the peer's latest reply came from.
         ///
@@ -42,8 +43,9 @@ struct PeerAddresses {
         ///
         /// It is `nil` if no request is outstanding.
         var awaitedSince: Instant?
-        /// Whether the peer's host name is this machine's name, so that the client can find the
-        /// peer without a name server.
+        /// Whether the peer's host name is the name of this machine.
+        ///
+        /// If so, the client can reach the peer without a name server.
         var hasLocalHostName = false
         /// Whether the caller has declared that the peer runs on this machine.
         var isDeclaredLocal = false
@@ -61,9 +63,10 @@ struct PeerAddresses {
         var failedAddresses: [SocketAddress: UnreachableReason] = [:]
     }
 
-    /// Starts resolving the host names of the given peers.
+    /// Creates the address table for `peers`, and starts resolving their host names.
     ///
-    /// This machine's addresses and host name serve to recognize the peers that run on it.
+    /// `machineAddresses` and `hostName` describe this machine. They are used to recognize which
+    /// peers are local.
     init(
         _ peers: [ClusterConfiguration.Peer], machineAddresses: [SocketAddress] = [],
         hostName: String? = nil,
@@ -90,9 +93,9 @@ struct PeerAddresses {
 
     /// Returns all addresses to which requests for a peer should be sent.
     ///
-    /// A peer on this machine may be unreachable at its configured address. That address may belong
-    /// to a NAT router that does not forward datagrams back to their origin, or the name server may
-    /// be down. Such a peer is also tried at this machine's own addresses.
+    /// For a peer on this machine, the result can include the machine's own addresses, because the
+    /// configured address may not work from here. The name server may be down. Or the address may
+    /// belong to a NAT router that does not forward datagrams back to their origin.
     func addresses(of index: Int) -> [SocketAddress] {
         let usual = addressesExceptAlternate(of: entries[index])
         guard let alternate = entries[index].alternateAddress else { return usual }
@@ -167,9 +170,9 @@ struct PeerAddresses {
 
     /// Records that a request did not reach a peer at one of its addresses.
     ///
-    /// - Returns: `nil` if the peer may still be at another address. Otherwise, the reason for the
-    ///   failure at the peer's first address, because a failure at a guessed address would not help
-    ///   the user.
+    /// - Returns: The reason why the peer is unreachable, or `nil` if another address may still
+    ///   work. The reason is taken from the peer's first address. Later addresses may be guesses,
+    ///   and errors about them would not help the user.
     mutating func recordFailure(
         of index: Int, at address: SocketAddress, _ reason: UnreachableReason
     ) -> UnreachableReason? {
@@ -237,10 +240,14 @@ extension PeerAddresses {
         entries[index].lastReplyAddress?.isLocal(among: machineAddresses) ?? false
     }
 
-    /// Records another address at which to try a peer, and returns whether that changed anything.
+    /// Adds an address at which to try a peer that may have moved, and returns whether it was
+    /// added.
     ///
-    /// The address is ignored if the peer has replied recently, is pinned to an address, or is
-    /// already tried there.
+    /// The address is ignored in three cases:
+    ///
+    /// - The peer has replied recently.
+    /// - The peer is pinned to an address on this machine.
+    /// - The client already tries the peer at that address.
     mutating func setAlternateAddress(_ index: Int, to address: SocketAddress, at now: Instant)
         -> Bool
     {
@@ -254,11 +261,11 @@ extension PeerAddresses {
         return true
     }
 
-    /// Restricts a peer's requests to one address on this machine, until the peer is no longer
-    /// there.
+    /// Makes the client send all requests for a peer to one address on this machine.
     ///
-    /// Otherwise they could reach a replacement machine with the same peer id, while the service is
-    /// still running on this one.
+    /// A replacement machine may already use the same peer id while the service is still running
+    /// here. Without the pin, requests could reach that machine instead. The pin is removed when
+    /// the peer is no longer at the address.
     mutating func pin(_ index: Int, to address: SocketAddress) {
         entries[index].alternateAddress = address
         entries[index].isPinned = true
@@ -293,11 +300,11 @@ extension [ClusterConfiguration.Peer] {
     ///
     /// The names also match if one of them lacks the domain.
     fileprivate func uniquePeer(withHostName hostName: String) -> NodeID? {
-        func parts(_ name: String) -> [Substring] { name.lowercased().split(separator: ".") }
-        let own = parts(hostName)
+        func dnsLabels(_ name: String) -> [Substring] { name.lowercased().split(separator: ".") }
+        let own = dnsLabels(hostName)
         let matches = filter { peer in
             guard peer.address.isName else { return false }
-            let other = parts(peer.address.host)
+            let other = dnsLabels(peer.address.host)
             if other == own { return true }
             let eitherLacksDomain = own.count == 1 || other.count == 1
             return eitherLacksDomain && other.first == own.first

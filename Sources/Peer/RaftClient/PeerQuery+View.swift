@@ -5,8 +5,9 @@ internal import RaftWire
 extension PeerQuery {
     /// Builds a view of the cluster from each peer's latest reply.
     ///
-    /// A reply that is older than `limit` counts as missing. The election timers and leases in the
-    /// reports are reduced by the time that has passed since.
+    /// A reply that is older than `limit` counts as missing. Each report says how much time was
+    /// left on the peer's election timer and lease. The view subtracts the time that has passed
+    /// since then.
     package func view(
         of configuration: ClusterConfiguration, at now: Instant, notOlderThan limit: Duration? = nil
     ) -> ClusterView {
@@ -29,8 +30,8 @@ extension PeerQuery {
             mayBootstrap: configuration.mayBootstrap, fileName: configuration.fileName)
     }
 
-    /// How long the client waits for a peer's reply before it trusts second-hand reports that the
-    /// peer's port is closed.
+    /// How long the client waits for a silent peer before it believes other peers' reports that the
+    /// silent peer's port is closed.
     private static let directReplyTimeout = Duration.milliseconds(200)
 
     /// Builds a view of the cluster from only the replies of the last 250 ms.

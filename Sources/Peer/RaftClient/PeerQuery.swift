@@ -24,9 +24,10 @@ package struct PeerQuery: Sendable {
         /// A short request also limits the length of the reply.
         fileprivate(set) var usesShortDatagrams = false
 
-        /// Whether the peer had to shorten a state report to make it fit.
+        /// Whether the peer's state report was too long for a reply of the usual length.
         ///
-        /// From then on, the first attempt of each request is padded to the maximum length.
+        /// A reply is never longer than its request. So if this is true, the client pads the first
+        /// attempt of each request to the maximum length.
         fileprivate(set) var needsLongReplies = false
 
         /// The time at which to send the next request.
@@ -262,7 +263,7 @@ package struct PeerQuery: Sendable {
 
     /// Switches to another retry policy.
     ///
-    /// If the new policy polls more often, polls that are already scheduled are moved forward.
+    /// If the new policy polls more often, polls that are already scheduled happen sooner.
     mutating func setPolicy(_ policy: RetryPolicy, at now: Instant) {
         guard policy != self.policy else { return }
         self.policy = policy

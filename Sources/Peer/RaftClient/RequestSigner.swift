@@ -52,9 +52,10 @@ package struct RequestSigner: Sendable {
 
     /// Signs a request to the peer at `index`.
     ///
-    /// A retry must be signed again, because a peer accepts each signature only once. The request
-    /// is also padded to leave room for the signature of the reply, because a reply is never longer
-    /// than its request.
+    /// A retry must be signed again, because a peer accepts each signature only once.
+    ///
+    /// The request is also padded. A reply is never longer than its request, so the padding leaves
+    /// room for the reply's signature.
     package mutating func sign(_ request: [UInt8], to index: Int) -> [UInt8] {
         guard hasKeys else { return request }
         let room = min(Authenticator.signatureBytes, Limits.datagramBytes - request.count)

@@ -2,11 +2,13 @@ package import RaftPOSIX
 internal import Raft
 
 extension ClusterConfiguration {
-    /// Returns a message for each address problem that keeps peers from reaching each other.
+    /// Finds the address problems that keep peers from reaching each other.
     ///
-    /// The most basic problems come first. `lookUp` must return the known socket addresses of a
-    /// peer. A cluster file with such problems is still accepted, because the other peers may form
-    /// a working majority.
+    /// These problems do not make the cluster file invalid, because the unaffected peers may still
+    /// form a majority.
+    ///
+    /// - Parameter lookUp: Returns the known socket addresses of a peer.
+    /// - Returns: One message for each problem, with the most basic problems first.
     package func addressProblems(_ lookUp: (Peer) -> [SocketAddress]) -> [String] {
         let unusable = peers.compactMap { peer in
             peer.address.problem.map { "peer \(peer.id): \($0)" }
@@ -98,8 +100,8 @@ extension [ResolvedPeer] {
 
     private var names: String { map(\.id).asPeers }
 
-    /// Returns a phrase such as "has an IPv4 address" or "have IPv4 addresses", to match the number
-    /// of peers.
+    /// Returns "has an IPv4 address" for one peer and "have IPv4 addresses" for several, if `thing`
+    /// is "IPv4 address".
     private func phraseWithHasOrHave(_ thing: String) -> String {
         let article = thing.hasPrefix("I") ? "an" : "a"
         return count == 1 ? "has \(article) \(thing)" : "have \(thing)es"

@@ -38,9 +38,11 @@ extension ClusterConfiguration {
 
     /// Chooses a cluster file when ``findClusterFile(given:)`` has found none.
     ///
-    /// If `directory` holds exactly one JSON file and the caller accepts a sole file, the result is
-    /// that file. If the directory holds none, the result is ``localPath``. In any other case, the
-    /// method throws an error that lists the files to choose from.
+    /// The choice depends on the JSON files in `directory`:
+    ///
+    /// - If there are none, the result is ``localPath``.
+    /// - If there is exactly one and `acceptingSoleFile` is true, the result is that file.
+    /// - Otherwise, the method throws an error that lists the files to choose from.
     package static func fallbackPath(
         acceptingSoleFile: Bool, in directory: String = systemDirectory
     ) throws(ConfigurationError) -> String {
@@ -70,12 +72,13 @@ extension ClusterConfiguration {
     }
 }
 
-/// Text for `--check` and `raftctl check`, which shows people how their cluster file was
+/// The text with which `--check` and `raftctl check` show users how their cluster file was
 /// understood.
 extension ClusterConfiguration {
-    /// Sentences that describe the timing and the priorities.
+    /// A summary of the configuration for users, as a list of sentences.
     ///
-    /// A third sentence is added if the file forbids bootstrapping a cluster.
+    /// The first describes the timing, and the second the peers' priorities. A third is added if
+    /// the file forbids bootstrapping a cluster.
     package var summary: [String] {
         let joining = "an empty peer only joins, and a lost majority waits for raftctl recover"
         return [timingSummary, prioritySummary] + (mayBootstrap ? [] : [joining])
@@ -119,8 +122,8 @@ extension Timing {
     /// file.
     ///
     /// The shortest election timeout must be at least twice the heartbeat interval. The longest
-    /// must be at least 1.5 times the shortest, and at most 5 s. The heartbeat interval and the
-    /// shortest timeout are capped so that these rules can always be met.
+    /// must be at least 1.5 times the shortest, and at most 5 s. That maximum implies upper limits
+    /// for the other two values, which are enforced too.
     init(_ file: ConfigurationValue) throws(ConfigurationError) {
         let longestLimit = UInt64(Self.longestTimeout.milliseconds)
         let shortestLimit = longestLimit * 2 / 3

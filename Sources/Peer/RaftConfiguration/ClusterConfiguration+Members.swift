@@ -5,7 +5,7 @@ internal import RaftPOSIX
 // RaftMembers makes no system calls, so it is given each address both as text and as a parsed
 // endpoint.
 extension ClusterConfiguration {
-    /// The peers and settings of this cluster file, converted for the code that decides on
+    /// The peers and settings of this cluster file, in the form that RaftMembers needs to plan
     /// membership changes.
     package var file: ClusterFile {
         ClusterFile(

@@ -73,8 +73,8 @@ package struct ClusterConfiguration: Hashable, Sendable {
 
     /// Messages about problems in the cluster file that do not prevent a peer from starting.
     ///
-    /// Only `--check` rejects such a file, because a cluster that already runs with it must still
-    /// start after an upgrade.
+    /// A cluster may already be running with such a file, and must still start after an upgrade. So
+    /// only `--check` treats these problems as errors.
     package internal(set) var warnings: [String] = []
 
     /// The ids and priorities of the peers that the cluster file lists.
@@ -140,8 +140,9 @@ extension ClusterConfiguration {
         return name.utf8.allSatisfy { $0.isLetter || $0.isDigit || "._-".utf8.contains($0) }
     }
 
-    /// Returns the names of the settings that differ in `other` and cannot be applied without
-    /// restarting peer `id`.
+    /// Returns the names of the changed settings that peer `id` can apply only by restarting.
+    ///
+    /// `other` is the new configuration.
     package func keysRequiringRestart(of id: NodeID, for other: ClusterConfiguration) -> [String] {
         let isSame = [
             ("cluster", cluster == other.cluster),
@@ -219,8 +220,9 @@ extension ConfigurationValue {
         return .init(id: id, address: address, priority: Int(priority))
     }
 
-    /// Throws if a peer has a separate `port` key, with an error that shows how to write the port
-    /// in the address.
+    /// Throws if a peer's JSON object has a `port` field.
+    ///
+    /// The port belongs in `address`, and the error shows how to write it there.
     private func rejectSeparatePortKey() throws(ConfigurationError) {
         let port = self["port"]
         guard let value = port.value else { return }

@@ -32,10 +32,9 @@ struct ConfigurationValue {
         return isDefault ? "\(short) (the default)" : short + unusualCharacterHint
     }
 
-    /// A hint for error messages that points out the first invisible or look-alike character in
-    /// this string value.
+    /// A hint for error messages that names an invisible or look-alike character in this string.
     ///
-    /// It is empty if there is no such character.
+    /// Only the first such character is named. The hint is empty if there is none.
     private var unusualCharacterHint: String {
         guard !keyPath.isEmpty, case .string(let text) = value,
             let name = text.unicodeScalars.compactMap(\.nameWithArticle).first

@@ -103,11 +103,12 @@ struct JSONErrorExplainer {
         return "line \(ends.count + 1), column \(String(decoding: line, as: UTF8.self).count + 1)"
     }
 
-    /// Describes the word or character at an offset for an error message, and names the character
-    /// if it is unusual.
+    /// Describes the word or character at an offset, for use in an error message.
     ///
-    /// The parser may stop at a letter in the middle of a secret key. So the whole word is checked
-    /// before any part of it is printed.
+    /// An unusual character is also given by name.
+    ///
+    /// A secret key must never be printed, and the offset may be in the middle of one. So the whole
+    /// surrounding word is checked first, and is redacted if it looks like a key.
     private func describeText(at offset: Int) -> String {
         guard let character = character(at: offset) else { return "the end of the file" }
         guard !character.isNewline else { return "the end of the line" }

@@ -25,13 +25,14 @@ package struct LocalRedirect: Hashable, Sendable {
 
     /// Returns the name of the abstract Unix socket that publishes this redirect.
     ///
-    /// Only clients with the given cluster file look for that name.
+    /// The name contains a digest of `file`, so only clients with a matching cluster file find it.
     package func socketName(for file: ClusterConfiguration) -> String {
         "\(Self.socketNamePrefix(for: file))\(id)/\(address)"
     }
 
-    /// Returns the redirects that peers on this machine have published for clients with the given
-    /// cluster file.
+    /// Returns the redirects that peers on this machine have published.
+    ///
+    /// Only redirects that are meant for users of the cluster file `file` are included.
     package static func all(for file: ClusterConfiguration) -> [LocalRedirect] {
         let own = (try? SocketAddress.ownAddresses()) ?? []
         return AbstractSocketName.publishedSuffixes(after: socketNamePrefix(for: file)).sorted()

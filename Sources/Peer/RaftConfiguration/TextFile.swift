@@ -2,8 +2,9 @@ package import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// The contents of a hand-edited text file, converted from UTF-16 if necessary and without a
-/// byte-order mark.
+/// The contents of a hand-edited text file.
+///
+/// UTF-16 is converted to UTF-8, and a byte-order mark is removed.
 struct TextFile {
     /// The text in UTF-8.
     let bytes: [UInt8]
@@ -45,8 +46,10 @@ struct TextFile {
 
     /// Converts a file's bytes to UTF-8 without a byte-order mark.
     ///
-    /// Returns `nil` for UTF-32 and for invalid UTF-16. UTF-16 is detected even without a
-    /// byte-order mark: the text begins with a bracket, a digit or a `#`, so one of its first two
+    /// Returns `nil` for UTF-32 and for invalid UTF-16.
+    ///
+    /// UTF-16 is detected even without a byte-order mark. A cluster file or key file begins with an
+    /// ASCII character, such as a bracket, a digit or `#`. In UTF-16, one of that character's two
     /// bytes is zero.
     static func decode(_ bytes: ArraySlice<UInt8>) -> [UInt8]? {
         let start = Array(bytes.prefix(4))

@@ -1,5 +1,6 @@
-/// Identifies the client that sent a signed query, so that the reply or challenge can be signed for
-/// exactly that query.
+/// Identifies a signed query and the client that sent it.
+///
+/// The peer needs these values to sign its reply or challenge for exactly that query.
 package struct QuerySender: Hashable, Sendable {
     /// The id that the client chose for its session.
     let session: SessionID
@@ -68,9 +69,10 @@ struct ClientAuthenticator: Hashable, Sendable {
         }
     }
 
-    /// A placeholder for the sender's session id in the signatures of this peer's replies.
+    /// The session id with which this peer signs its replies.
     ///
-    /// The signature format requires an id, but no client has to send this one back.
+    /// It is only a placeholder. The signature format requires the sender's id, but no client has
+    /// to send this one back.
     private let replySessionID: SessionID
     private var keys: PairwiseKeys
     /// The challenges that no client has responded to yet, oldest first.
@@ -106,10 +108,13 @@ struct ClientAuthenticator: Hashable, Sendable {
         return acceptIfFresh(claims, at: now) ? .fresh(sender) : .signed(sender)
     }
 
-    /// Returns whether a query is not a replay, and if so marks its counter as used.
+    /// Accepts a query unless it may be a replay, and returns whether it was accepted.
     ///
-    /// The counter must be unused, and the session must be established or have been offered in a
-    /// challenge. The first accepted query establishes an offered session.
+    /// A query is accepted if its session is known and its counter is unused. The counter is then
+    /// marked as used.
+    ///
+    /// A session that was only offered in a challenge also counts as known. Its first accepted
+    /// query establishes it.
     private mutating func acceptIfFresh(_ claims: Signature.Claims, at now: Duration) -> Bool {
         var session: ClientSessionState
         if let known = sessions.firstIndex(where: { $0.matches(claims) }) {

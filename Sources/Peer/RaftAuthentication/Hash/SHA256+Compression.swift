@@ -19,9 +19,9 @@ extension SHA256 {
 
     /// Mixes one 64-byte block into the hash state without special processor instructions.
     ///
-    /// Unrolling sixteen rounds is a third faster than unrolling eight. The working variables swap
-    /// roles from round to round instead of being moved. The message schedule keeps only its last
-    /// sixteen words, and needs no bounds checks.
+    /// The loop is written for speed. It unrolls sixteen rounds, which is a third faster than
+    /// unrolling eight. The working variables swap roles from round to round instead of being
+    /// moved. The message schedule keeps only its last sixteen words, and needs no bounds checks.
     static func compressPortably(_ block: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
         var schedule = InlineArray<16, UInt32>(repeating: 0)
         for index in 0..<16 { schedule[index] = bigEndianWord(block, index * 4) }
@@ -80,10 +80,10 @@ extension SHA256 {
         h = h &+ sum0 &+ majority
     }
 
-    /// Returns the sum of the round constant and the message schedule's word for round `start +
-    /// index` (FIPS 180-4 §6.2.2, step 1).
+    /// Returns the input of round t, where t is `start + index`.
     ///
-    /// It also replaces that word in `schedule` with the word that is needed sixteen rounds later.
+    /// The input is the round constant K(t) plus the word W(t) of the message schedule (FIPS 180-4
+    /// §6.2.2, step 1). The method also replaces W(t) in `schedule` with W(t + 16).
     @inline(__always)
     private static func nextRoundInput(
         _ start: Int, _ index: Int, _ schedule: inout InlineArray<16, UInt32>

@@ -22,8 +22,7 @@ package struct SHA256: Sendable {
     /// Appends bytes to the message that is being hashed.
     mutating func update(_ piece: [UInt8]) { update(piece.span) }
 
-    /// Appends bytes to the message that is being hashed, without the need to copy them into an
-    /// array.
+    /// Appends the bytes of a span to the message that is being hashed.
     mutating func update(_ piece: Span<UInt8>) {
         messageBytes &+= UInt64(piece.count)
         var next = 0
@@ -82,8 +81,9 @@ extension SHA256 {
         return state
     }
 
-    /// Creates a hash that resumes after the first block of a message, from a state that
-    /// `state(after:)` returned.
+    /// Creates a hash that has already processed the first block of its message.
+    ///
+    /// `state` must come from `hashState(afterFirstBlock:)`.
     fileprivate init(_ state: SIMD8<UInt32>) {
         self.state = state
         messageBytes = UInt64(Self.blockBytes)

@@ -94,8 +94,9 @@ struct PairwiseKeys: Hashable, Sendable {
     /// A shorter datagram is never challenged, so that nobody can use a peer to amplify traffic.
     var challengeBytes: Int { challengeText.count - 1 + Signature.byteCount }
 
-    /// Returns a signed challenge, which tells a sender that its session is unknown and offers an
-    /// id for a new session.
+    /// Returns a signed challenge for a datagram of an unknown session.
+    ///
+    /// The challenge offers the datagram's sender `offeredID` as the id for a new session.
     func makeChallenge(for session: SessionID, counter: UInt64, offering offeredID: SessionID)
         -> [UInt8]
     {

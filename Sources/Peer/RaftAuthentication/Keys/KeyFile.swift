@@ -100,7 +100,9 @@ package enum KeyFile {
     }
 }
 
-/// A one-line error about a key file that never quotes the file's content.
+/// An error in a key file.
+///
+/// Its message is a single line, and never quotes the file, which holds secrets.
 package struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The number of the offending line, starting at 1.
     ///

@@ -6,7 +6,9 @@ package enum UnsignedDatagramPolicy: String, CaseIterable, Sendable {
     /// Operators use this while they turn signing on or off in a running cluster.
     case accepted
 
-    /// The kind of signature that tells receivers which policy this peer has.
+    /// The kind of signature that a peer with this policy puts on its messages.
+    ///
+    /// It tells receivers whether the peer accepts unsigned datagrams.
     var signatureKind: Signature.Kind {
         switch self {
         case .refused: .message
@@ -79,8 +81,10 @@ package struct Authenticator: Hashable, Sendable {
         }
     }
 
-    /// Creates a separate session for a machine that uses the peer id `other` from an unknown
-    /// address.
+    /// Creates a session with a machine that is not at any known peer's address.
+    ///
+    /// `other` is the peer id that the machine uses. The new session does not affect the session
+    /// with a known peer of the same id.
     package func makeSession(
         withForeignPeer other: UInt64, using generator: inout some RandomNumberGenerator
     ) -> ForeignPeerSession {
@@ -96,9 +100,11 @@ package struct Authenticator: Hashable, Sendable {
 
     /// Switches to a new key ring.
     ///
-    /// If a key was removed, all sessions start over, because an attacker with that key could have
-    /// used up their counters. Whether or not a key was removed, the caller must sign again any
-    /// datagrams that it signed in advance.
+    /// If the new ring lacks one of the old keys, all sessions start over. The removed key may have
+    /// been stolen, and an attacker could have used up the sessions' counters with it.
+    ///
+    /// After every call, the caller must renew the datagrams that it has signed with
+    /// ``signInAdvance(_:to:)``.
     package mutating func replaceKeys(
         _ ring: KeyRing, using generator: inout some RandomNumberGenerator
     ) {
@@ -117,8 +123,9 @@ package struct Authenticator: Hashable, Sendable {
 extension Authenticator {
     /// Signs a datagram for a peer, or returns `nil` if the peer is unknown.
     ///
-    /// The authenticator keeps a copy. A peer that does not know this process yet responds with a
-    /// challenge. If that happens within a second, the copy is resent.
+    /// If the receiver has no session with this process yet, it rejects the datagram and responds
+    /// with a challenge. The authenticator therefore keeps a copy of the datagram, and resends it
+    /// if a challenge arrives within a second.
     ///
     /// - Precondition: The datagram is a JSON object with at least one member, optionally followed
     ///   by white space.
@@ -130,12 +137,14 @@ extension Authenticator {
 
     /// Signs a datagram in advance, so that it can be sent after this process has died.
     ///
-    /// The guard, a separate watchdog process, sends it as this process's last will.
+    /// Such a datagram is this process's last will. The guard, a separate watchdog process, sends
+    /// it.
     ///
-    /// The peer accepts the datagram once in the current session, however many other datagrams are
-    /// sent in the meantime. If two datagrams were signed in advance, the peer rejects the first
-    /// after it has accepted the second. Sign the datagram again whenever ``sessionCount(with:)``
-    /// or the keys change.
+    /// The signature stays valid for the whole session, however many ordinary datagrams are sent in
+    /// the meantime. The receiver accepts the datagram only once. After accepting it, the receiver
+    /// also rejects all older last wills.
+    ///
+    /// Sign the datagram again whenever the keys or ``startedSessionCount(with:)`` change.
     ///
     /// - Returns: The signed datagram, or `nil` if this process has not learned the peer's session
     ///   id yet. Until then, the peer would not accept the datagram.
@@ -156,10 +165,11 @@ extension Authenticator {
         return peers[index].receive(signature, of: datagram.count, at: now, using: &generator)
     }
 
-    /// Returns whether an authentic message reuses a counter of the current session.
+    /// Returns whether a correctly signed message repeats a counter that the current session has
+    /// already used.
     ///
-    /// This suggests that the sender's machine was reverted to a VM snapshot. A peer that merely
-    /// starts or dies does not reuse counters.
+    /// A repeated counter suggests that the sender's machine was reverted to a VM snapshot. An
+    /// ordinary start or crash of the sender does not repeat counters.
     package func hasReusedCounter(_ datagram: [UInt8], from peer: UInt64) -> Bool {
         guard let index = index(of: peer), let signature = Signature(endOf: datagram) else {
             return false

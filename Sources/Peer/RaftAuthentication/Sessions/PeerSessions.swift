@@ -17,13 +17,13 @@
 /// Without the challenge, an attacker could replay recorded heartbeats after every restart, and
 /// make a dead leader appear to be alive.
 struct PeerSessions: Hashable, Sendable {
-    /// The number of sent datagrams that are kept for resending.
+    /// The number of sent datagrams that are kept in case the receiver challenges them.
     ///
-    /// A peer may send this many before the first response can arrive.
+    /// A peer may send this many datagrams before the challenge to the first one can arrive.
     private static let resendCapacity = 4
     /// The maximum age of a datagram that is resent after a challenge.
     ///
-    /// The receiver would treat an older datagram as if it were current.
+    /// Older datagrams are discarded, because the receiver could not tell that they are stale.
     private static let maximumResendAge = Duration.seconds(1)
 
     /// A sent datagram, kept without its signature so that it can be signed again for a new
@@ -48,10 +48,10 @@ struct PeerSessions: Hashable, Sendable {
     /// If the peer challenges them, they are resent in the next session.
     private var sent: [SentDatagram] = []
     private var limiter = ChallengeLimiter()
-    /// The session ids of recent handshakes, during which replays are normal.
+    /// The session ids that were recently part of a handshake.
     ///
-    /// These are the peer's ids that this process has challenged, and this process's own ids that
-    /// it has stopped using.
+    /// Replays with these ids are normal, and cause no warning. The peer's id is added when this
+    /// process challenges it. This process's own id is added when its session is replaced.
     private var handshakes = RecentHandshakes()
     /// The time at which this process accepted the peer's last will, or `nil` if none has arrived
     /// in this session.
@@ -116,7 +116,9 @@ struct PeerSessions: Hashable, Sendable {
 
 // Incoming datagrams.
 extension PeerSessions {
-    /// The session status of an incoming datagram, judging by its signature before that is
+    /// How an incoming datagram relates to the current session.
+    ///
+    /// The status is derived from the ids and the counter in the signature, before the signature is
     /// verified.
     private enum DatagramSessionStatus {
         /// The datagram belongs to the current session, and has an unused counter.
@@ -124,8 +126,10 @@ extension PeerSessions {
         /// The datagram starts a new session, using the id that this process offered in a
         /// challenge.
         case beginsSession(Session)
-        /// The datagram belongs to an unknown session, because one of the two processes does not
-        /// know the current run of the other.
+        /// The datagram belongs to an unknown session.
+        ///
+        /// This is normal when either process has just started, and the two have not exchanged
+        /// session ids yet. But the datagram may also be a replay from an old session.
         case unknownSession
         /// The datagram is a challenge: the peer did not accept this process's current session, and
         /// offers a new one.
@@ -200,20 +204,28 @@ extension PeerSessions {
         }
     }
 
-    /// Drops a datagram that was accepted before, or a challenge to a session that has ended.
+    /// Drops a replayed datagram, and decides whether the replay deserves a warning.
     ///
-    /// Healthy peers cause two kinds of replay, which need no warning. One is a second challenge
-    /// while a session is being established. The other is a copy of the last will, which the guard
-    /// process sends several times after its peer has died. A used counter on any other message is
-    /// never expected, because the sender may be a machine that was reverted to a VM snapshot.
+    /// The datagram either has a used counter, or is a challenge to a session that has ended.
     ///
-    /// Such a message gets no challenge either. Suppose that peer 1 leads term 5, and that its VM
-    /// is saved, including its memory, at counter 900 with 40 entries in its log. Peer 1 replicates
-    /// entry 41 and reaches counter 5,000. Then the VM is reverted, and peer 1, which still
-    /// believes that it leads, creates a different entry 41 and sends it with counter 901. A
-    /// challenge would give peer 1 a new session, and the followers would accept its messages
-    /// although they hold another entry with the same index and term. That would break the Log
-    /// Matching Property.
+    /// Healthy peers cause two kinds of replay, which need no warning:
+    ///
+    /// - A second challenge arrives while a session is being established.
+    /// - A copy of the peer's last will arrives. The last will announces the peer's death, and the
+    ///   peer's guard process sends it several times.
+    ///
+    /// Any other message with a used counter deserves a warning, because its sender may have been
+    /// reverted to a VM snapshot. Such a sender must not get a challenge, as this example shows:
+    ///
+    /// 1. Peer 1 leads term 5. Its VM is saved, including its memory, at counter 900 with 40
+    ///    entries in its log.
+    /// 2. Peer 1 replicates entry 41, and reaches counter 5,000.
+    /// 3. The VM is reverted. Peer 1 still believes that it leads, so it creates a different entry
+    ///    41 and sends it with counter 901.
+    ///
+    /// A challenge would give peer 1 a new session, and the followers would accept its messages.
+    /// But they hold another entry with the same index and term, which would break the Log Matching
+    /// Property.
     private func dropReplay(_ signature: Signature, at now: Duration) -> ReceiveOutcome {
         let claims = signature.claims
         var isExpected = false

@@ -2,11 +2,11 @@
 ///
 /// The session ends when either process restarts.
 struct Session: Hashable, Sendable {
-    /// The first counter for datagrams that are signed in advance, to be sent after this process
-    /// has died.
+    /// The lowest counter for datagrams that are signed in advance.
     ///
-    /// These datagrams use a separate range of counters, outside the replay window. That keeps them
-    /// acceptable however many ordinary datagrams are sent after they were signed.
+    /// Such a datagram is sent only after this process has died. With an ordinary counter, it could
+    /// have fallen out of the receiver's replay window by then. So these datagrams have their own
+    /// range of counters, to which the window does not apply.
     static let firstPresignedCounter: UInt64 = 1 << 47
 
     /// The id that this process chose for the session.

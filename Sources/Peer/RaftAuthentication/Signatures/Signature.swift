@@ -4,9 +4,10 @@
 /// datagram. So a receiver can verify it before parsing any JSON. The article "Wire protocol"
 /// describes the layout.
 struct Signature: Sendable {
-    /// The fields of a signature that identify the datagram's session and its position in it.
+    /// The fields of a signature that say where a datagram belongs: its kind, its session ids and
+    /// its counter.
     ///
-    /// These are all fields except the key's id and the authentication tag.
+    /// The key's id and the authentication tag are not included.
     struct Claims: Hashable, Sendable {
         var kind: Kind
         /// The id that the sender chose for the session.
@@ -150,14 +151,14 @@ private struct SignatureReader {
     }
 }
 
-/// What a datagram's signature says about its sender, without any verification.
+/// The information in a datagram's signature, read without verifying the signature.
 package struct UnverifiedSignature: Hashable, Sendable {
     package let key: KeyID
 
     /// Whether the sender accepts only signed datagrams.
     ///
-    /// Such a sender ignores any peer without keys. The peer without keys ignores the sender in
-    /// return, so that both sides notice the mismatch.
+    /// If so, the sender ignores a receiver that has no keys. That receiver then ignores the sender
+    /// too, so that both notice the mismatch.
     package let refusesUnsigned: Bool
 
     /// Parses the signature at the end of a datagram.
