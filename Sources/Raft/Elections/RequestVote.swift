@@ -25,8 +25,8 @@ public struct RequestVote: Hashable, Sendable {
     /// the leader" (dissertation §4.2.3).
     public let isLeadershipTransfer: Bool
 
-    /// The time left on earlier leases, as reported by the leader that handed over, or `nil` if no
-    /// leader has reported it.
+    /// The time left on earlier leaders' leases, as reported in the hand-over that started this
+    /// election, or `nil` if unknown.
     public let lease: Duration?
 
     /// Creates a request for a vote or a pre-vote.
@@ -56,8 +56,8 @@ public struct RequestVote: Hashable, Sendable {
         /// Whether the voter is the leader of its term, which is reported only in a pre-vote.
         public let isLeader: Bool
 
-        /// How long an earlier leader's lease may still rely on this voter, or `nil` if the voter
-        /// does not report it.
+        /// How much longer an earlier leader's lease may last, as far as this voter knows, or `nil`
+        /// if it does not say.
         public let lease: Duration?
 
         /// Creates a reply to a request for a vote or a pre-vote.

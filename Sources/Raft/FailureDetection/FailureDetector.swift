@@ -8,8 +8,8 @@
 /// A suspicion is only a hint, and the leader is replaced only if a majority shares it (see
 /// <doc:Algorithm>).
 ///
-/// A leader that receives no messages passes through the same states, and may conclude that it is
-/// *deaf*, which means that it can perhaps still send but cannot receive.
+/// A leader uses the same states to notice that no messages reach it any more. Such a leader is
+/// called *deaf*. It may still be able to send.
 enum FailureDetector: Hashable, Sendable {
     /// There is no leader to monitor, or probing is turned off.
     case off
@@ -46,8 +46,9 @@ enum FailureDetector: Hashable, Sendable {
         }
     }
 
-    /// Returns whether the leader is suspected and has had time to prove that it is alive, so that
-    /// this peer may vote for another candidate.
+    /// Returns whether the leader is suspected and its grace period, if it had one, is over.
+    ///
+    /// From then on, this peer may vote for another candidate.
     func isSuspicionConfirmed(at now: Instant) -> Bool {
         switch self {
         case .off, .trusting, .probing: false
@@ -76,7 +77,7 @@ enum FailureDetector: Hashable, Sendable {
 
     /// How late a heartbeat may be on a network without jitter.
     ///
-    /// The value exceeds the drift of the leader's own schedule.
+    /// The tolerance is large enough to cover the drift of the leader's own heartbeat schedule.
     static let minHeartbeatTolerance = Duration.milliseconds(8)
 
     /// The margin that is added to the measured jitter when a follower decides whether a heartbeat
@@ -106,9 +107,9 @@ extension Follower {
         max(FailureDetector.minProbeInterval, FailureDetector.minHeartbeatTolerance + jitter * 2)
     }
 
-    /// How long to wait after the last probe.
+    /// How long to wait for a reply after the final probe, before suspecting the leader.
     ///
-    /// The wait gives the second-to-last probe a full round trip to be answered.
+    /// The wait is long enough for the second-to-last probe to complete a full round trip.
     var lastProbeTimeout: Duration { max(probeInterval, paddedRoundTrip - probeInterval) }
 
     /// Returns the state of the failure detector after the leader's machine has refused a datagram.
@@ -117,10 +118,10 @@ extension Follower {
     /// prove that it is alive. Without the grace period, followers that are close to each other
     /// could replace a healthy but distant leader before its reply arrives.
     ///
-    /// A single reply may be slower than the measured round trips, by as much as recent heartbeats
-    /// were late. This peer waits for that jitter too before it starts an election, but for no more
-    /// than one further round trip. On a local network, late heartbeats are caused by a busy
-    /// machine and not by distance.
+    /// After the grace period, this peer may vote for another candidate. It waits a little longer
+    /// before it starts its own election, because jitter may delay the leader's reply. That extra
+    /// wait equals the recent heartbeat jitter, but is at most one round trip. The limit matters on
+    /// a local network, where jitter comes from busy machines and not from distance.
     func detectorAfterConnectionRefused(at now: Instant) -> FailureDetector {
         guard let roundTrip else {
             let end = now + FailureDetector.defaultGracePeriod

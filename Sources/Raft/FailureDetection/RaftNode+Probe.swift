@@ -43,10 +43,10 @@ extension RaftNode {
         handleLeaderStatus(from: peer, isLeader: reply.isLeader, requestSendTime: sendTime, &step)
     }
 
-    /// Trusts or suspects the leader, depending on whether its reply to a probe or a pre-vote says
-    /// that it still leads.
+    /// Trusts or suspects the leader, depending on whether it says that it still leads.
     ///
-    /// The reply is ignored if the request was sent before the last contact with the leader.
+    /// `isLeader` comes from the reply of `peer` to a probe or a pre-vote. The reply is ignored as
+    /// outdated if this follower has heard from the leader since `sendTime`.
     mutating func handleLeaderStatus(
         from peer: NodeID, isLeader: Bool, requestSendTime sendTime: Instant, _ step: inout Step
     ) {
@@ -63,8 +63,9 @@ extension RaftNode {
     /// Sends the next probe to a leader whose heartbeat is late, or suspects the leader if several
     /// probes have gone unanswered.
     ///
-    /// Until the leader has been silent for `Timing.toleratedSilence`, the follower keeps probing
-    /// at a slow rate, because a reply or a refused connection may end the wait early.
+    /// The follower does not suspect the leader until the silence has lasted for
+    /// `Timing.toleratedSilence`. In the meantime, it keeps probing at a slow rate, because a reply
+    /// or a refused connection would settle the question early.
     mutating func probeLeader(_ step: inout Step) {
         guard let follower = role.follower, let leader = follower.leader,
             let lastContact = follower.lastContact
@@ -91,8 +92,10 @@ extension RaftNode {
         sendProbe(leader, &step)
     }
 
-    /// Probes a trusted leader at once, because another peer has missed its heartbeat or has asked
-    /// for a vote.
+    /// Probes the leader at once if this follower still trusts it.
+    ///
+    /// This is called when another peer seems to have lost the leader, because it reports a late
+    /// heartbeat or asks for a vote.
     mutating func verifyLeader(_ step: inout Step) {
         if case .trusting = role.follower?.failureDetector { probeLeader(&step) }
     }
@@ -153,10 +156,10 @@ extension FailureDetector {
 // A leader that receives nothing may still be able to send, in which case its followers notice no
 // problem. The leader has to detect this condition itself.
 extension RaftNode {
-    /// Returns a new detector with which a leader notices that it has stopped receiving messages.
+    /// Returns a new failure detector with which a leader notices that messages no longer reach it.
     ///
-    /// The leader needs a new one each time that it receives a message. The detector is off if
-    /// probing is turned off, or if the other peers are too few to elect a new leader.
+    /// The leader replaces its detector whenever a message arrives. The detector is off if probing
+    /// is turned off, or if the other peers are too few to elect a new leader.
     func makeReceiveFailureDetector(at now: Instant) -> FailureDetector {
         guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
@@ -172,9 +175,10 @@ extension RaftNode {
     /// Probes all followers, because this leader has received no message for the duration of a
     /// lease.
     ///
-    /// After several unanswered probes, the leader concludes that it can no longer receive. The
-    /// exception is when the followers that it heard last are too few to elect another leader. They
-    /// may merely be suspended, which causes exactly the same silence.
+    /// After several unanswered probes, the leader concludes that it can no longer receive
+    /// messages. It draws that conclusion only if a majority was still replying when the silence
+    /// began. Otherwise, those followers could not elect another leader anyway. They may also
+    /// merely be suspended, which causes exactly the same silence.
     mutating func probeFollowers(_ step: inout Step) {
         guard let leader = role.leader else { return }
         let live = liveFollowers(of: leader, leader.lastContactTime)
@@ -194,8 +198,10 @@ extension Leader {
     /// peers are able to replace it.
     var isDeaf: Bool { failureDetector.suspicion != nil }
 
-    /// The send time of the newest request that any follower has answered, or the time of the
-    /// election if no follower has answered yet.
+    /// The time of this leader's last contact with any follower.
+    ///
+    /// It is the send time of the newest request that was answered. Before the first reply, it is
+    /// the time of the election.
     var lastContactTime: Instant {
         followers.compactMap(\.lastAnsweredSendTime).max() ?? electionTime
     }

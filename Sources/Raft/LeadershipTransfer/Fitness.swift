@@ -1,9 +1,9 @@
-/// How well the service would work on a peer if that peer became the leader, as judged by the
-/// program that runs the peer.
+/// How well the service would work on a peer if that peer became the leader.
 ///
-/// Elections, hand-overs and preemption prefer the peer with the better ``rank``. Poor fitness
-/// alone does not stop a peer from leading, so that a faulty health check cannot leave the cluster
-/// without a leader. The only exception is a peer whose network is down.
+/// The program that runs the peer supplies this value. Elections and hand-overs prefer the peer
+/// with the better ``rank``. Poor fitness alone does not stop a peer from leading, so that a faulty
+/// health check cannot leave the cluster without a leader. The only exception is a peer whose
+/// network is down.
 package struct Fitness: Hashable, Sendable {
     /// How soon the service would be available on a peer.
     ///
@@ -11,8 +11,8 @@ package struct Fitness: Hashable, Sendable {
     package enum Readiness: Hashable, Sendable, Comparable {
         /// The service can take over at once.
         ///
-        /// Either a standby process is waiting for the lease or already holds it, or the peer's
-        /// server passes its health check.
+        /// Either the service is already running as a standby process, or the peer's server passes
+        /// its health check.
         case ready
         /// The service would have to be started first, or the peer does not report its readiness.
         case cold
@@ -72,8 +72,9 @@ package struct Fitness: Hashable, Sendable {
     package var readiness: Readiness
     package var failure: Failure?
 
-    /// Whether the service failed on this peer so recently that the peer does not yet preempt a
-    /// leader of lower priority.
+    /// Whether the service has recently failed on this peer.
+    ///
+    /// While this is true, the peer's higher priority is no reason for a leader to hand over to it.
     package var hasFailedLately = false
 
     package init(_ readiness: Readiness = .cold, failure: Failure? = nil) {
@@ -83,8 +84,8 @@ package struct Fitness: Hashable, Sendable {
 
     /// Returns the fitness of a peer that cannot run the service at the moment.
     ///
-    /// The readiness is `warming`, because earlier releases ignore the failure and read only the
-    /// readiness.
+    /// The readiness is set to `warming` for the sake of peers that run earlier releases. They
+    /// ignore the failure, and read only the readiness.
     package static func unable(_ reason: Reason, since term: Term = .zero) -> Fitness {
         Fitness(.warming, failure: Failure(reason, in: term))
     }

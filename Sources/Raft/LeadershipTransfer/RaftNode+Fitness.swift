@@ -1,22 +1,24 @@
 extension RaftNode {
-    /// The minimum time between two hand-overs that are caused by a service that is warming up or
-    /// failing.
+    /// The minimum time between two hand-overs while the service is warming up or failing.
     package static let minFitnessHandOverInterval = Duration.seconds(1)
 
     /// Returns whether this peer has been asked not to start elections for a while, by
     /// ``Event/electionCooldown(for:)``.
     package func isInElectionCooldown(at now: Instant) -> Bool { now < cooldownUntil }
 
-    /// Returns a follower whose service is ready to take over while this leader's own service is
-    /// still warming up.
+    /// Returns a follower that could provide the service sooner than this leader, whose own service
+    /// is still warming up.
     ///
     /// The result is `nil` if there is no such follower, if this peer is not the leader, or if its
     /// service is not warming up.
     ///
-    /// A leader that took over in a hand-over waits for ``minFitnessHandOverInterval`` first, so
-    /// that the leadership does not circle while the service fails everywhere. With `orCold`, a
-    /// follower that has yet to start its service qualifies too, because peers that use the
-    /// `RaftPeer` library are never better than cold.
+    /// A leader that has just taken over in a hand-over first waits for
+    /// ``minFitnessHandOverInterval``. Otherwise, the leadership would race from peer to peer while
+    /// the service fails everywhere.
+    ///
+    /// Normally, the follower's service must be ready. With `orCold`, a follower that would first
+    /// have to start its service qualifies too. That is needed for peers that use the `RaftPeer`
+    /// library, because they never report that they are ready.
     package func successorWithReadyService(at now: Instant, orCold: Bool = false) -> NodeID? {
         guard fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer
@@ -31,11 +33,14 @@ extension RaftNode {
         }
     }
 
-    /// Returns the fittest successor that satisfies `isSuitable` and can be expected to receive the
-    /// whole log in time, or `nil` if there is none.
+    /// Returns the follower that would run the service best, or `nil` if no follower qualifies.
     ///
-    /// A faster reply only breaks ties. Otherwise, two failing peers that are close to each other
-    /// would pass the service back and forth, and never to a distant peer.
+    /// A follower qualifies if it satisfies `isSuitable`, and is fast enough to receive the whole
+    /// log during a hand-over.
+    ///
+    /// How promptly a follower replies only breaks ties. Otherwise, two failing peers that are
+    /// close to each other would pass the service back and forth, and a distant peer would never
+    /// get its turn.
     package func fittestSuccessor(at now: Instant, where isSuitable: (NodeID, Fitness) -> Bool)
         -> NodeID?
     {
@@ -45,8 +50,9 @@ extension RaftNode {
             .min { fitness(of: $0).rank < fitness(of: $1).rank }
     }
 
-    /// Returns whether this leader was elected so recently that a fitter follower may not have had
-    /// time to reply yet.
+    /// Returns whether this leader has just been elected, and some follower has not replied yet.
+    ///
+    /// That follower may turn out to be the fittest successor.
     package func awaitsFirstReplies(at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
         return now < leader.electionTime + timing.heartbeatInterval * 3
@@ -57,29 +63,31 @@ extension RaftNode {
     /// it has reported none.
     package func fitness(of peer: NodeID) -> Fitness { role.leader?[peer]?.fitness ?? Fitness() }
 
-    /// The extra delay that makes this peer campaign after all other peers while its service is
-    /// warming up or failing.
+    /// The extra time that this peer waits before it campaigns, if its service is warming up or
+    /// failing.
+    ///
+    /// The delay lets all healthy peers go first.
     var electionSlotDelay: Duration {
         fitness.rank > .healthy(.cold)
             ? Timing.electionSlotInterval * membership.members.count : .zero
     }
 
-    /// The fitness that this peer reports in its pre-vote requests, which decides who goes first
-    /// when two peers campaign at once.
+    /// The fitness that this peer reports in its pre-vote requests.
     ///
-    /// After a lost election, the peer reports the default fitness, so that only the order of the
-    /// election slots counts. Peers that run an earlier release do not yield to a fitter candidate,
-    /// and the vote would otherwise be split again.
+    /// When two peers campaign at once, the less fit one withdraws. Peers that run an earlier
+    /// release do not know this rule, so the vote can still be split. After a lost election, this
+    /// peer therefore reports the default fitness. The peers' fixed order then decides alone who
+    /// goes first.
     var advertisedFitness: Fitness {
         guard failedElections == 0 else { return Fitness() }
         guard !isLastResort else { return Fitness(failure: .init(.drained)) }
         return Fitness(fitness.rank == .healthy(.ready) ? .ready : .cold, failure: fitness.failure)
     }
 
-    /// Returns whether this peer should start its own pre-vote instead of answering `request`,
-    /// because it would run the service better than the candidate.
+    /// Returns whether this peer should start its own pre-vote instead of answering `request`.
     ///
-    /// A peer does this only once, because it uses up its election slot. The candidate's next
+    /// It should if it would run the service better than the candidate. This happens only once,
+    /// because the peer uses up its turn to campaign (its election slot). The candidate's next
     /// request therefore gets a reply.
     func shouldCampaign(before request: RequestVote, at now: Instant) -> Bool {
         guard advertisedFitness.rank < request.fitness.rank, let follower = role.follower else {
@@ -92,13 +100,14 @@ extension RaftNode {
             && isWillingToLead(at: now)
     }
 
-    /// Shortens the wait for a dead leader's lease, on a report that the leader's service has
-    /// exited.
+    /// Lets this peer claim its lease sooner, because the dead leader's service has exited.
     ///
-    /// The report comes from the guard, a process that outlives the leader. A large service may
-    /// finish exiting only after the guard's first `TimeoutNow` has triggered the election, so the
-    /// guard then sends a second one. This peer accepts it only in the very next term. No other
-    /// leader can have come in between, so the request covers every earlier lease.
+    /// When a leader's process dies, a companion process (the guard) sends `TimeoutNow` to trigger
+    /// an election. A large service may still be exiting at that point. The guard then sends a
+    /// second `TimeoutNow` once the service is gone, and this method handles it.
+    ///
+    /// The request counts only in the term right after the dead leader's term. No other leader can
+    /// have come in between, so there is no other lease to wait for.
     mutating func shortenLeaseWait(_ request: TimeoutNow, _ step: inout Step) {
         guard request.isLeaderDead, request.term < durable.term, request.term.next == durable.term
         else { return }
@@ -121,8 +130,8 @@ extension RaftNode {
     /// Returns whether this follower has every entry that was committed when its leader sent
     /// `request`.
     ///
-    /// A new leader's commit index is reliable only if its log is empty, or after it has committed
-    /// an entry from its own term.
+    /// A new leader may not know yet which entries are committed. Its commit index therefore counts
+    /// only after it has committed an entry from its own term, or if its log is empty.
     package func hasAllCommittedEntries(asOf request: AppendEntries) -> Bool {
         guard request.term == durable.term, request.leader == leader, commitIndex >= request.commit
         else { return false }

@@ -61,8 +61,9 @@ extension RaftNode {
 
     /// Returns the followers that should be asked to take over if this leader's process dies.
     ///
-    /// These are the current successors or, if there are none, the most recent ones. A follower
-    /// that has just fallen silent may only be suspended, and receives the request when it resumes.
+    /// These are normally the followers that could take over now. If there are none, the result is
+    /// the followers that could have taken over most recently. Such a follower may merely be
+    /// suspended, and then receives the request when it resumes.
     package func successorsIfLeaderDies(at now: Instant) -> [NodeID] {
         let current = successors(at: now)
         guard current.isEmpty, let leader = role.leader else { return current }
@@ -116,8 +117,10 @@ extension RaftNode {
         return ranks.map { $0.peer }
     }
 
-    /// Returns the followers that have answered a request that is less than one minimum election
-    /// timeout old.
+    /// Returns the followers that are known to be alive.
+    ///
+    /// A follower counts as alive if it has answered a request that was sent within the last
+    /// minimum election timeout.
     func liveFollowers(of leader: Leader, _ now: Instant) -> [Progress] {
         leader.followers.filter { $0.isLive(at: now, timing) }
     }
@@ -234,16 +237,21 @@ extension RaftNode {
 
     /// Steps down after a failed transfer, and schedules a new election for this peer.
     ///
-    /// The leader cannot simply resume its term, because a delayed `TimeoutNow` could still arrive
-    /// and tell a successor not to wait for the leader's new lease. A drained peer does not
-    /// schedule an election, which gives the other peers a full election timeout to go first.
+    /// The leader cannot simply resume its term. Its `TimeoutNow` request may still be on its way,
+    /// and would tell the successor that this leader has given up its lease. Both peers could then
+    /// hold a lease at once.
+    ///
+    /// A drained peer, which should avoid leading, schedules no election. That gives the other
+    /// peers a full election timeout to go first.
     private mutating func abandonTransfer(to target: NodeID, _ step: inout Step) {
         stepDown(.transferFailed(to: target), &step)
         if !isLastResort { scheduleElection(replacing: id, &step) }
     }
 
-    /// Starts an election at once if the request comes from the leader of this peer's current term,
-    /// and replies with the resulting term.
+    /// Handles the leader's request to take over, by starting an election at once.
+    ///
+    /// The request is obeyed only if it comes from the leader of this peer's current term. The
+    /// reply contains this peer's term, which shows whether the election has started.
     mutating func handleTimeoutNow(_ request: TimeoutNow, from peer: NodeID, _ step: inout Step) {
         if request.term == durable.term, let follower = role.follower,
             follower.leader == nil || follower.leader == peer, mayStartElection
@@ -261,8 +269,9 @@ extension Progress {
     /// Returns whether the follower is live and has answered one of the last three rounds of
     /// heartbeats.
     ///
-    /// With a long election timeout, a dead follower still counts as live for seconds. The leader
-    /// must not stop the service in order to hand over to such a follower.
+    /// Being live is not enough, because with a long election timeout a dead follower still counts
+    /// as live for seconds. The leader must not stop the service in order to hand over to a dead
+    /// follower.
     func isResponsive(at now: Instant, _ timing: Timing) -> Bool {
         let window = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
         return isLive(at: now, timing) && now < (lastAnsweredSendTime ?? .zero) + window

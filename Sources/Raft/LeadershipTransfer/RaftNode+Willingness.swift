@@ -5,14 +5,15 @@ extension RaftNode {
 
     /// How recently a follower must have saved entries for its disk to count as working.
     ///
-    /// The window can be short, because a leader that is waiting for a successor checks again after
-    /// every reply.
+    /// The window can be short, because the leader repeats the check after every reply from a
+    /// follower.
     private static let recentProgressWindow = Duration.milliseconds(10)
 
     /// Returns whether this peer would accept the leadership now.
     ///
-    /// The peer must be allowed to start an election. It must also not be in an election cooldown,
-    /// unless it has entries that a candidate lacks.
+    /// The peer must be allowed to start an election, and must not have been asked to hold off for
+    /// a while (a cooldown). The cooldown is ignored if the peer has entries that a candidate
+    /// lacks, because it may then be the only peer that can win.
     package func isWillingToLead(at now: Instant) -> Bool {
         guard mayStartElection else { return false }
         return now >= cooldownUntil || role.follower?.isNeededAsCandidate == true
@@ -20,8 +21,8 @@ extension RaftNode {
 
     /// Returns whether this peer is the leader or may soon become the leader.
     ///
-    /// A candidate may soon lead. So may a follower without a leader, if it is willing to lead and
-    /// has not been refused a pre-vote.
+    /// The result is true for a leader and for a candidate. For a follower, it is true only if the
+    /// follower has no leader, is willing to lead, and has not been refused a pre-vote.
     package func mayLeadSoon(at now: Instant) -> Bool {
         guard let follower = role.follower else { return true }
         let isRefused = follower.preVote?.refused.isEmpty == false
@@ -31,9 +32,10 @@ extension RaftNode {
     /// Whether this peer may run for election as a last resort, although it was told to avoid
     /// leading (drained).
     ///
-    /// Only the leader of the current term may do so. If it wins the very next term, no other peer
-    /// can have led in between, so the drain has not succeeded yet and the service may continue
-    /// here. In any later term, the peer could not be sure of that.
+    /// Suppose that peer 1 is drained while it leads term 4, and no other peer takes over. Peer 1
+    /// may then run for term 5. If it wins, no other peer can have led in between, so the service
+    /// has never moved and may continue on peer 1. It may not run for term 6, because another peer
+    /// may have led term 5.
     var isLastResort: Bool { reservedTerm.map { durable.term < $0 && isEligibleToLead } ?? false }
 
     /// Whether this peer keeps the right to be re-elected in the next term, in case no other peer
@@ -44,8 +46,8 @@ extension RaftNode {
 
     /// Sets whether this peer is drained, which means that it avoids leading.
     ///
-    /// A leader that is drained may be elected once more as a last resort. Any other peer gives up
-    /// that right, and abandons its campaign.
+    /// If this peer is the leader when it is drained, it may be re-elected once as a last resort.
+    /// If it is not the leader, it abandons any campaign and has no such right.
     mutating func setDrained(_ isDrained: Bool, _ step: inout Step) {
         self.isDrained = isDrained
         reserveNextTermIfDrained()
@@ -54,7 +56,8 @@ extension RaftNode {
 
     /// Lets a drained leader be re-elected in the next term, in case no other peer takes over.
     ///
-    /// The leader must be able to run the service. In any other case, the reservation is cleared.
+    /// The reservation is cleared if this peer is not a drained leader. It is also cleared if this
+    /// peer was elected only for its log, because such a leader does not run the service.
     mutating func reserveNextTermIfDrained() {
         let serves = isDrained && role.leader?.isCaretaker == false && durable.term < .last
         reservedTerm = serves ? durable.term.next : nil
@@ -115,13 +118,15 @@ extension RaftNode {
         }
     }
 
-    /// Returns whether a follower has just saved entries, and saves them quickly enough for a
-    /// transfer to succeed.
+    /// Returns whether a follower is saving entries quickly enough for a leadership transfer to
+    /// succeed.
     ///
-    /// A short lag alone proves nothing, because the follower's disk may have filled up a moment
-    /// ago. Progress without a measured lag proves nothing either. Suppose that the disk of peer 2
-    /// filled up at entry 30 of 40. Its first reply to a new leader still raises its match index
-    /// from 0 to 30.
+    /// The follower must have saved entries just now, and its lag must have been measured as short.
+    /// Neither condition is enough by itself:
+    ///
+    /// - The lag is still short if the follower's disk filled up only a moment ago.
+    /// - Progress can be an illusion. Suppose that the disk of peer 2 filled up at entry 30 of 40.
+    ///   Its first reply to a new leader still raises its match index from 0 to 30.
     private func isCatchingUp(_ follower: Progress, at now: Instant) -> Bool {
         guard let lagTracker = follower.lagTracker, let progress = follower.lastProgressTime,
             now < progress + Self.recentProgressWindow
@@ -132,10 +137,11 @@ extension RaftNode {
         return leadsWithAllCommitted && follower.match >= commitIndex
     }
 
-    /// Returns whether a follower has been healthy for long enough to preempt this leader.
+    /// Returns whether a follower with a higher priority has been healthy for long enough to take
+    /// over from this leader.
     ///
-    /// Unless this leader's own readiness is `cold`, the follower's service must also be ready to
-    /// take over.
+    /// The follower's service must also be ready to take over at once. That is not required if this
+    /// leader reports the default readiness, `cold`.
     private func isStableEnoughToPreempt(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool
     {
         guard let follower = leader[peer], let since = follower.steadySince else { return false }

@@ -1,12 +1,13 @@
-/// The time until which this leader's lease may still be in use, even after the leader has handed
-/// over.
+/// The time until which a client or the service may still rely on this leader's lease.
 ///
-/// Both clients and the leader's work, such as the service, may rely on the lease.
+/// If the leader hands over, its successor must wait until then before it claims its own lease.
 package enum LeaseUsageDeadline: Hashable, Sendable {
-    /// A client has been informed of the lease, and may rely on it until the given time.
+    /// The lease may be in use until the given time, because it was promised to a client for that
+    /// long.
     case until(Instant)
-    /// Work that began under the lease cannot be stopped, so the next leader must wait as long as
-    /// it would after a crash.
+    /// The leader cannot stop the work that it began under the lease.
+    ///
+    /// The next leader must therefore wait as long as it would after a crash.
     case unbounded
 }
 
@@ -25,18 +26,21 @@ extension RaftNode {
         return request
     }
 
-    /// Returns how much longer a leader's lease may rely on this peer's last acknowledgement (see
-    /// <doc:Safety>).
+    /// Returns how much longer a leader may hold a lease that this peer helped to renew.
+    ///
+    /// Each heartbeat that this peer acknowledges can support a lease for up to the minimum
+    /// election timeout (see <doc:Safety>).
     func remainingAcknowledgedLease(at now: Instant) -> Duration {
         guard let lastAcknowledgementTime else { return .zero }
         return max(.zero, lastAcknowledgementTime + timing.electionTimeout.lowerBound - now)
     }
 
-    /// Shortens the remaining lease time that this peer reports in its votes, because the leader
-    /// announced an earlier end when it handed over.
+    /// Records that the former leader's lease ends early, because that leader has handed over.
     ///
-    /// This peer is only now entering the successor's term, so the announcement covers every leader
-    /// that this peer has acknowledged. If `lease` is `nil`, nothing changes.
+    /// In every vote, this peer reports how long an earlier lease may still last. A leader that
+    /// hands over announces the time that is really left, `lease`, so this peer can report that
+    /// shorter time. This is safe because this peer is only now entering the successor's term, and
+    /// so cannot have acknowledged a later leader. If `lease` is `nil`, nothing changes.
     mutating func shortenAcknowledgedLease(_ lease: Duration?, _ step: inout Step) {
         guard let lease, let lastAcknowledgementTime else { return }
         let end = step.now + timing.leaseWait(after: lease)
@@ -46,8 +50,9 @@ extension RaftNode {
 
     /// Returns the time from which a candidate that wins at `now` may claim a lease.
     ///
-    /// The voters have reported how long earlier leases may last. If the former leader handed over,
-    /// it may have reported that too. Either report is sufficient, so the earlier time applies.
+    /// All earlier leases must have expired by then. The voters report how long those leases may
+    /// last, and so does a former leader that hands over. Either source is sufficient by itself, so
+    /// the earlier of the two times applies.
     func earliestLeaseStart(for candidate: Candidate, at now: Instant) -> Instant {
         let endReportedByLeader = now + timing.leaseWait(after: candidate.transfer?.lease)
         return max(now, min(endReportedByLeader, candidate.leaseFreeFrom))
@@ -63,10 +68,10 @@ extension RaftNode {
     /// is too slow for its timing.
     package static let lateRoundsBeforeWarning = 10
 
-    /// Counts the heartbeat rounds that a majority answers too late to renew the lease, and warns
-    /// if that keeps happening.
+    /// Reports a warning if this leader's lease is renewed too late several times in a row.
     ///
-    /// `before` is the send time of the previous round that a majority answered.
+    /// The lease is renewed whenever a majority answers a round of heartbeats. `before` is the send
+    /// time of the round that renewed it last.
     mutating func checkForLateLeaseRenewal(since before: Instant?, _ step: inout Step) {
         guard let leader = role.leader,
             let sent = lastRoundAnsweredByMajority(leader, at: step.now),
@@ -106,12 +111,13 @@ extension RaftNode {
         return now < end ? end - now : nil
     }
 
-    /// Returns the part of the lease that the leader may promise to a client, or `nil` if it holds
-    /// no lease.
+    /// Returns how much of its lease the leader may promise to a client, or `nil` if it holds no
+    /// lease.
     ///
-    /// The result is at most 300 ms plus the slowest round-trip time, because a successor has to
-    /// wait for such promises to expire even after a hand-over. Only each follower's latest round
-    /// trip is used, because replies that were delayed by an outage make a follower seem far away.
+    /// A successor has to wait until such promises expire, even after a hand-over. The promise is
+    /// therefore limited to 300 ms plus the round-trip time to the slowest follower. Only each
+    /// follower's latest round trip counts, because an earlier outage would make the follower seem
+    /// far away.
     package func leaseForClient(at now: Instant) -> Duration? {
         guard let leader = role.leader, let lease = lease(at: now) else { return nil }
         let slowest = liveFollowers(of: leader, now).map(\.window.latestRoundTrip).max() ?? .zero

@@ -86,8 +86,10 @@ public struct AppendEntries: Hashable, Sendable {
         /// follower needs no snapshot.
         public let received: Int?
 
-        /// Whether the leader's log is empty although the follower has entries, or has acknowledged
-        /// some in the past.
+        /// Whether the follower has a log, or once had one, although the leader's log is empty.
+        ///
+        /// The leader then appends an entry of its own, because only a newer entry can replace the
+        /// follower's leftover entries.
         public let isAhead: Bool
 
         /// How long the follower delayed this reply, for example while it waited for its disk.

@@ -80,12 +80,12 @@ public struct Envelope: Hashable, Sendable {
     /// The peer to send the message to.
     public let to: NodeID
 
-    /// The number that identifies a request, and that the reply to the request repeats.
+    /// The number that identifies a request, and that the reply repeats.
     ///
     /// The number is the requester's clock reading in microseconds, plus a random offset that is
-    /// chosen when its process starts. From a reply, the requester can therefore tell when it sent
-    /// the request, which is the time at which a lease begins. It can also recognize replies to
-    /// outdated requests and to an earlier process.
+    /// chosen at startup. A reply therefore tells the requester when it sent the request. A leader
+    /// needs that time, because its lease begins when it sends a heartbeat. The number also exposes
+    /// replies to outdated requests, including those from before a restart.
     public let sequence: UInt64
 
     /// The message to send.

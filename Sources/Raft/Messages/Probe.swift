@@ -7,8 +7,9 @@ public struct Probe: Hashable, Sendable {
     /// The sender's term.
     public let term: Term
 
-    /// Whether the sender has missed a heartbeat from the leader of its term, which prompts the
-    /// receiver to check on the leader too.
+    /// Whether the sender has missed a heartbeat from its leader.
+    ///
+    /// If so, the receiver checks on the leader too.
     public let isLeaderLate: Bool
 
     /// Whether the sender's log is damaged, in which case the receiver fills in
@@ -18,9 +19,10 @@ public struct Probe: Hashable, Sendable {
     /// The latest term in which the sender has received a reply from the probed peer, or `nil` if
     /// the sender does not report it.
     ///
-    /// As with ``Reply/rememberedTerm``, the probed peer uses it to detect that its disk was rolled
-    /// back. Learning the term from a later reply would be too late, because the probed peer
-    /// already answers this probe in the new term.
+    /// The probed peer compares this term with the one on its disk, to detect that the disk was
+    /// rolled back. ``Reply/rememberedTerm`` does the same in the other direction, but would come
+    /// too late here. By then, the probed peer would already have answered this probe in the new
+    /// term, which hides the rollback.
     package var rememberedTerm: Term?
 
     /// Whether the sender is configured to run a service when it is the leader.
@@ -50,36 +52,38 @@ public struct Probe: Hashable, Sendable {
         /// Whether the replying peer is not the leader and has not heard from a leader recently.
         public let isLeaderless: Bool
 
-        /// The latest term in which the replying peer has received a reply from the probing peer,
-        /// or `nil` if it does not report one.
+        /// The latest term in which the probed peer has received a reply from the probing peer, or
+        /// `nil` if it is not reported.
         ///
-        /// If the probing peer started with an earlier term than this on its disk, then its disk
-        /// was rolled back.
+        /// The probing peer uses this term to detect that its own disk was rolled back. For
+        /// example, it may have started with term 5 on its disk, although it is remembered in term
+        /// 7.
         public var rememberedTerm: Term?
 
-        /// The minimum time that has passed since the probing peer first replied in
-        /// ``rememberedTerm``.
+        /// How long ago, at least, the probing peer first replied in ``rememberedTerm``.
         ///
-        /// It is measured on the clock of the peer that sends this reply.
+        /// If this is longer than the probing peer's uptime, that reply was sent before its
+        /// restart. The time is measured on the clock of the peer that answers the probe.
         public var rememberedSpan = Duration.zero
 
-        /// Whether the replying peer has the right to vote, and has lost none of the entries that
-        /// it has acknowledged.
+        /// Whether the replying peer may vote and still has every entry that it has acknowledged.
         ///
-        /// It is `nil` unless the probing peer's log is damaged or a recovery may depend on the
-        /// answer. Earlier releases always leave it `nil`.
+        /// The field is filled in only when the probing peer needs it, either to repair a damaged
+        /// log or to recover from a lost majority. It is `nil` otherwise, and always in replies
+        /// from earlier releases.
         public var hasWholeLog: Bool?
 
-        /// Whether the replying peer opposes recovering the cluster from a lost majority.
+        /// Whether the replying peer objects to recovering the cluster from a lost majority.
         ///
-        /// A peer opposes a recovery if it hears a missing member at an unknown address, or if it
-        /// has not been listening for long enough to rule that out.
+        /// A recovery assumes that the missing members are gone. The peer objects if it still hears
+        /// one of them, at an unknown address. It also objects if it has not been listening for
+        /// long enough to rule that out.
         package var opposesRecovery = false
 
         /// Whether the replying peer is configured to run a service when it is the leader.
         package var hasCommand = false
 
-        /// The latest term in which the replying peer's current process was the leader.
+        /// The latest term that the replying peer has led since it last started.
         ///
         /// It is `nil` unless the probing peer's log is damaged.
         package var ledTerm: Term?

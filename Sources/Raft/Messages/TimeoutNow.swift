@@ -18,8 +18,9 @@ public struct TimeoutNow: Hashable, Sendable {
     /// Whether the leases of this leader and of all earlier leaders have ended.
     public var isLeaseFree: Bool { lease == .zero }
 
-    /// Whether the leader's process has died, and the guard process that outlives it has sent this
-    /// request on its behalf.
+    /// Whether the leader's process has died.
+    ///
+    /// If so, this request was sent on the leader's behalf by its companion process (the guard).
     public let isLeaderDead: Bool
 
     /// Whether the leader is handing over because it receives no messages from any other peer.

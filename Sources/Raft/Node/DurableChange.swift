@@ -23,12 +23,13 @@ public struct DurableChange: Hashable, Sendable {
     /// It is `nil` if the setting did not change.
     package private(set) var isPaused: Bool?
 
-    /// How long a leader's lease may rely on an acknowledgement from this peer.
+    /// The new maximum time for which this peer's acknowledgement of a heartbeat supports the
+    /// leader's lease.
     ///
     /// It is `nil` if the duration did not change.
     ///
-    /// The duration is the peer's minimum election timeout. It is saved so that the peer still
-    /// honors its acknowledgements after it restarts with a shorter timeout.
+    /// The duration equals the peer's minimum election timeout. It is saved because the peer may
+    /// restart with a shorter timeout, and must then still wait for the old lease to expire.
     package private(set) var promiseDuration: Duration?
 
     /// The serial number that the node gave to this change.
@@ -142,8 +143,8 @@ extension Log {
 // A full disk cannot append to the log. It can still save the term and the vote, because their
 // space is already allocated.
 extension DurableChange {
-    /// The part of this change that a full disk can save, which is everything except the snapshot
-    /// and the log.
+    /// The part of this change that can be saved even when the disk is full, which is everything
+    /// except the snapshot and the log.
     ///
     /// Once that part is saved, pass it to the node in ``Event/persisted(_:)``.
     package var withoutLog: DurableChange {
@@ -181,9 +182,10 @@ extension DurableChange {
         return self
     }
 
-    /// Returns a small stand-in for several pending changes.
+    /// Returns a small stand-in for several unsaved `changes`, so that their entries need not be
+    /// kept in memory.
     ///
-    /// The stand-in has no entries. It records only the first log index that `changes` rewrite.
+    /// The stand-in records only the first log index that the changes rewrite.
     static func placeholder(for changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
         let start = changes.compactMap(\.firstRewrittenIndex).min()
         var outline = DurableChange(

@@ -37,14 +37,14 @@ public enum Event: Hashable, Sendable {
     /// The operator guarantees that this peer has not forgotten any vote or acknowledgement, so the
     /// peer may vote at once.
     ///
-    /// The operator can know this if no process has ever run under the peer's id, or if the peer's
-    /// list of members is the current one (see <doc:Safety>).
+    /// The operator can be sure of this in two cases (see <doc:Safety>). Either no process has ever
+    /// run under this peer's id, or the peer's list of members is the current one.
     case firstRunVouched
 
     /// The peer's disk was rolled back to an earlier state, so the peer may have forgotten a vote.
     ///
-    /// The evidence is that another peer remembers this peer in a later term than the one that was
-    /// on the disk at startup. The peer continues as if its disk were empty. A leader ignores this
+    /// For example, this peer starts with term 5 on its disk, but another peer remembers a reply
+    /// from it in term 7. This peer then continues as if its disk were empty. A leader ignores this
     /// event, so it has to hand over first.
     case promisesForgotten
 
@@ -53,9 +53,12 @@ public enum Event: Hashable, Sendable {
     /// Only after this event does a candidate count its own vote, a leader count its own entries
     /// (dissertation §10.2.1), and a follower acknowledge entries.
     ///
-    /// The caller may deliver other events during a slow flush. It must then save the changes in
-    /// the order of their steps. While it saves a term or a vote, it must also hold back the
-    /// ``Output/Promises`` of later steps, and release them in order afterwards.
+    /// The caller may deliver other events while a slow flush is in progress, provided that it
+    /// follows two rules:
+    ///
+    /// - It saves the changes in the order of their steps.
+    /// - While it is saving a term or a vote, it holds back the ``Output/Promises`` of later steps.
+    ///   It releases them in order afterwards.
     case persisted(DurableChange)
 
     /// A client proposes a command for the log (§5.3).

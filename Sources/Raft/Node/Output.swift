@@ -25,14 +25,14 @@ public struct Output: Hashable, Sendable {
     /// The outcome of the proposed commands, or `nil` if the event was not a proposal.
     public internal(set) var proposal: ProposalOutcome?
 
-    /// Calls `save` with the state that the step has changed, and then returns the replies and
-    /// committed entries that depend on that state.
+    /// Saves the step's changes by calling `save`, and then returns the replies and the committed
+    /// entries.
     ///
     /// Once the change is on the disk, report it to the node with ``Event/persisted(_:)``. All
     /// earlier changes are on the disk by then, unless the caller delivers events during a flush.
     ///
-    /// - Throws: The error that `save` throws. The promises are then discarded, because they must
-    ///   never be sent without the saved state.
+    /// - Throws: The error that `save` throws. The replies and entries are then discarded, because
+    ///   they must never be used without the saved state.
     public consuming func release<Failure: Error>(
         afterSavingWith save: (DurableChange) throws(Failure) -> Void
     ) throws(Failure) -> Promises {

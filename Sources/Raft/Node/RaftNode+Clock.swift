@@ -13,8 +13,9 @@ extension RaftNode {
         }
     }
 
-    /// Sends the probes and repeats the pre-vote requests that are due before this follower's
-    /// election timer expires.
+    /// Sends any probes and pre-vote retries that are due.
+    ///
+    /// A follower calls this method while its election timer is still running.
     mutating func sendDueProbesAndPreVotes(_ follower: Follower, _ step: inout Step) {
         if let due = follower.failureDetector.deadline, step.now >= due {
             advanceFailureDetector(&step)
@@ -25,8 +26,11 @@ extension RaftNode {
         }
     }
 
-    /// Probes the leader, or confirms the suspicion if the grace period after a refused connection
-    /// has ended.
+    /// Takes the next step when the failure detector's deadline has passed.
+    ///
+    /// Normally, that means probing the leader. After a refused connection, the deadline instead
+    /// ends the leader's grace period. The leader is then assumed to have failed, and an election
+    /// may start.
     private mutating func advanceFailureDetector(_ step: inout Step) {
         guard case .connectionRefused = role.follower?.failureDetector else {
             return probeLeader(&step)

@@ -2,8 +2,8 @@ extension RaftNode {
     /// Passes a message to the handler for its type, after adopting the message's term if that term
     /// is higher.
     ///
-    /// The message is ignored if its sender is neither a member nor a learner, or if the message
-    /// names another peer as its candidate or leader.
+    /// Messages from peers other than members and learners are ignored. So is a message that claims
+    /// to come from a candidate or leader other than `peer`.
     mutating func dispatch(_ message: Message, from peer: NodeID, _ step: inout Step) {
         guard others.contains(peer) || learners.contains(peer) else { return }
         if let claimedSender = message.claimedSender, claimedSender != peer { return }
@@ -45,9 +45,9 @@ extension RaftNode {
 
     /// Returns whether the rule "adopt a higher term" applies to `message`.
     ///
-    /// There are two exceptions. A pre-vote request and its grant belong to an election that has
-    /// not started, so no peer has to enter its term. A vote request has no effect while this peer
-    /// protects a live leader.
+    /// The rule has two exceptions. It does not apply to a pre-vote request or to a granted
+    /// pre-vote, because that election has not started yet. It also does not apply to a vote
+    /// request that this peer disregards because its leader is alive.
     private func mustAdoptTerm(of message: Message, _ now: Instant) -> Bool {
         guard case .requestVote(let request) = message else { return !message.grantsPreVote }
         return !request.isPreVote && !protectsLeader(from: request, at: now)

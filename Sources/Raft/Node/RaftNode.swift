@@ -58,19 +58,18 @@ public struct RaftNode: Hashable, Sendable {
     /// Whether this peer's disk is writable, unwritable or damaged.
     package internal(set) var storage = StorageState.writable
 
-    /// Whether this peer may grant its vote again when the candidate that it voted for repeats the
-    /// request.
+    /// Whether this peer may repeat its vote when the same candidate asks again.
     ///
-    /// A vote names only the candidate's id, and a membership change can give that id to a new
-    /// disk. The vote is therefore repeatable only if this process cast it under the current
-    /// membership record.
+    /// A saved vote names only the candidate's id. After a membership change, that id may belong to
+    /// a new disk, which is in effect a different candidate. The vote may therefore be repeated
+    /// only if neither a membership change nor a restart has happened since it was cast.
     var isVoteRepeatable = true
 
-    /// The term in which this peer may be re-elected as a last resort, although it was told to
-    /// avoid leading (drained).
+    /// The one term in which this peer may be re-elected although it was told to avoid leading
+    /// (drained).
     ///
-    /// It is the term after the one that the peer led. It is `nil` unless the peer was drained
-    /// while it was the leader.
+    /// For example, a peer that is drained while it leads term 4 may still win term 5 as a last
+    /// resort. The value is `nil` unless the peer was drained while it was the leader.
     var reservedTerm: Term?
 
     /// The current term and vote, which are part of the "Persistent state on all servers" in Figure
@@ -97,8 +96,9 @@ public struct RaftNode: Hashable, Sendable {
     /// The number of changes that this peer has asked the caller to save, which is also the serial
     /// number of the latest change.
     ///
-    /// A serial number is never reused. A write that found the disk full keeps its number, and may
-    /// complete long after this peer has stopped waiting for it.
+    /// Serial numbers are never reused, because the report of a completed write can arrive very
+    /// late. For example, a write that found the disk full may complete long after this peer has
+    /// stopped waiting for it.
     var changeCount = 0
 
     /// The "index of highest log entry known to be committed" (Figure 2).
@@ -111,8 +111,8 @@ public struct RaftNode: Hashable, Sendable {
     /// The progress of this peer in regaining its right to vote, for example after its disk was
     /// wiped.
     ///
-    /// The peer probes the other peers to learn what it may vote for. The value is `nil` once it
-    /// needs no more replies.
+    /// The peer probes the other peers to learn which terms and logs it may safely vote for. The
+    /// value is `nil` once the peer needs no more replies.
     var recovery: VotingRightsRecovery?
 
     /// Whether this peer has learned that the cluster is new, and has not entered a term since.
@@ -135,17 +135,16 @@ public struct RaftNode: Hashable, Sendable {
 
     /// The last time at which this peer acknowledged a message from a leader.
     ///
-    /// That leader's lease may rely on the acknowledgement. The value starts out as the time of
-    /// startup, because the previous process may have sent an acknowledgement just before it
-    /// stopped. It is `nil` if the cluster is new and the peer has acknowledged nothing.
+    /// The leader's lease may rely on that acknowledgement. At startup, the value is set to the
+    /// current time, because this peer may have sent an acknowledgement just before it restarted.
+    /// The value is `nil` if the cluster is new and the peer has acknowledged nothing.
     var lastAcknowledgementTime: Instant?
 
     /// A waiting period after a restart, during which this peer does not vote.
     ///
-    /// It is `nil` if the peer is not waiting.
-    ///
-    /// The wait is needed if the previous process may have supported a lease under a longer
-    /// election timeout.
+    /// Before the restart, this peer may have had a longer election timeout. A leader may still
+    /// hold a correspondingly long lease, which has to expire first. The value is `nil` if the peer
+    /// is not waiting.
     var earlierPromise: EarlierLeasePromise?
 
     /// The identity of this run of the process.
@@ -164,12 +163,10 @@ public struct RaftNode: Hashable, Sendable {
     /// The caller keeps this value up to date.
     package var fitness = Fitness()
 
-    /// The last entry that this peer may acknowledge while its state machine is far behind.
+    /// The last log index that this follower may acknowledge, or `nil` if there is no limit.
     ///
-    /// It is `nil` if there is no limit.
-    ///
-    /// The limit makes the leader stop sending entries, as it does for a slow disk. The caller
-    /// keeps this value up to date.
+    /// The caller sets a limit while the state machine is far behind with applying entries. To the
+    /// leader, this looks like a slow disk, so it stops sending entries.
     package var lastAcceptableIndex: LogIndex?
 
     /// Whether the disk flush that is in progress has taken longer than a heartbeat interval.

@@ -6,12 +6,12 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
     case alreadyVoted(for: NodeID)
     /// The candidate's log is not up to date enough (§5.4.1).
     ///
-    /// The value is the oldest last entry that the voter would accept.
+    /// The voter accepts only logs that end at the given position or a later one.
     case logBehind(LogPosition)
-    /// The voter has heard from a leader recently (dissertation §4.2.3).
+    /// The voter has heard from the given leader recently (dissertation §4.2.3).
     ///
-    /// The leader is `nil` if the voter has only just started, and may have heard from a leader
-    /// before that.
+    /// The leader is `nil` if the voter has just restarted, because it cannot remember whether it
+    /// heard from a leader before the restart.
     case leaderIsAlive(NodeID?)
     /// The voter has no right to vote in this term, for example because it may have forgotten an
     /// earlier vote.
@@ -157,17 +157,18 @@ public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStrin
     case silent
     /// The leader's process died.
     ///
-    /// Either the guard process that outlives it reported the death, or its machine refused a
-    /// datagram.
+    /// Either the leader's machine refused a datagram, or the leader's companion process (the
+    /// guard) reported the death.
     case refused
     /// The leader answered a probe and said that it no longer leads.
     case deposed
     /// The leader asked this peer to take over (dissertation §3.10).
     case leadershipTransfer = "handover"
 
-    /// Whether an election with this cause may have been triggered by a ``TimeoutNow`` request.
+    /// Whether a ``TimeoutNow`` request can be what started an election with this cause.
     ///
-    /// Such a request comes from the leader, or from the guard process that outlives a dead leader.
+    /// A leader sends that request when it hands over. If the leader dies, its companion process
+    /// (the guard) sends the request instead.
     package var mayFollowTimeoutNow: Bool { self == .refused || self == .leadershipTransfer }
 
     /// The cause as a phrase for a log message.

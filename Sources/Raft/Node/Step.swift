@@ -35,10 +35,10 @@ struct Step {
         oldestValidSendTime = now - timing.maxRequestAge
     }
 
-    /// The time at which this peer sent the request that the current message replies to.
+    /// The time at which this peer sent the request that the incoming reply answers.
     ///
-    /// It is `nil` if the reply must be ignored, because the request came from an earlier run of
-    /// the process, appears to lie in the future, or is too old to matter.
+    /// It is `nil` if the reply must be ignored. That is the case if the request is too old,
+    /// appears to lie in the future, or was sent before this peer restarted.
     var requestSendTime: Instant? {
         let instant = incarnation.instant(of: sequence)
         return oldestValidSendTime <= instant && instant <= now ? instant : nil

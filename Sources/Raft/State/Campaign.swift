@@ -34,20 +34,21 @@ struct Campaign: Hashable, Sendable {
         granted = [candidate]
     }
 
-    /// Counts consecutive campaigns that no peer answered, and sends requests less often after
-    /// several of them.
+    /// Sends requests less often once several campaigns in a row have gone unanswered.
     ///
-    /// One request per election timeout is then enough. A peer that becomes reachable again either
-    /// answers that request or starts an election itself.
+    /// This peer is then probably cut off, and one request per election `timeout` is enough. When
+    /// another peer becomes reachable again, it either answers that request or starts an election
+    /// itself. `previous` is the campaign before this one.
     mutating func backOffIfUnanswered(_ previous: Campaign?, timeout: Duration) {
         guard let previous, previous.granted.count == 1, previous.refused.isEmpty else { return }
         unansweredCampaigns = previous.unansweredCampaigns + 1
         if unansweredCampaigns >= Campaign.maxUnansweredCampaigns { requests.backoff = timeout }
     }
 
-    /// The leader that is suspected to have failed, or `nil` once it has replied in this campaign.
+    /// The former leader that is suspected to have failed, or `nil` if there is none.
     ///
-    /// A peer that grants or refuses a vote is not dead.
+    /// It is also `nil` once that peer has replied in this campaign, because any reply shows that
+    /// it is alive.
     var silentSuspectedLeader: NodeID? {
         guard let suspectedLeader, !granted.contains(suspectedLeader),
             !refused.contains(suspectedLeader)

@@ -61,10 +61,11 @@ public struct DurableState: Hashable, Sendable {
 /// Suppose that peer 2 votes for peer 1 in term 5, and then loses its disk. If it came back and
 /// voted for peer 3 in the same term, term 5 could have two leaders.
 ///
-/// A peer with an empty disk therefore asks *all* other peers for their terms and logs first. It
-/// then votes only in later terms, and only for logs that are at least as up to date as the newest
-/// one. This is safe because any candidate that it voted for had already entered the term of that
-/// vote, and any entry that it acknowledged was in one of those logs.
+/// Peer 2 therefore first asks *all* other peers for their terms and logs. It then votes only in
+/// terms above the highest reported term. That rules out a second vote in term 5, because peer 1
+/// reports term 5 or later. Peer 2 also votes only for logs that are at least as up to date as the
+/// newest reported log. That protects the entries that it once acknowledged, because each of them
+/// was in one of those logs.
 public struct VotingRights: Hashable, Sendable {
     /// The peer votes only in terms later than this one.
     public let floor: Term

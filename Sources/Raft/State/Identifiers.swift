@@ -107,8 +107,7 @@ struct Incarnation: Hashable, Sendable {
         (epoch &+ instant.microseconds) & Incarnation.sequenceMask
     }
 
-    /// Returns the time at which this run of the process sends the request with the given sequence
-    /// number.
+    /// Returns the time at which this peer sent the request with the given sequence number.
     func instant(of sequence: UInt64) -> Instant {
         Instant(microseconds: (sequence &- epoch) & Incarnation.sequenceMask)
     }

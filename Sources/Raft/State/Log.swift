@@ -79,8 +79,10 @@ public struct Log: Hashable, Sendable {
     /// The approximate size of all entries in bytes.
     package private(set) var bytes = 0
 
-    /// The maximum log size in bytes at which a leader still keeps entries for slow followers after
-    /// taking a snapshot.
+    /// The log size in bytes above which a leader stops keeping old entries for slow followers.
+    ///
+    /// Below this size, the leader keeps entries that a follower still needs, even if a snapshot
+    /// covers them.
     static let maxRetainedBytes = 1 << 24
 
     /// Creates a log whose entries follow the position `base`.
@@ -112,12 +114,12 @@ public struct Log: Hashable, Sendable {
         position.index < base.index || term(at: position.index) == position.term
     }
 
-    /// Returns the index from which the leader should resend entries, given that its entry at
-    /// `index` does not match this log (§5.3).
+    /// Returns the index from which the leader should resend entries, because its entry at `index`
+    /// does not match this log (§5.3).
     ///
-    /// The result skips back over the whole conflicting term, and over at least 256 entries. With
-    /// many short terms, resending those entries is faster than spending a round trip on each term.
-    /// The result never skips back over committed entries.
+    /// The result goes back to the start of the conflicting term, and by at least 256 entries. The
+    /// minimum helps if there are many short terms, where resending entries is faster than spending
+    /// a round trip on each term. The result never goes back into the committed entries.
     func firstConflict(before index: LogIndex, committed: LogIndex) -> LogIndex {
         guard let term = self[index]?.term else { return last.index.next }
         var first = index
@@ -198,10 +200,10 @@ public struct ReplicationLimits: Hashable, Sendable {
         }
     }
 
-    /// Returns whether `entries` fill more than half of a request.
+    /// Returns whether `entries` fill more than half of an AppendEntries request.
     ///
-    /// Such a request is longer than a client's query, so a network path that drops long datagrams
-    /// may lose it.
+    /// Some networks drop long datagrams. A request of this size is longer than a client's query,
+    /// so it may be lost even though short messages get through.
     func entriesFillOverHalfOfRequest(_ entries: ArraySlice<LogEntry>) -> Bool {
         entries.reduce(0) { $0 + entryBytes + $1.command.count } * 2 > requestBytes
     }

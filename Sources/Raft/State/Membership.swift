@@ -12,9 +12,10 @@ public struct Membership: Hashable, Sendable {
     /// There are two sets during a membership change, and one otherwise.
     private let voterSets: [VoterSet]
 
-    /// The members that now reply from a different disk than the one in the membership record.
+    /// The members whose disks have been replaced.
     ///
-    /// They count as not replying.
+    /// Such a member replies from a different disk than the one in the membership record, so its
+    /// replies do not count toward a quorum.
     package let vacancies: [NodeID]
 
     /// A set of voters and the size of its quorum.

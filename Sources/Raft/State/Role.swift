@@ -41,8 +41,11 @@ public struct Follower: Hashable, Sendable {
 
         /// The follower knows of no leader in the current term.
         ///
-        /// `suspected` is a former leader that seems to have failed, so no vote is expected from
-        /// it. `unheard` is a former leader that has not yet confirmed that it stepped down.
+        /// It may still remember the leader of an earlier term, in one of two ways:
+        ///
+        /// - `suspected` is a former leader that seems to have failed. No vote is expected from it.
+        /// - `unheard` is a former leader that has not confirmed yet that it stepped down. Once it
+        ///   does, this follower schedules an early election.
         case leaderless(suspected: NodeID?, unheard: NodeID?)
     }
 
@@ -93,9 +96,9 @@ public struct Follower: Hashable, Sendable {
         set { if let newValue { leaderStatus = .following(newValue) } }
     }
 
-    /// The leaders of earlier terms that this follower still keeps track of, as described in
-    /// `LeaderStatus.leaderless`.
+    /// The former leaders that this follower remembers while the current term has no known leader.
     ///
+    /// `suspected` seems to have failed, and `unheard` has not confirmed yet that it stepped down.
     /// Both are `nil` once the current term has a known leader.
     var formerLeaders: (suspected: NodeID?, unheard: NodeID?) {
         get {
@@ -140,8 +143,9 @@ struct PerLeaderFollowerState: Hashable, Sendable {
     let leader: NodeID
     var cause: ElectionCause?
 
-    /// Whether refused connections to the leader are ignored, because the leader proved to be alive
-    /// after an earlier refusal.
+    /// Whether this follower ignores "connection refused" errors from the leader's machine.
+    ///
+    /// It does so after a false alarm, in which the leader proved to be alive.
     var ignoresConnectionRefusals = false
 
     /// The index up to which this follower's log is known to match the leader's log.
@@ -151,17 +155,18 @@ struct PerLeaderFollowerState: Hashable, Sendable {
     /// follow.
     var earlyEntries: [LogPosition: [LogEntry]] = [:]
 
-    /// The missing data that this follower is waiting for because later requests arrived first, or
-    /// `nil` if nothing is missing.
+    /// The hole in the data from the leader, or `nil` if nothing is missing.
+    ///
+    /// A hole appears when a request arrives before an earlier one, and the follower then waits for
+    /// the earlier request.
     var gap: ReplicationGap?
 
     /// The commit index that the leader last reported.
     var leaderCommit = LogIndex.zero
 
-    /// A committed entry that this follower lacks, which is tracked to measure how far the follower
-    /// lags.
+    /// A committed entry that this follower lacks, or `nil` if it has all committed entries.
     ///
-    /// It is `nil` if the follower has all committed entries.
+    /// The follower tracks this entry to measure how far it lags behind the leader.
     var missingCommittedEntry: MissingCommittedEntry?
 
     /// The reply that this follower sends to the leader once the new entries are on its disk, or
@@ -175,11 +180,11 @@ struct ElectionTimer: Hashable, Sendable {
     /// current leader or granting vote to candidate" (Figure 2, Followers).
     var deadline: Instant
 
-    /// An earlier time at which to start an election, used when the leader is known to be gone or
-    /// the cluster is new.
+    /// The time of an early election, or `nil` if the peer waits for the full timeout.
     ///
-    /// Each peer gets a different time, called its election slot. It is `nil` if the peer waits for
-    /// the full timeout.
+    /// A peer schedules an early election when the leader is known to be gone or the cluster is
+    /// new. Each peer gets a different time, called its election slot, so that the peers do not
+    /// split the vote.
     var slot: Instant?
 
     /// The time until which this peer lets another candidate go first, or `nil` if it has not
@@ -240,8 +245,9 @@ public struct Leader: Hashable, Sendable {
     /// A peer that joins during the term is added at the end.
     var followers: [Progress]
 
-    /// Whether this peer was elected although it does not want to lead, because no other peer had
-    /// an up-to-date log.
+    /// Whether this leader was elected only because no other peer had an up-to-date log.
+    ///
+    /// Such a leader does not want to lead, and hands over as soon as it can.
     var isCaretaker = false
 
     /// The detector with which this leader notices that it no longer receives any messages.
@@ -295,6 +301,8 @@ struct LeadershipTransfer: Hashable, Sendable {
     /// Whether the leader has sent `TimeoutNow` to any follower yet.
     var hasSentRequest = false
 
-    /// The request to send, without the remaining lease time, which is filled in for each attempt.
+    /// The template for the `TimeoutNow` requests of this transfer.
+    ///
+    /// The remaining lease time is filled in each time that a request is sent.
     let request: TimeoutNow
 }

@@ -81,22 +81,23 @@ extension Timing {
         self.init(electionTimeout: .milliseconds(shortest) ... .milliseconds(longest))
     }
 
-    /// The longest time for which the machines or a local network can stall without causing the
-    /// service to stop.
+    /// The longest stall of the machines or the local network that the service survives without
+    /// being stopped.
     ///
-    /// The calculation starts from the minimum election timeout. A fifth of it is reserved for
-    /// stopping the service and for clock drift. One heartbeat interval may pass before the outage
-    /// and another one after it, and a further 200 ms are a safety margin.
+    /// This is four fifths of the minimum election timeout, minus two heartbeat intervals and a
+    /// safety margin of 200 ms. The remaining fifth is reserved for stopping the service and for
+    /// clock drift. The two heartbeat intervals may pass just before and just after the stall. For
+    /// example, with the default heartbeat interval and a timeout of 3 s, the result is 2 s.
     package var survivableOutage: Duration {
         let outage = electionTimeout.lowerBound * 4 / 5 - heartbeatInterval * 2 - .milliseconds(200)
         return .milliseconds(max(0, outage.milliseconds) / 100 * 100)
     }
 
-    /// Returns a longer election timeout with which the service would survive a stall of length
-    /// `outage`.
+    /// Returns a longer minimum election timeout with which the service would survive a stall of
+    /// length `outage`.
     ///
-    /// The result is the smallest such minimum election timeout that is a multiple of 100 ms and
-    /// increases ``survivableOutage``. It is `nil` if no allowed timeout is long enough.
+    /// The result is the smallest multiple of 100 ms that is long enough, and that improves on the
+    /// current ``survivableOutage``. It is `nil` if no allowed timeout is long enough.
     package func longerTimeout(surviving outage: Duration) -> Duration? {
         (1...Self.longestMinimumTimeout.milliseconds / 100).map { Duration.milliseconds($0 * 100) }
             .first {
@@ -109,11 +110,10 @@ extension Timing {
     /// How long a leader must be silent before a follower suspects that it has failed.
     var toleratedSilence: Duration { electionTimeout.lowerBound - Self.electionHeadStart }
 
-    /// How much earlier than the expiry of a silent leader's lease the followers may start an
-    /// election.
+    /// How long before a silent leader's lease expires the followers may start an election.
     ///
-    /// Starting earlier would gain nothing. The new leader has to wait for the old lease to expire
-    /// anyway, and this is enough time for an election.
+    /// This is enough time to finish the election. Starting earlier would gain nothing, because the
+    /// new leader has to wait for the old lease to expire anyway.
     package static let electionHeadStart = Duration.milliseconds(300)
 
     /// Returns how long a service is given to stop before its lease expires, for the given minimum
@@ -142,9 +142,9 @@ extension Timing {
     /// voter has refused.
     static let voteSaveAllowance = Duration.milliseconds(100)
 
-    /// The maximum age of a request whose reply still counts.
+    /// How long after sending a request this peer still accepts the reply.
     ///
-    /// An election timeout has certainly elapsed by then.
+    /// By then, an election timeout has certainly elapsed.
     var maxRequestAge: Duration { electionTimeout.upperBound }
 
     /// Returns how long to wait for an earlier lease to expire, given the remaining time that a
@@ -165,11 +165,10 @@ extension Timing {
     package static let longestMinimumTimeout = Duration.milliseconds(
         longestTimeout.milliseconds * 2 / 3)
 
-    /// Returns whether a leader with the given round-trip time can renew its lease at least
-    /// ``leaseNotice`` before the lease expires.
+    /// Returns whether a leader with the given round-trip time can renew its lease in time.
     ///
     /// A lease starts when heartbeats are sent, and is renewed one heartbeat interval and one round
-    /// trip later.
+    /// trip later. The renewal must come at least ``leaseNotice`` before the lease expires.
     public func fits(roundTrip: Duration) -> Bool {
         heartbeatInterval + roundTrip + leaseNotice <= electionTimeout.lowerBound * 9 / 10
     }

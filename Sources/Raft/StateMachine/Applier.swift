@@ -86,18 +86,18 @@ public struct Applier: Hashable, Sendable {
     }
 }
 
-/// The position up to which the log has been applied, together with any command that is only partly
-/// committed.
+/// The position up to which the log has been applied to a state machine.
 ///
-/// The cursor is separate from the state machine, so that it works with a state machine of any
-/// type.
+/// A long command is split over several entries, so the cursor also collects the parts of an
+/// incomplete command. It is separate from the state machine, so that it works with a state machine
+/// of any type.
 package struct ApplyCursor: Hashable, Sendable {
     package private(set) var lastApplied: LogPosition
 
     /// The approximate size of the entries applied since the last snapshot, in bytes.
     package var bytes = 0
 
-    /// The parts received so far of a command whose last part has not been committed yet.
+    /// The parts so far of a command that was split over several entries and is not complete yet.
     fileprivate var partialCommand: [UInt8] = []
 
     /// The position of the last entry before `partialCommand` began.

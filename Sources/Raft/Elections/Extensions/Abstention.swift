@@ -29,8 +29,9 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
     /// right to vote").
     case forgottenPromises
 
-    /// The peer's cluster file may be outdated, because it lists very different members from those
-    /// that the peer remembers (see "An old file").
+    /// The peer's cluster file may be outdated (see "An old file").
+    ///
+    /// The file lists very different members from the ones that the peer remembers.
     case outdatedClusterFile
 
     /// The peer has restarted with a shorter election timeout.
@@ -60,8 +61,8 @@ extension RaftNode {
         case writable, unwritable
         /// The log is damaged.
         ///
-        /// No file may be changed until the other peers have shown that they have all of its
-        /// entries.
+        /// This peer must not change any of its files until the other peers have shown that they
+        /// have every entry of the damaged log.
         case damaged
     }
 
@@ -83,10 +84,12 @@ extension RaftNode {
 
     /// Whether this peer can be relied on to vote in the next election.
     ///
-    /// The wait for an earlier lease after a restart is disregarded, because it ends by itself
-    /// within seconds. A follower that has lost its log does not count until it has caught up.
-    /// Until then, it refuses candidates that lack certain entries, and its leader may be the only
-    /// peer that has them.
+    /// After a restart, a peer may have to wait for an earlier lease to expire. Such a peer still
+    /// counts as reliable, because the wait ends within seconds.
+    ///
+    /// A follower that has lost its log is not reliable until it has caught up. It refuses any
+    /// candidate that lacks the lost entries, and the current leader may be the only peer that has
+    /// them.
     package var hasFullVote: Bool {
         let canVoteSoon = abstention == nil || abstention == .earlierPromise
         let isRestoringLog = leader != nil && !hasWholeLog

@@ -15,13 +15,13 @@ extension RaftNode {
     /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
     /// too.
     ///
-    /// If the pre-vote requests of two peers cross, one of the peers withdraws so that they do not
-    /// split the vote. The peer with the older log withdraws. If the logs are equal, the less fit
-    /// peer does, and otherwise the peer with the later election slot.
+    /// Two peers that campaign at the same time could split the vote, so one of them withdraws. The
+    /// peer with the older log withdraws. If the logs are equal, the peer that is less fit to run
+    /// the service withdraws. If that is a tie too, the peer whose turn comes later withdraws.
     ///
-    /// The peer that yielded tries again if there is no new leader after two round trips, or at
-    /// most an election timeout. It does not yield a second time until there is a new leader or a
-    /// new term.
+    /// A peer that has withdrawn gives the other candidate two round trips to win, but at most an
+    /// election timeout. It then tries again, and does not withdraw a second time until there is a
+    /// new leader or a new term.
     mutating func yieldToCompetingPreVote(_ request: RequestVote, _ step: inout Step) {
         guard let follower = role.follower, follower.timer.yieldedUntil == nil else { return }
         let delay = (follower.roundTrip ?? .zero) * 2 + Timing.electionSlotInterval * 2
@@ -49,15 +49,16 @@ extension RaftNode {
             ?? (follower.lastContact == nil ? nil : durable.vote)
     }
 
-    /// Probes the leader or schedules an election, depending on why this peer has refused a vote or
-    /// a pre-vote.
+    /// Probes the leader or schedules an election, after this peer has refused a vote or a
+    /// pre-vote.
     ///
-    /// If this peer refused because the leader seems alive, the candidate evidently disagrees, so
-    /// this peer checks on the leader.
+    /// If this peer refused because its leader seems alive, it probes the leader. The candidate may
+    /// have noticed a failure first.
     ///
-    /// If the candidate lacks entries that this peer has, this peer may be the only one that can
-    /// win, so it schedules an election of its own. Even a witness or a drained peer does so, and
-    /// hands over as soon as another peer has caught up.
+    /// If this peer refused because the candidate lacks entries, it schedules its own election,
+    /// because it may be the only peer that can win. This applies even to a peer that should not
+    /// lead (a witness or a drained peer). Such a peer hands over as soon as another peer has
+    /// caught up.
     mutating func probeLeaderOrScheduleElection(
         after refusal: VoteRefusal, of request: RequestVote, _ step: inout Step
     ) {
@@ -73,12 +74,13 @@ extension RaftNode {
         role.follower?.timer.slot = min(follower.timer.slot ?? slot, slot)
     }
 
-    /// Returns the id of the leader if a message with a higher term shows that it was deposed and
-    /// names no successor.
+    /// Returns the leader that has just been deposed, given a `message` with a higher term.
     ///
-    /// The result is this peer if it was a healthy leader until now, or the sender if this peer was
-    /// following the sender. It is `nil` in all other cases, and whenever the message comes from a
-    /// candidate or a new leader.
+    /// If this peer was a healthy leader until now, the result is its own id. If this peer was
+    /// following the sender, `peer`, the result is the sender's id. Otherwise, the result is `nil`.
+    ///
+    /// The result is also `nil` if the sender is a candidate or a new leader, because the old
+    /// leader is then already being replaced.
     func leaderDeposed(by message: Message, from peer: NodeID, at now: Instant) -> NodeID? {
         guard message.claimedSender == nil else { return nil }
         if case .probeReply(let reply) = message, reply.isLeader { return nil }
@@ -91,10 +93,10 @@ extension RaftNode {
 
     /// Schedules an early pre-vote, because `leader` no longer leads and no successor is known.
     ///
-    /// If this peer is the former leader, it starts almost at once, because it most likely has
-    /// everything that it needs to be elected again. Any other peer waits for its election slot
-    /// plus one round trip, because the leader may have handed over to a peer that has not been
-    /// heard yet.
+    /// If this peer is the former leader itself, it starts almost at once, because it can most
+    /// likely win again. Any other peer waits for its turn to campaign (its election slot), plus
+    /// one round trip. The extra round trip is needed because `leader` may have handed over, and
+    /// the successor's first message may still be on its way.
     mutating func scheduleElection(replacing leader: NodeID, _ step: inout Step) {
         let slot =
             leader == id
@@ -108,16 +110,18 @@ extension RaftNode {
 
     /// Whether a follower should postpone its election until its disk has finished a write.
     ///
-    /// If the peer is still saving a vote, the candidate that gets the vote may yet win. If a slow
-    /// flush is still saving a term, the peer's vote for itself would be saved late too. Its voters
-    /// would elect another candidate in the meantime.
+    /// There are two reasons to wait. If this peer is still saving its vote for another candidate,
+    /// that candidate may yet win. If this peer is saving a new term and the disk is slow, its vote
+    /// for itself would be saved slowly too. The other peers would then elect a different candidate
+    /// in the meantime.
     var shouldPostponeElectionForDisk: Bool {
         let isSavingTermSlowly = isFlushSlow && isSavingState
         return isSavingVote || isSavingTermSlowly
     }
 
-    /// Stops expecting a vote from the leader that asked for this election, because that leader's
-    /// process has exited.
+    /// Stops waiting for the vote of `leader`, whose process has exited.
+    ///
+    /// This applies only if `leader` asked this candidate to take over.
     mutating func stopExpectingVote(from leader: NodeID, _ step: inout Step) {
         guard role.candidate?.transfer?.leader == leader else { return }
         role.candidate?.campaign.suspectedLeader = leader
@@ -139,12 +143,12 @@ extension RaftNode {
 }
 
 extension Candidate {
-    /// Brings the election deadline forward after a voter has refused, because the vote may be
-    /// split and a silent voter may be dead.
+    /// Shortens this candidate's election timeout after a voter has refused.
     ///
-    /// The remaining voters get twice the slowest round-trip time, plus the time that it takes to
-    /// save a vote. This timeout doubles with each failed election, in case those voters are
-    /// farther away.
+    /// A refusal means that the vote may be split. The voters that have not replied may be dead, so
+    /// the candidate should not wait long for them. They get twice the slowest round-trip time,
+    /// plus the time to save a vote. That timeout doubles with each failed election, in case they
+    /// are merely far away.
     mutating func shortenElectionTimeout(_ failedElections: Int, _ now: Instant) {
         let timeout =
             (slowestRoundTrip * 2 + Timing.voteSaveAllowance) * (1 << min(failedElections, 8))

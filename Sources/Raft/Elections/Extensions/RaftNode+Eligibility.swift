@@ -11,8 +11,8 @@ extension RaftNode {
 
     /// Whether this peer is allowed to become a candidate in the next term.
     ///
-    /// The peer must have the right to vote for its own log in that term. It must also want to
-    /// lead, unless it may be the only peer that can.
+    /// A candidate votes for itself, so the peer's voting rights must allow that vote. The peer
+    /// must also want to lead, unless it may be the only peer that can win.
     package var mayStartElection: Bool {
         guard abstention == nil, let votingRights else { return false }
         guard wantsToLead || isLastResort || role.follower?.isNeededAsCandidate == true else {
@@ -33,12 +33,12 @@ extension RaftNode {
     /// The term in which this peer's membership record was written, or zero if the membership is
     /// fixed.
     ///
-    /// The peer grants no vote in this term or an earlier one. It may have replaced a disk that
-    /// already voted in those terms (rule 6 in <doc:Safety>).
+    /// The peer grants no vote in this term or an earlier one. Its disk may be a replacement, and
+    /// the previous disk may already have voted in those terms (rule 6 in <doc:Safety>).
     var membershipRecordTerm: Term { roster?.record?.version.term ?? .zero }
 
-    /// Returns whether `request` repeats a vote request that this peer has already granted and may
-    /// grant again.
+    /// Returns whether this peer has already voted for the sender of `request` in this term, and is
+    /// allowed to repeat that vote.
     func hasAlreadyGranted(_ request: RequestVote) -> Bool {
         request.term == durable.term && durable.vote == request.candidate && isVoteRepeatable
     }

@@ -35,11 +35,12 @@ extension RaftNode {
         }
     }
 
-    /// Returns a refusal if granting the vote would disrupt a live leader.
+    /// Returns a refusal if granting the vote could disrupt a live leader, or `nil` if the paper's
+    /// rules should decide.
     ///
-    /// A peer that has just restarted refuses too, because a lease may still rely on an
-    /// acknowledgement from before the restart. The result is `nil` if the paper's rules should
-    /// decide. A live leader is no reason to refuse a vote that this peer has already granted.
+    /// A peer that has just restarted refuses too. It may have acknowledged a heartbeat just before
+    /// the restart, and the leader's lease may still rely on that. If this peer has already granted
+    /// the vote, a live leader does not stop it from repeating the vote.
     func refusalToProtectLeader(from request: RequestVote, at now: Instant) -> VoteRefusal? {
         if isBoundByEarlierPromise { return .leaderIsAlive(nil) }
         guard !hasAlreadyGranted(request), protectsLeader(from: request, at: now) else {

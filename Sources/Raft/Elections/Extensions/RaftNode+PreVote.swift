@@ -29,9 +29,10 @@ extension RaftNode {
     ///
     /// Peers that have refused are asked again, because they may soon change their answer.
     ///
-    /// After a refused connection, the leader has a grace period in which to prove that it is
-    /// alive. During that period, the request goes to all peers. A peer may then withdraw its
-    /// grant, because a voter that is closer to the leader learns sooner that the leader is alive.
+    /// There is one special case. After the leader's machine has refused a connection, the leader
+    /// gets a grace period to prove that it is alive. During that period, even peers that have
+    /// granted the pre-vote are asked again. They may have heard from the leader in the meantime,
+    /// and can then withdraw their grant.
     mutating func sendPreVoteRequests(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote else { return }
         let mayGrantsChange = follower.failureDetector.isInGracePeriod(at: step.now)

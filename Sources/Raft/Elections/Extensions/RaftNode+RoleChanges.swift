@@ -1,11 +1,11 @@
 // A peer that changes its role keeps what it knows about leases, failed leaders and round trips.
 extension RaftNode {
-    /// Returns the state of a new candidate, which inherits the follower's suspected leader and
-    /// round-trip times.
+    /// Returns the state with which `follower` becomes a candidate.
     ///
-    /// The election may last for `Timing.longestTimeout`, unless a voter refuses. The paper's timer
-    /// exists to resolve split votes (§5.2). As long as no voter refuses, the vote is not split,
-    /// and a new term would only force a slow voter to save another vote.
+    /// The candidate inherits the suspected leader and the round-trip times. Its timer is set to
+    /// the long `Timing.longestTimeout`, and is shortened only if a voter refuses. The paper uses
+    /// this timer to resolve split votes (§5.2), but the vote is not split as long as no voter
+    /// refuses. Starting over in a new term would only force a slow voter to save another vote.
     func makeCandidateWithNewTimer(
         from follower: Follower, cause: ElectionCause, transfer: TimeoutNow?, at now: Instant
     ) -> Candidate {
@@ -19,8 +19,8 @@ extension RaftNode {
             roundTrip: max(follower.roundTrip ?? .zero, follower.preVote?.slowestReply ?? .zero))
     }
 
-    /// Copies what this peer knows about failed leaders and round-trip times from its current role
-    /// into its new follower state.
+    /// Copies the suspected leader and the round-trip time from this peer's current role into
+    /// `follower`, its next role.
     func carryOverFailureDetection(to follower: inout Follower) {
         switch role {
         case .follower(let before):
@@ -39,10 +39,10 @@ extension RaftNode {
 }
 
 extension Candidate {
-    /// Postpones the start of this candidate's lease until a former leader's lease has expired, as
-    /// reported in a granted vote.
+    /// Records how long a former leader's lease may still last, according to a voter's `reply`.
     ///
-    /// A duplicate of the vote is ignored.
+    /// If this candidate wins, its own lease must not start before then. Only a granted vote
+    /// counts, and a duplicate is ignored.
     mutating func recordFormerLeaderLease(
         from reply: RequestVote.Reply, of voter: NodeID, at now: Instant, _ timing: Timing
     ) {
