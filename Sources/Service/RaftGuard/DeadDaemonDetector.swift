@@ -8,8 +8,8 @@ internal import Raft
 struct DeadDaemonDetector: Hashable, Sendable {
     /// Whether the unit has ever started a process that detached itself as a daemon.
     ///
-    /// The value survives a restart of the unit, because a daemon with a broken configuration may
-    /// die before it can be observed.
+    /// The value is kept when the unit restarts. After the restart, a daemon with a broken
+    /// configuration may die too quickly to be seen.
     private var hasEverStartedDaemon = false
     private var hadLongRunningProcess = false
     private var hadMainProcess = false
@@ -20,8 +20,8 @@ struct DeadDaemonDetector: Hashable, Sendable {
 
     /// How long the control group must stay empty before the daemon counts as dead.
     ///
-    /// The control group is read after systemd has reported the unit's state, and a `systemctl
-    /// restart` may begin between the two.
+    /// A `systemctl restart` also empties the group briefly. If the restart begins just after
+    /// systemd has reported the unit as active, it looks like a dead daemon.
     static let confirmationTime = Duration.milliseconds(200)
 
     /// How long a process that an init script leaves behind must run before it counts as the
@@ -45,10 +45,11 @@ struct DeadDaemonDetector: Hashable, Sendable {
 
     /// Updates `isDaemonDead` from the latest status of the unit.
     ///
-    /// Under an init script, a daemon that dies immediately looks like a helper that has finished
-    /// its job. Without a health check, it is safer to assume that the process was a daemon. A
-    /// health check can tell the difference, so if there is a check, only a long-running process
-    /// counts.
+    /// An init script may start a process that detaches itself and soon exits. That could be a
+    /// daemon that has crashed, or a helper that has finished.
+    ///
+    /// Without a health check, this method assumes a crash, which is safer. With a health check, it
+    /// ignores such a short-lived process, because the check will notice a real crash.
     mutating func update(with status: UnitStatus, hasHealthCheck: Bool, at now: Instant) {
         guard status.state == .active, let processes = status.processes else { return reset() }
         let expectsDaemon = status.isForking && !hasHealthCheck

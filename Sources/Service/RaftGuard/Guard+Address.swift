@@ -2,9 +2,9 @@ internal import Raft
 
 /// The part of the guard that adds, renews, announces and removes the floating IP addresses.
 ///
-/// The machine holds the addresses from before the service starts until it has ended, but never
-/// beyond the end of the lease. A leader that learns that it has been replaced orders their removal
-/// earlier.
+/// The guard adds them before the service starts, and removes them after it has ended, but no later
+/// than the end of the lease. If `raftd` learns that another peer has become the leader, it has the
+/// guard remove them earlier.
 extension Guard {
     /// When to renew and announce the floating IP addresses.
     ///
@@ -78,7 +78,7 @@ extension Guard {
         }
     }
 
-    /// Renews the floating addresses sooner than planned, because one of them was removed or its
+    /// Schedules an early renewal of the floating addresses, because one of them was removed or its
     /// network has changed.
     mutating func scheduleEarlyRenewal() {
         if let held = heldAddressSchedule {

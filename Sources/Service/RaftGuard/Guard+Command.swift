@@ -40,16 +40,16 @@ extension Guard {
 
     /// Returns the time by which the cleanup command must have finished.
     ///
-    /// That is shortly before the lease expires. If `raftd` is gone and the guard exits sooner, it
-    /// is shortly before that exit.
+    /// That is normally just before the lease expires. After `raftd` is gone, the guard has to exit
+    /// soon, so the cleanup must also finish before that exit.
     private func cleanupDeadline(of run: Run) -> Instant {
         min(run.leaseUntil, exitDeadline ?? .distantFuture) - GuardPlan.killMargin
     }
 
-    /// Starts a cleanup that has to be repeated, because it failed or a previous guard process did
-    /// not finish it.
+    /// Runs the cleanup command again, outside of any lease.
     ///
-    /// No lease limits this cleanup, because the peer may no longer be the leader.
+    /// This is needed if the cleanup has failed, or if a previous guard process did not finish it.
+    /// By then, this peer may no longer be the leader.
     mutating func startCleanupWithoutLease(
         after term: Term, isRetry: Bool, at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -95,8 +95,9 @@ extension Guard {
 
     /// Extends the lease of the current run, but never shortens it.
     ///
-    /// The extension is ignored if the expiring lease has already triggered a stop, because the
-    /// service may be halfway through its shutdown.
+    /// An extension comes too late once the guard has asked the service to stop because the lease
+    /// was running out. The service may be halfway through its shutdown, so such an extension is
+    /// ignored.
     mutating func extendLease(_ until: Instant) {
         if case .terminating(_, because: .lease, _) = phase { return }
         updateRun { $0.leaseUntil = max($0.leaseUntil, until) }

@@ -8,8 +8,8 @@ internal import Raft
 extension Guard {
     /// Whether the health check of `--check-on all` may run now.
     ///
-    /// No check runs while the guard is waiting for all of its children to exit, or after `raftd`
-    /// is gone.
+    /// No check runs while the guard is killing the service, because the guard then waits until it
+    /// has no child processes left. Nor does a check run after `raftd` is gone.
     private var mayCheckMachine: Bool {
         if case .killing = phase { false } else { daemonState == .alive }
     }

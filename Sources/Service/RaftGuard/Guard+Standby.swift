@@ -24,7 +24,8 @@ extension Guard {
         }
     }
 
-    /// Whether the current run is a standby, which is a command that has no lease yet.
+    /// Whether the command runs as a standby, which means that it was started in advance and has no
+    /// lease yet.
     ///
     /// This stays true while the standby is being stopped.
     var isStandingBy: Bool { run?.isStandby == true }

@@ -67,9 +67,10 @@ extension Guard {
     /// Handles the exit of the command's main process, and makes sure that its other processes end
     /// too.
     ///
-    /// If the command was asked to stop, they may keep running until the stop times out, because
-    /// the main process may be only a shell that started the service. Otherwise they are killed
-    /// immediately.
+    /// After an unexpected exit, the other processes are killed immediately.
+    ///
+    /// During a requested stop, they get the rest of the stop timeout. The main process may have
+    /// been only a shell, and the real service may still be shutting down.
     private mutating func handleCommandExit(
         _ end: ProcessEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {

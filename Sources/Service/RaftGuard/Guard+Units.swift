@@ -13,14 +13,14 @@ extension Guard {
         actions += units.advance(at: now).map(GuardAction.unit)
     }
 
-    /// The time until which the guard delays its last will because a unit is still running its
-    /// `ExecStop=`.
+    /// How long the guard holds back its last will while a systemd unit finishes its `ExecStop=`.
     ///
-    /// The value is `nil` if no unit has been spared from the kill for that purpose.
+    /// The last will tells the other peers that `raftd` has died, which prompts the next leader to
+    /// start early. That must not happen while the unit is still working.
     ///
-    /// The last will tells the other peers that `raftd` has died. The unit is still doing its work,
-    /// so nothing may prompt the next leader to start early. Once the lease has expired, the other
-    /// peers no longer need the last will.
+    /// The wait ends when the lease expires or the guard has to exit. After the lease has expired,
+    /// the other peers no longer need the last will. The value is `nil` if no running unit has been
+    /// spared from the kill.
     var sparedUnitDeadline: Instant? {
         guard units.hasSparedUnit, let run else { return nil }
         return run.leaseUntil.orEarlier(exitDeadline)

@@ -52,16 +52,17 @@ package struct Guard: Hashable, Sendable {
     /// `raftd` sets this with ``GuardOrder/keepFullGracePeriod(_:)``.
     var keepsFullGracePeriod = false
     var units = UnitController()
-    /// The deadline for sending the last will a second time.
+    /// The deadline for repeating the last will, which tells the other peers that `raftd` has died.
     ///
-    /// If the service was still running when the guard began to send, the guard sends again once
-    /// the service has ended.
+    /// The guard may have to send the last will while the service is still running. It then sends
+    /// it again once the service has ended.
     ///
-    /// At this deadline, the service's lease expires or the guard exits. The value is `nil` if no
-    /// second sending is pending.
+    /// The guard stops waiting for that when the lease expires or when it has to exit. The value is
+    /// `nil` if no repeat is pending.
     private var resendWillUntil: Instant?
-    /// Whether the guard has already made its one attempt to retry a failed cleanup after `raftd`
-    /// died or quit.
+    /// Whether the guard has made its last attempt at a failed cleanup.
+    ///
+    /// After `raftd` has died or quit, the guard retries the cleanup only once.
     private var hasMadeFinalCleanupAttempt = false
 
     /// The stage that the service has reached between its start and the end of its cleanup.
@@ -113,9 +114,10 @@ package struct Guard: Hashable, Sendable {
         var nextSuspensionCheck = Instant.zero
         /// The id of the process that was last found suspended, or `nil` if none was.
         var suspendedProcess: UInt32?
-        /// Whether to skip the cleanup when this run ends.
+        /// Whether to skip the cleanup command when this run ends.
         ///
-        /// This is true for a standby, and after the run's cleanup has timed out.
+        /// A standby needs no cleanup. The flag is also set when the cleanup is killed for timing
+        /// out, so that it does not start again.
         var skipsCleanup = false
         /// Whether this run consists only of the retry of a failed cleanup.
         var isCleanupRetry = false
@@ -155,10 +157,10 @@ package struct Guard: Hashable, Sendable {
         }
     }
 
-    /// Whether the service has ended here, so that another peer may start it.
+    /// Whether the service has ended on this machine, so that another peer may start it.
     ///
-    /// A standby or the retry of a cleanup may still be running, because the next leader does not
-    /// wait for either.
+    /// This is true even while a standby runs or a failed cleanup is being retried. The next leader
+    /// does not wait for either.
     private var hasCommandEnded: Bool { !isBusy || isRetryingCleanup || isStandingBy }
 
     /// When the guard next needs the input ``GuardInput/clockAdvanced``.
@@ -270,7 +272,7 @@ package struct Guard: Hashable, Sendable {
         }
     }
 
-    /// Kills the service after `raftd` has died, because the service has no lease without `raftd`.
+    /// Records that `raftd` has died, and kills the service, which must not run without `raftd`.
     private mutating func handleDaemonDeath(at now: Instant, _ actions: inout [GuardAction]) {
         if daemonState == .alive { daemonState = .gone(since: now) }
         killServiceIfRunning(at: now, &actions)
@@ -300,13 +302,16 @@ package struct Guard: Hashable, Sendable {
         }
     }
 
-    /// Sends the messages of the last will that are due, and exits the guard when its work is done.
+    /// Tells the other peers that `raftd` is gone by sending the last will, and then exits the
+    /// guard.
     ///
-    /// The guard begins to send when all processes of the service have exited, or when it has
-    /// waited too long for them. In the second case, it sends the last will again once the service
-    /// has ended, so that the next leader does not have to wait for the lease to expire. It does
-    /// not send again if the cleanup has failed, so that the rest of the lease remains for retries
-    /// of the cleanup.
+    /// Each call sends the messages that are due. The guard first waits briefly for the service to
+    /// end.
+    ///
+    /// If the service takes too long, the guard sends anyway, and sends again once the service has
+    /// ended. The repeat saves the next leader from waiting for the lease to expire. There is no
+    /// repeat after a failed cleanup, so that the rest of the lease remains for retrying the
+    /// cleanup.
     private mutating func sendLastWillAndExit(at now: Instant, _ actions: inout [GuardAction]) {
         // The last will was sent while the service was still running. Start over if the service has
         // ended since.
@@ -361,15 +366,16 @@ package struct Guard: Hashable, Sendable {
 }
 
 extension LastWill {
-    /// Returns the messages that have become due since the last sending, in their original order.
+    /// Returns the messages of the last will that have become due, in their original order.
     ///
-    /// Their delay is longer than `sentUpTo`, and at most `elapsed`.
+    /// A message is due if one of its send delays is greater than `sentUpTo` and at most `elapsed`.
     fileprivate func dueMessages(after sentUpTo: Duration, upTo elapsed: Duration) -> [Message] {
         messages.filter { $0.delays.contains { $0 > sentUpTo && $0 <= elapsed } }
     }
 
-    /// Returns the delay at which the next message is due after `elapsed`, or `nil` if no message
-    /// is left to send.
+    /// Returns when the next message of the last will is due, or `nil` if none is left to send.
+    ///
+    /// Both the result and `elapsed` count from the moment at which the sending began.
     fileprivate func nextSendDelay(after elapsed: Duration) -> Duration? {
         messages.flatMap(\.delays).filter { $0 > elapsed }.min()
     }

@@ -4,8 +4,9 @@ package import Raft
 package enum GuardInput: Hashable, Sendable {
     /// The guard process has started.
     ///
-    /// If it replaces a guard that failed, it first runs the cleanup for the given term. The term
-    /// is `nil` if no cleanup is outstanding.
+    /// A guard that replaces a failed one may have to run the cleanup that its predecessor did not
+    /// finish. The value is the term in which the service last ran, or `nil` if no cleanup is
+    /// outstanding.
     case guardStarted(cleaningUpAfter: Term?)
 
     /// Time has passed.
@@ -128,9 +129,10 @@ package enum GuardAction: Hashable, Sendable {
     /// Send one datagram of the last will to another peer.
     case send([UInt8], to: [UInt8])
 
-    /// Close the guard's copy of the peer's UDP socket, because nothing more will be sent.
+    /// Close the guard's copy of `raftd`'s UDP socket, because nothing more will be sent.
     ///
-    /// From then on, the kernel can refuse datagrams that are sent to the dead peer.
+    /// While the copy is open, the kernel cannot tell senders that nobody listens on the port any
+    /// longer.
     case closeSocket
 
     /// Exit the guard process.

@@ -13,8 +13,8 @@ package enum GuardOrder: Hashable, Sendable {
 
     /// Start the command as a standby, which runs without a lease until this peer leads.
     ///
-    /// The number of the run is used to name the command's socket. The guard treats this order like
-    /// ``start(_:leaseUntil:)``, and replies with the term zero.
+    /// `run` is a number that goes into the name of the command's socket. The guard replies as it
+    /// does to ``start(_:leaseUntil:)``, but with zero as the term.
     case standBy(run: UInt64)
 
     /// Promote the standby to the service of the given term, under a lease that expires at
@@ -59,11 +59,11 @@ package enum GuardOrder: Hashable, Sendable {
     /// The guard only reports the failures of such checks, and does not stop the service.
     case checkMachine(Bool)
 
-    /// Set whether the health check's grace period lasts its full length, instead of ending at the
-    /// first pass.
+    /// Set whether failed health checks are ignored for the whole grace period, even after a check
+    /// has passed.
     ///
-    /// `true` also applies to a grace period that has already begun, whereas `false` applies only
-    /// to later ones.
+    /// Normally the first pass ends the grace period. Turning this on takes effect immediately.
+    /// Turning it off takes effect at the next grace period.
     case keepFullGracePeriod(Bool)
 
     /// Begin or end a pause (`raftctl pause`).

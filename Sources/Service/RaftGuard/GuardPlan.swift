@@ -38,7 +38,7 @@ package struct GuardPlan: Hashable, Sendable {
 
     /// How long the service may take to stop when the stop is planned, as in a hand-over.
     ///
-    /// This limit applies to any stop that no failed health check has caused. An expiring lease
+    /// This limit applies to every stop, except one after a failed health check. An expiring lease
     /// cuts it short.
     package let plannedGrace: Duration
 
@@ -91,9 +91,10 @@ extension GuardPlan {
     /// How long a cleanup may run before it is killed, unless the lease runs out first.
     package static let cleanupTimeout = Duration.seconds(10)
 
-    /// The longest time that a killed service needs to exit and to be cleaned up after.
+    /// The longest time from killing the service until its processes have exited and its cleanup
+    /// has finished.
     ///
-    /// Only a process that the kernel is unable to end takes longer.
+    /// This is exceeded only if the kernel is unable to end a process.
     package var longestTimeAfterKill: Duration {
         .seconds(1) + (hasCleanup ? Self.cleanupTimeout : .zero)
     }
@@ -120,8 +121,8 @@ extension GuardPlan {
 
     /// How often the guard checks whether a signal such as SIGSTOP has suspended the command.
     ///
-    /// The guard sets a timer for this only while the command is a standby. Otherwise it checks
-    /// when something else wakes it up.
+    /// Only a standby needs a timer for this. For a running service, the guard makes the check when
+    /// it wakes up for another reason.
     static let suspensionCheckInterval = Duration.seconds(1)
 
     /// The first and the longest interval between repeated attempts to kill a service that has not
@@ -130,12 +131,15 @@ extension GuardPlan {
 
     /// How long the kernel keeps a floating address that is not renewed, in seconds.
     ///
-    /// The address must be gone within 4 s, and the kernel may remove it a second late.
+    /// The manual promises that the address is gone within 4 s if `raftd` and its guard are killed
+    /// or frozen. The lifetime is shorter than that, because the kernel may remove the address a
+    /// second late.
     package static let addressLifetime: UInt32 = 2
 
     /// How often the guard renews the floating addresses.
     ///
-    /// Each renewal wakes up every program that listens for netlink events.
+    /// Renewing more often has a cost, because each renewal wakes up every program that listens for
+    /// netlink events.
     static let renewalInterval = Duration.seconds(1)
 
     /// How soon the guard tries again after the kernel has refused to renew a floating address.
@@ -144,26 +148,25 @@ extension GuardPlan {
     /// the address.
     static let renewalRetryInterval = Duration.milliseconds(50)
 
-    /// How long the service may keep running while the network of its floating addresses is
-    /// missing.
+    /// How long the service may keep running after the subnet of a floating address has disappeared
+    /// from this machine.
     ///
-    /// This is about as long as a leader may keep running the service without hearing from its
-    /// peers.
+    /// A leader that is cut off from its peers may keep running the service for about as long.
     package var networkLossTimeout: Duration { electionTimeout - stopTimeAtLeaseEnd }
 
     /// How long `raftd` waits for the guard to renew the floating addresses before it replaces the
     /// guard.
     ///
-    /// An address that expires while the guard is suspended is added again when the guard wakes up.
-    /// So only a suspension that lasts longer than a lease counts as a failure.
+    /// A guard that is suspended briefly need not be replaced, because it adds any expired address
+    /// again when it wakes up. So this timeout tolerates a suspension of up to one lease.
     var renewalTimeout: Duration {
         max(.seconds(Self.addressLifetime), Self.renewalInterval + electionTimeout)
     }
 
     /// When the guard announces a newly added floating address, in milliseconds after adding it.
     ///
-    /// The announcement is repeated because it may get lost, and because a frozen former leader may
-    /// still answer for the address for 3 s.
+    /// The announcement is repeated because it may get lost. Also, if the former leader's `raftd`
+    /// is frozen, its machine may still claim the address for 3 s.
     static let initialAnnouncementDelays = [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900]
 
     /// How often the guard announces the floating addresses after the initial burst, because a
@@ -175,10 +178,10 @@ extension GuardPlan {
         Self.killMargin + (hasCleanup ? Self.reservedCleanupTime : .zero)
     }
 
-    /// The time from the stop signal to the end of the service's lease.
+    /// How long before the end of the lease the guard sends the stop signal.
     ///
-    /// An extension of the lease has no effect once that signal has been sent, so `raftd` must not
-    /// rely on it.
+    /// Once the signal has been sent, extending the lease no longer keeps the service running. So
+    /// `raftd` must extend the lease earlier.
     package var noticeBeforeEnd: Duration { killBeforeEnd + stopTimeAtLeaseEnd }
 
     /// The longest time that the guard waits for the service to end before it tells the other peers

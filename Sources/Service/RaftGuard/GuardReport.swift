@@ -2,8 +2,8 @@ package import Raft
 
 /// A report that the guard process sends to `raftd`.
 ///
-/// The term zero refers to a standby, which is a command that runs without a lease until its peer
-/// leads.
+/// In a report about a standby, the term is zero. A standby is a command that runs without a lease
+/// until its peer leads.
 package enum GuardReport: Hashable, Sendable {
     /// The guard is ready to start the service, and has cleaned up anything that a previous guard
     /// left behind.
@@ -15,8 +15,8 @@ package enum GuardReport: Hashable, Sendable {
     /// A unit has crashed, but the run continues because systemd is restarting the unit.
     case crashed(Term, CommandEnd)
 
-    /// The guard is stopping the units on its own, because a unit has ended or a floating address
-    /// was lost.
+    /// The guard is stopping the systemd units without an order from `raftd`, because a unit has
+    /// ended or a floating address was lost.
     case deactivating
 
     /// This machine has gained, renewed or released the floating addresses.

@@ -1,19 +1,18 @@
 package import Raft
 
-/// Decides when `raftd` starts a guard process, when it ends the service in the guard's place, and
-/// when it replaces the guard.
+/// Supervises the guard process from within `raftd`, and takes over its job if it fails.
 ///
 /// The guard normally ends the service before its lease expires, but the guard can itself be killed
 /// or hang. So `raftd` passes all orders and reports through this type, which handles these cases:
 ///
 /// - If the guard misses a deadline, as judged by `LeaseWatchdog`, `raftd` kills the service
 ///   itself. If the guard stays silent, it is replaced.
-/// - If the guard dies, `raftd` kills the processes that it left behind and starts a new guard,
-///   which first runs any outstanding cleanup.
+/// - If the guard dies, `raftd` kills the guard's remaining processes and starts a new guard. The
+///   new guard first runs any outstanding cleanup.
 /// - If `raftd` shuts down, it orders the guard to quit, and waits a limited time for it.
 ///
-/// `raftd` never signals a guard that is working. However `raftd` exits, the stream of orders ends,
-/// and the guard then exits by itself.
+/// `raftd` never sends a signal to a healthy guard. No matter how `raftd` exits, the guard sees the
+/// stream of orders end, and then exits by itself.
 ///
 /// Like ``Guard``, this type makes no system calls. `GuardDriver` in RaftDaemon passes each input
 /// to ``handle(_:at:)`` and performs the returned actions.
@@ -62,15 +61,15 @@ package struct GuardSupervisor: Hashable, Sendable {
         ///
         /// The supervisor needs this input when its ``GuardSupervisor/deadline`` is reached.
         case clockAdvanced
-        /// The server has an order for the guard.
+        /// `raftd` has an order for the guard.
         ///
-        /// If no guard is running, the order is dropped, except that a last will is kept for the
+        /// If no guard is running, the order is dropped. Only a last will is kept, and given to the
         /// next guard.
         case order(GuardOrder)
         /// The guard sent a report.
         case report(GuardReport)
-        /// The guard has exited, or has stopped reading its orders so that the channel to it is
-        /// full.
+        /// The guard has exited, or is unreachable because it has stopped reading and its channel
+        /// is full.
         case guardLost
         /// A guard process could not be started, for the given reason.
         case cannotStart(String)
@@ -107,12 +106,12 @@ package struct GuardSupervisor: Hashable, Sendable {
         case releaseAddress
         /// Perform an action on the systemd units in the guard's place.
         case unit(UnitAction)
-        /// Tell the server that the guard has failed but one of its systemd units is still running
-        /// `ExecStop=`.
+        /// Report to the rest of `raftd` that a systemd unit of the failed guard is still running
+        /// its `ExecStop=`.
         case reportDeactivating
-        /// Tell the server that the guard and the service are both gone.
+        /// Report to the rest of `raftd` that the guard and the service are both gone.
         case reportGone
-        /// Tell the server that no guard can be started, for the given reason.
+        /// Report to the rest of `raftd` that no guard can be started, for the given reason.
         case reportStartFailure(String)
     }
 

@@ -28,8 +28,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
         case running(timeoutAt: Instant, nextWakeUp: Instant)
         /// The guard has killed the check, and is waiting for its process to exit.
         ///
-        /// If the process has not exited by `next`, the kernel is unable to end it, which counts as
-        /// another check that has timed out.
+        /// The kernel may be unable to end the process. If it is still there at `next`, that counts
+        /// as one more timed-out check.
         case killed(next: Instant)
     }
 
@@ -39,9 +39,10 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// active.
     private var isDisabled = false
     private var phase: Phase
-    /// When the next check is due, if the checks run at a fixed rate (`--check-on all`).
+    /// When the next health check is due, if the checks run at a fixed rate (`--check-on all`).
     ///
-    /// The value is `nil` if each interval begins when the previous check ends.
+    /// Otherwise the value is `nil`, and each check starts one interval after the previous one has
+    /// ended.
     private var nextFixedRateStart: Instant?
     private var consecutiveFailures: UInt32 = 0
 
@@ -69,16 +70,20 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// A failure is excused if the machine was suspended during the check.
     private var excusedFailures = 0
 
-    /// The limit on how many failed checks a suspension of the machine may excuse between two
-    /// passes.
+    /// How many failed checks in a row may be ignored because the machine was suspended during
+    /// them.
     ///
-    /// Without a limit, a machine that stalls all the time would keep running a broken service.
+    /// The count starts over when a check passes. Without a limit, a machine that stalls all the
+    /// time would keep running a broken service.
     private static let maxExcusedFailures = 5
 
-    /// How often the guard wakes up during a check to detect that the machine was suspended.
+    /// How often the guard wakes up during a health check, to detect that the machine was
+    /// suspended.
     ///
-    /// A wake-up that is late by more than this interval counts as a suspension. So a suspension
-    /// that goes unnoticed uses up at most half of the check's timeout.
+    /// A wake-up that is late by more than this interval counts as a suspension.
+    ///
+    /// A suspension of up to two intervals can go unnoticed. The interval is at most a quarter of
+    /// the check's timeout, so such a suspension costs the check at most half of its time.
     private var wakeUpInterval: Duration { min(.milliseconds(100), plan.timeout / 4) }
 
     /// What the guard has to do next about the health check.

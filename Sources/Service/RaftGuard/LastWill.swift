@@ -49,7 +49,8 @@ package struct LastWill: Hashable, Sendable {
     package struct ConditionalDatagram: Hashable, Sendable {
         /// The earliest time at which the datagram may be sent.
         ///
-        /// Until then, a client may still rely on the dead peer's lease.
+        /// A datagram that declares the dead peer's lease free has to wait until no client can
+        /// still rely on that lease.
         package let validFrom: Instant
 
         /// Whether the datagram may be sent only after the service and all of its processes have

@@ -63,10 +63,10 @@ struct LeaseWatchdog: Hashable, Sendable {
 
     /// How long the guard may take to become ready or to start the service.
     ///
-    /// A cleanup before it becomes ready gets extra time.
-    ///
     /// A guard that takes longer is replaced. Otherwise a leader would keep extending the lease of
     /// a service that is not running.
+    ///
+    /// A new guard gets extra time if it first has to run its predecessor's cleanup.
     static let startTimeout = Duration.seconds(5)
 
     /// How long the guard may stay silent after a missed deadline before `raftd` replaces it.

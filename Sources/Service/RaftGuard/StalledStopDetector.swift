@@ -2,8 +2,11 @@ internal import Raft
 
 /// Detects that systemd is stuck in stopping a unit, and decides how to get the stop going again.
 ///
-/// If another job has cancelled the stop, it is requested again. If the stop is deadlocked (see
-/// `SystemdJobQueue`), it is requested without regard to systemd's ordering.
+/// There are two cases:
+///
+/// - Another systemd job has cancelled the stop job. The stop is then requested again.
+/// - The stop job is waiting for `raftd` to exit, which is a deadlock (see `SystemdJobQueue`). The
+///   stop is then requested with systemd's ordering ignored.
 struct StalledStopDetector: Hashable, Sendable {
     /// Whether another systemd job has cancelled the stop.
     ///
@@ -35,10 +38,12 @@ struct StalledStopDetector: Hashable, Sendable {
         return first.isEmpty ? names : first.map(\.name)
     }
 
-    /// Returns whether it is time to request a cancelled stop again.
+    /// Returns whether it is time to ask systemd again for a stop that was cancelled.
     ///
-    /// If so, the next retry is postponed. The retries are spaced out because each request makes
-    /// systemd send D-Bus signals, and each signal would trigger another request.
+    /// A result of `true` also starts the delay until the next retry.
+    ///
+    /// Without that delay, the retries would form a tight loop. Each request makes systemd send
+    /// D-Bus signals, and each signal would trigger another request.
     mutating func beginRetryIfDue(at now: Instant) -> Bool {
         guard isCancelled, now >= earliestRetryTime else { return false }
         earliestRetryTime = now + UnitController.pollInterval
@@ -47,9 +52,10 @@ struct StalledStopDetector: Hashable, Sendable {
 }
 
 extension UnitStatus {
-    /// Whether the unit would keep running without a new stop job.
+    /// Whether the unit would keep running unless systemd is asked to stop it again.
     ///
-    /// A unit that is changing state without any job is already on its way down.
+    /// That is not the case if the unit has a stop job. Nor is it if the unit is changing state
+    /// without any job, because it is then stopping by itself.
     fileprivate var needsStopJob: Bool {
         let isEndingByItself = !hasJob && state == .changing
         return !hasStopJob && !isEndingByItself

@@ -31,13 +31,13 @@ package struct SystemdJobQueue: Hashable, Sendable {
         self.ownUnit = ownUnit
     }
 
-    /// Returns whether the unit's stop job is stuck waiting for `raftd` to exit.
+    /// Returns whether systemd will not stop `unit` until `raftd` has exited.
     ///
-    /// That is assumed if the job is waiting, and all running stop jobs belong to `raftd` units.
+    /// This is assumed if the unit's stop job is waiting while only `raftd` units are stopping.
     ///
-    /// A stop job waits only for other stop jobs. If any other unit is stopping, it may depend on
-    /// this unit and have to end first, so there is no deadlock yet. The `raftd` units of other
-    /// clusters do not count as such units, because they may be in the same deadlock.
+    /// A stop job waits only for other stop jobs. If an ordinary unit is still stopping, `unit` may
+    /// just be waiting for that one, so there is no deadlock yet. The `raftd` of another cluster is
+    /// not an ordinary unit, because it may be stuck in the same way.
     package func isStopJobDeadlocked(for unit: String) -> Bool {
         let stops = jobs.filter(\.isStop)
         let running = stops.filter(\.isRunning).map(\.unit)

@@ -93,10 +93,10 @@ package enum HealthCheckResult: Hashable, Sendable {
 
     /// The check has failed `inARow` times in a row.
     ///
-    /// The other values describe the most recent failure.
+    /// The other associated values describe the most recent failure.
     ///
-    /// Failures during the grace period are not counted. If such a failure follows a pass, it is
-    /// reported with a count of 0.
+    /// Failures during the grace period are not counted. Such a failure is reported only to
+    /// withdraw an earlier pass, and `inARow` is then 0.
     case failing(inARow: UInt32, TaskFailure, output: String = "")
 }
 

@@ -68,7 +68,7 @@ package struct UnitController: Hashable, Sendable {
     ///
     /// If it has, `DeadDaemonDetector` is more reluctant to declare a unit's daemon dead.
     var hasHealthCheck = false
-    /// The crashes that `takeCrashes()` has not returned yet.
+    /// The crashes that `takeUnreportedCrashes()` has not returned yet.
     ///
     /// They did not end the service, because systemd restarts the unit.
     private var crashes: [CommandEnd] = []
@@ -77,10 +77,10 @@ package struct UnitController: Hashable, Sendable {
     /// The value is `nil` if they do not have to be polled.
     private var nextInspection: Instant?
     private var inspectionInterval = UnitController.inspectionIntervals.lowerBound
-    /// Whether to reset the units' failed state when stopping them.
+    /// Whether stopping the units also clears their failed state, like `systemctl reset-failed`.
     ///
-    /// This becomes false when a unit ends by itself, so that the operator can still see a failure
-    /// that the controller did not cause.
+    /// systemd counts a kill by the guard as a failure, which is not worth keeping. If a unit ends
+    /// by itself, this becomes false, so that the operator can still see the real failure.
     private var resetsFailedState = true
     /// Whether the units have ended completely, in which case the next `advance(at:)` resets the
     /// controller.
@@ -90,11 +90,13 @@ package struct UnitController: Hashable, Sendable {
     ///
     /// The value is `nil` unless all units are active.
     private var mainProcess: UInt32?
-    /// Whether every unit that is still running has been spared from the kill so that it can finish
-    /// its `ExecStop=`.
+    /// Whether all units that are still running are exempt from the kill.
+    ///
+    /// A unit is exempt if only its `ExecStop=` can end its work.
     private(set) var areOnlySparedUnitsLeft = false
-    /// Whether some unit is still running because it was spared from the kill to finish its
-    /// `ExecStop=`.
+    /// Whether any unit that is still running is exempt from the kill.
+    ///
+    /// A unit is exempt if only its `ExecStop=` can end its work.
     private(set) var hasSparedUnit = false
     /// Whether the operator has paused the peer.
     ///
@@ -108,15 +110,19 @@ package struct UnitController: Hashable, Sendable {
     static let killInterval = Duration.milliseconds(2)
     /// The delay before reconnecting to systemd.
     ///
-    /// It is also the interval between kills while only spared units are left.
+    /// The same delay separates repeated kills while the only units left are those that may finish
+    /// their `ExecStop=`.
     static let reconnectDelay = Duration.milliseconds(20)
     /// The interval between status queries while a unit is starting or stopping.
     static let pollInterval = Duration.milliseconds(250)
 
-    /// The first and the longest interval between two readings of the control groups.
+    /// The shortest and the longest interval between inspections of the units' control groups.
     ///
-    /// The interval starts over after each reply from systemd, and then doubles. The first interval
-    /// is short because systemd reports a unit as active just before its program is executed.
+    /// After each reply from systemd, the interval starts at the shortest value and then keeps
+    /// doubling.
+    ///
+    /// The first inspection comes early because systemd reports a unit as active just before its
+    /// program is executed. So the processes may change right after the reply.
     static let inspectionIntervals = Duration.milliseconds(20)...Duration.milliseconds(500)
 
     package init() {}
@@ -228,7 +234,8 @@ package struct UnitController: Hashable, Sendable {
 
     /// Queues a query of the units' status, unless another request is already queued.
     ///
-    /// If another job has cancelled the units' stop, the stop is requested again instead.
+    /// If systemd has cancelled the stop of the units in favour of another job, this queues a new
+    /// stop request instead.
     private mutating func queueStatusRequest(at now: Instant) {
         nextPollTime = nil
         switch phase {
@@ -343,9 +350,11 @@ extension UnitController {
         return mainProcess.map { .active(process: $0) } ?? .activating
     }
 
-    /// Checks whether this unit has ended the whole service, and if so returns how.
+    /// Returns how the service has ended if `unit` has stopped, failed or crashed too often, and
+    /// `nil` otherwise.
     ///
-    /// Crashes that systemd handles with a restart are recorded for `takeCrashes()`.
+    /// A crash does not end the service if systemd may still restart the unit. Such a crash is only
+    /// recorded for `takeUnreportedCrashes()`.
     private mutating func checkForServiceEnd(_ unit: UnitStatus, number index: Int, at now: Instant)
         -> CommandEnd?
     {

@@ -16,8 +16,8 @@ package enum UnitAction: Hashable, Sendable {
     ///
     /// The caller replies with ``UnitEvent/killed(isEmpty:)``.
     ///
-    /// A unit that was active without a process, or ran only the Docker client, is spared so that
-    /// it can finish its `ExecStop=`.
+    /// A unit is spared if it has no process or runs only the Docker client. Its work runs outside
+    /// its control group, so only its `ExecStop=` can end that work.
     case kill
 
     /// Check whether the processes in the units' control groups have changed since systemd's last

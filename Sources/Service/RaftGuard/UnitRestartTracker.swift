@@ -2,8 +2,8 @@ internal import Raft
 
 /// Counts how often systemd has restarted a unit, and decides when to give up on the unit.
 ///
-/// systemd's own start limit does not catch a crash loop in which the restarts are a few seconds
-/// apart.
+/// The guard cannot rely on systemd's own start limit, which misses a crash loop whose restarts are
+/// a few seconds apart.
 struct UnitRestartTracker: Hashable, Sendable {
     /// The restart count (`NRestarts`) that systemd last reported.
     private var reportedRestarts: UInt32 = 0
@@ -26,15 +26,16 @@ struct UnitRestartTracker: Hashable, Sendable {
     /// A service that is a plain command has the same limit.
     static let stableRunDuration = Duration.seconds(60)
 
-    /// The `RestartSec=` from which a restart counts as slow.
+    /// The shortest `RestartSec=` that counts as a long delay.
     ///
-    /// With such a delay, the guard gives up on the unit after its second consecutive crash instead
-    /// of waiting for another restart.
+    /// If a unit has such a delay, the guard gives up on it after its second crash in a row,
+    /// instead of waiting for another restart.
     static let longDelay = Duration.seconds(5)
 
-    /// The number of crashes or restarts, once it is high enough to give up on the unit.
+    /// The number of the unit's crashes or restarts if it has reached the limit, and `nil`
+    /// otherwise.
     ///
-    /// The value is `nil` while systemd may keep restarting the unit.
+    /// At the limit, the guard gives up on the unit instead of letting systemd restart it again.
     var countIfLimitReached: Int? {
         if restartTimes.count >= Self.limit { return Self.limit }
         let crashLimit = hasLongDelay ? 2 : Self.limit

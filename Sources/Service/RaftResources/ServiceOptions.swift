@@ -61,10 +61,9 @@ package struct ServiceOptions: Hashable, Sendable {
         "/run/raft/.\(invocation).restart"
     }
 
-    /// The name under which a reload reports that changed service options need a restart of
-    /// `raftd`.
+    /// The key that stands for the service options in the list of changes that need a restart.
     ///
-    /// It is listed together with the keys of the cluster file whose changes need a restart.
+    /// After a reload, `raftd` reports that list. Its other entries are keys of the cluster file.
     package static let restartKey = "service"
 
     /// Parses the service's flags, and the command that follows `--`.

@@ -23,8 +23,9 @@ package final class FloatingAddressDriver {
 
     /// Opens the sockets that are needed to manage the given addresses.
     ///
-    /// The raw socket for Ethernet frames stays open only if `announces` is true. In `raftd`, that
-    /// socket would delay the exit of the process by 10 ms, and therefore the hand-over too.
+    /// Announcing an address needs a raw Ethernet socket, which is kept open only if `announces` is
+    /// true. `raftd` itself does without it, because closing that socket would delay its exit, and
+    /// thus a hand-over, by 10 ms.
     ///
     /// - Throws: ``ResourceError`` if this process lacks the necessary capabilities.
     package init(_ addresses: [FloatingAddress], announces: Bool) throws(ResourceError) {
@@ -127,9 +128,10 @@ package final class FloatingAddressDriver {
 
     /// Removes the floating addresses from this machine, even if another program has added them.
     ///
-    /// A permanent address is removed only from the interface on which the floating address
-    /// belongs, because elsewhere it may be the machine's only address. If a removal fails, an
-    /// address that `raftd` added still expires by itself.
+    /// There is one exception: an address is kept if it is permanently assigned to an interface
+    /// other than the one that `raftd` would use. It may be the machine's only address.
+    ///
+    /// A failed removal is ignored, because an address that `raftd` has added expires by itself.
     package func release() {
         held = []
         for floating in addresses {

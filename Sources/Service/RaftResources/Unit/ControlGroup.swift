@@ -43,12 +43,13 @@ struct ControlGroup {
         processes.contains { Self.dockerClients.contains($0.name ?? "") }
     }
 
-    /// Returns whether only the Docker client runs in this control group.
+    /// Returns whether the Docker client is all that runs in this control group.
     ///
-    /// In that case, killing the group would miss the container.
+    /// Killing such a group would not stop the container, which runs outside it.
     ///
-    /// `control` is the control process that systemd runs alongside the client, if any, such as an
-    /// `ExecStartPost=` that waits for the container. That process and its descendants are ignored.
+    /// systemd may run another command of the unit alongside the client, such as an
+    /// `ExecStartPost=` that waits for the container. `control` is the process of that command, if
+    /// any. That process and its descendants are ignored.
     func containsOnlyDockerClient(ignoring control: ProcessID?) -> Bool {
         let all = processes
         let service = all.filter { process in

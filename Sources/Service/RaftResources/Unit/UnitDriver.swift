@@ -15,8 +15,9 @@ package import RaftPOSIX
 /// - Over D-Bus, it sends requests to systemd, and turns the replies into `UnitEvent` values.
 ///
 /// The driver also decides which units are spared from a kill. If a unit is active without a
-/// process or runs only the Docker client, only its `ExecStop=` can end its work. A marker file
-/// records that decision for the guard, `raftd` and the fallback in `raftd`'s own unit.
+/// process or runs only the Docker client, only its `ExecStop=` can end its work. The driver
+/// creates a marker file for such a unit. The guard, `raftd` and the `ExecStopPost=` of
+/// `raftd@NAME` all check that file before they kill the unit.
 ///
 /// No method blocks or starts a process.
 package final class UnitDriver {
@@ -63,12 +64,13 @@ package final class UnitDriver {
     /// Whether an earlier `raftd` started the units and exited before they had ended.
     package var wereAbandoned: Bool { gates.contains { FileUtilities.exists($0.environmentPath) } }
 
-    /// Spares from the kill any units that already run a Docker container when `raftd` starts.
+    /// Exempts units from the kill if they are still running a Docker container when `raftd`
+    /// starts.
     ///
-    /// This lets their `ExecStop=` stop the container.
+    /// Only a unit's `ExecStop=` can stop its container, so the unit must not be killed.
     ///
-    /// The marker files of the earlier `raftd` are lost, because systemd has emptied the runtime
-    /// directory.
+    /// The previous `raftd` recorded these exemptions in marker files. They have to be created
+    /// again, because systemd has since emptied the runtime directory.
     package func spareLeftoverContainersFromKill() {
         for (index, settings) in initialSettings.enumerated() {
             let state = SystemdUnitState(
@@ -217,10 +219,11 @@ extension UnitDriver {
 
     /// Updates the marker files that exempt units from being killed.
     ///
-    /// The decision is stored in files so that every process that could kill the units sees it.
+    /// A unit is exempt if it has no process or runs only the Docker client. The decision is stored
+    /// in files so that every process that could kill the units sees it.
     ///
-    /// Once a unit's gate is shut, the unit can no longer become exempt. Otherwise a killed unit
-    /// would be spared as soon as its `ExecStop=` runs the Docker client.
+    /// A unit cannot become exempt once its stop has begun and its gate file is gone. Otherwise a
+    /// killed unit would be spared as soon as its `ExecStop=` runs the Docker client.
     private func updateDoNotKillMarkers(_ phases: [SystemdUnitState], isWatching: Bool) {
         for (index, phase) in phases.enumerated() {
             let gate = gates[index]

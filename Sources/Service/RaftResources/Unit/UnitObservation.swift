@@ -1,8 +1,9 @@
 internal import RaftGuard
 internal import RaftPOSIX
 
-/// What systemd last reported about a unit, as far as it is needed to interpret the unit's control
-/// group.
+/// A unit's latest state from systemd, together with a summary of its processes.
+///
+/// This is used to detect a dead daemon, and to decide whether the unit may be killed.
 struct UnitObservation {
     /// A summary of the processes in a unit's control group, which can change without a signal from
     /// systemd.
@@ -42,8 +43,10 @@ struct UnitObservation {
         startProcess = hasForked ? process(property("ExecStart")[0][7]) : nil
     }
 
-    /// Whether the control group has to be read, because the unit could have a dead daemon or run a
-    /// container.
+    /// Whether the processes in the unit's control group have to be inspected.
+    ///
+    /// That is needed if the unit's daemon could die without systemd noticing, or if the unit could
+    /// be running a Docker container.
     var needsInspection: Bool {
         guard !phase.hasEnded else { return false }
         return remainsAfterExit || hasStopCommand
@@ -76,14 +79,13 @@ struct UnitObservation {
         return contents.isContainer || isActiveWithoutProcess
     }
 
-    /// Returns whether to spare the unit from the kill, decided at the moment at which its stop
-    /// begins.
+    /// Returns whether to exempt the unit from the kill, at the moment when its stop begins.
     ///
-    /// By then, this observation may be out of date. The result is `nil` if the earlier decision
-    /// still applies.
+    /// The result is `nil` if the earlier decision still applies.
     ///
-    /// This differs from `mustSpareFromKill(_:)` for a unit that had no process. If such a unit now
-    /// has a process, that process is most likely its `ExecStop=`, so the earlier decision is kept.
+    /// This differs from `needsKillExemption(given:)` in one case. Suppose that systemd last
+    /// reported the unit as `active (exited)`, but `contents` now shows a process. That process is
+    /// most likely the unit's `ExecStop=`, so the earlier decision is kept.
     func mustSpareFromKillWhenStopping(_ contents: ControlGroupContents) -> Bool? {
         guard phase.isExited else { return mustSpareFromKill(contents) }
         return contents.processes == .empty ? true : nil

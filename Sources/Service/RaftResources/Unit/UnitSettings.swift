@@ -75,8 +75,8 @@ package struct UnitSettings: Hashable, Sendable {
 
     /// Returns whether removing the gate file really keeps the unit from starting.
     ///
-    /// A gate can be ineffective because `SuccessExitStatus=` also applies to its `ExecCondition=`
-    /// commands.
+    /// The gate's `ExecCondition=` commands exit with 1 or 254 if the file is missing. If the unit
+    /// lists those statuses in `SuccessExitStatus=`, systemd starts it anyway.
     package func canBeBlocked(by gate: UnitGate) -> Bool {
         let isBlockedByTest = hasGate(gate) && !treatsAsSuccess(exitStatus: 1)
         let hasScript = commandLines(inSetting: "ExecCondition").contains {
@@ -86,13 +86,13 @@ package struct UnitSettings: Hashable, Sendable {
         return isBlockedByTest || isBlockedByScript
     }
 
-    /// Returns the units that do the real work behind an umbrella unit.
+    /// Returns the units that do the real work if this is only an umbrella unit.
     ///
-    /// For example, `postgresql` only pulls in `postgresql@15-main`. Units in `held`, which are
-    /// already part of the service, are left out.
+    /// For example, `postgresql` only pulls in `postgresql@15-main`. systemd starts such a worker
+    /// before it checks the umbrella's gate, so the worker could run on any machine.
     ///
-    /// systemd starts such units before it checks this unit's gate, so they could run on any
-    /// machine. A unit that does work of its own, such as `nfs-server`, has helpers but no workers.
+    /// Units in `held` are left out, because they are already part of the service. The result is
+    /// empty for a unit that does work of its own, such as `nfs-server`.
     package func pulledInWorkerUnits(excluding held: [UnitName]) -> [String] {
         guard isOneshot, remainsAfterExit,
             parsedCommands(inSetting: "ExecStart").allSatisfy(\.doesNothing)

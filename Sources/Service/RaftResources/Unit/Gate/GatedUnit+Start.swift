@@ -8,8 +8,8 @@ extension GatedUnit {
     /// Uncertain cases return `nil`, because a false alarm would make `raftctl check` fail
     /// permanently.
     ///
-    /// `isAlone` is true if the service has no other units. Otherwise another unit might mount a
-    /// disk with the files that are missing now.
+    /// `isAlone` is true if this is the service's only unit. With several units, a missing file may
+    /// be harmless, because another unit could mount the disk that holds it.
     package func reasonStartWouldFail(isAlone: Bool) -> String? {
         if let problem = Self.description(ofLoadState: settings["LoadState"].text) {
             return "\(gate.unit) \(problem)"
@@ -44,11 +44,13 @@ extension GatedUnit {
             .filter { !$0.contains(where: "*?[".contains) }
     }
 
-    /// The path of the first program that the unit runs, as a list of at most one element.
+    /// The path of the first program that the unit runs, if the start would fail without that
+    /// program.
     ///
-    /// The list is empty if the unit might start even though the program is missing here.
+    /// Otherwise the list is empty.
     ///
-    /// The programs of later commands are not checked, because an earlier command may install them.
+    /// Only the first program is certain to be needed in advance, because it may install the later
+    /// ones.
     private var firstProgram: [String] {
         let commands = ["ExecCondition", "ExecStartPre", "ExecStart"].flatMap { settings[$0].list }
         guard let first = commands.first(where: { !gate.isOwnExecCondition($0[1].texts) }) else {

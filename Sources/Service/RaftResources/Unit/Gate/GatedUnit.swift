@@ -43,21 +43,20 @@ package struct GatedUnit: Hashable, Sendable {
     /// The text of the systemd drop-in that installs the gate for this unit.
     package var dropIn: String { gate.dropIn(asRoot: reasonForRoot != nil) }
 
-    /// Whether the unit's installed gate should be replaced with ``dropIn``, because it runs with
-    /// the wrong privileges.
+    /// Whether the installed gate has the wrong privileges, and should be replaced with ``dropIn``.
     ///
-    /// Either the gate runs as root unnecessarily, as the gates of earlier releases do, or it needs
-    /// root but does not run as root.
+    /// The gate's `ExecCondition=` commands should run as root only if they need to. Earlier
+    /// releases always ran them as root.
     package var hasOutdatedGate: Bool {
         guard settings.hasGate(gate) else { return false }
         let needsRootPrefix = reasonForRoot != nil
         return loadedGateHasRootPrefix != needsRootPrefix
     }
 
-    /// A path through which a non-root user could gain root privileges.
+    /// A file or directory that a non-root user could change in order to become root.
     ///
-    /// By changing it, the user could make the gate's `ExecCondition=` commands load any code as
-    /// root.
+    /// If the gate's `ExecCondition=` commands run as root, they still get the unit's environment.
+    /// A user who can edit an environment file, for example, can then make root load any code.
     ///
     /// The value is `nil` if there is no such path, if the gate does not run as root, or if the
     /// unit itself runs as root.
@@ -77,12 +76,11 @@ package struct GatedUnit: Hashable, Sendable {
             + "path and its directories, or remove \(reason)"
     }
 
-    /// A sandbox setting that makes the gate's `ExecCondition=` always fail, so that the unit
-    /// cannot start even on the leader.
+    /// A sandbox setting that keeps the unit from starting even on the leader, or `nil` if none is
+    /// certain to.
     ///
-    /// The value is `nil` if no setting is certain to do so.
-    ///
-    /// This happens if the sandbox was tightened after the gate was installed.
+    /// Such a setting makes the gate's `ExecCondition=` commands always fail. This happens if the
+    /// operator tightens the sandbox after the gate was installed.
     var settingThatShutsGate: String? {
         guard settings.hasGate(gate), !loadedGateHasRootPrefix, !runsConditionsAsRoot else {
             return nil
@@ -90,9 +88,11 @@ package struct GatedUnit: Hashable, Sendable {
         return settings.settingThatHidesFiles(of: gate)
     }
 
-    /// The setting that forces the gate's commands to run as root, with the prefix `+`.
+    /// The systemd setting that makes it necessary to run the gate's `ExecCondition=` commands as
+    /// root.
     ///
-    /// The value is `nil` if the gate opens without that prefix.
+    /// The drop-in then gives them the prefix `+`. The value is `nil` if they work without that
+    /// prefix.
     private var reasonForRoot: String? {
         guard !runsConditionsAsRoot else { return nil }
         if isGateDirectoryPrivate, !settings.runsAsRoot {

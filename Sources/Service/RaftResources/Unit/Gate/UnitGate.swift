@@ -59,15 +59,16 @@ package struct UnitGate: Hashable, Sendable {
 
     /// The path of the marker file that exempts the unit from being killed.
     ///
-    /// The file exists while the unit is active without a process or runs only the Docker client,
-    /// and during the stop that follows. Only `ExecStop=` can end the work of such a unit. The file
-    /// name ends in `.exited` because the drop-ins of earlier releases look for that name.
+    /// A unit is exempt if it is active without a process, or runs only the Docker client. Only
+    /// `ExecStop=` can end the work of such a unit, so the file remains until the unit has stopped.
+    ///
+    /// The file name ends in `.exited` because the drop-ins of earlier releases look for that name.
     var doNotKillMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).exited" }
 
-    /// The shell script of the gate's second `ExecCondition=`.
+    /// The shell script that tests for the gate file in the drop-in's second `ExecCondition=`.
     ///
-    /// It exits with 254 if the gate file is missing, because some units treat status 1 as a
-    /// success.
+    /// If the file is missing, the script exits with 254. The usual status 1 is not enough, because
+    /// some units list it in `SuccessExitStatus=` and would start anyway.
     var conditionScript: String { "test -e \(path) || exit 254" }
 
     package var dropInPath: String { "/etc/systemd/system/\(unit).d/raft-\(cluster).conf" }
@@ -82,11 +83,14 @@ package struct UnitGate: Hashable, Sendable {
 
     /// Returns the text of the systemd drop-in that makes the unit's start depend on the gate file.
     ///
-    /// ``GatedUnit`` decides whether its commands have to run as root.
+    /// ``GatedUnit`` decides whether its commands have to run as root. The drop-in tests for the
+    /// file three times:
     ///
-    /// `ConditionPathExists=` keeps a follower from running the unit's `ExecStopPost=`. It is not
-    /// enough on its own, because systemd skips it at a restart. Earlier releases recognize the
-    /// gate by the arguments of `test`.
+    /// - `ConditionPathExists=` keeps a follower from running the unit's `ExecStopPost=`. It is not
+    ///   enough on its own, because systemd skips it at a restart.
+    /// - The first `ExecCondition=` runs `test`. Earlier releases recognize the gate by this
+    ///   command.
+    /// - The second `ExecCondition=` also works for a unit that treats exit status 1 as a success.
     func dropIn(asRoot: Bool) -> String {
         let prefix = asRoot ? "+" : ""
         return """

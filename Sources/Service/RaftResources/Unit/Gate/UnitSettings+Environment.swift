@@ -5,8 +5,8 @@ extension UnitSettings {
     /// Returns a path through which a non-root user could inject code into the unit's commands, or
     /// `nil` if there is none.
     ///
-    /// It is an environment file, or a path in a variable such as `LD_PRELOAD`, that such a user
-    /// can change.
+    /// The candidates are the unit's environment files, and the paths in variables such as
+    /// `LD_PRELOAD`. A candidate is returned if a non-root user can write to it.
     func dynamicLoaderPathWritableByNonRoot(ignoring ownFile: String) -> String? {
         let patterns = self["EnvironmentFiles"].list.map { $0[0].text }.filter { $0 != ownFile }
         let files = patterns.flatMap(FileUtilities.paths(matching:))

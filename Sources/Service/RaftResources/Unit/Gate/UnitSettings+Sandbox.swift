@@ -6,11 +6,10 @@ internal import RaftPOSIX
 // Only the settings that the prefix `+` lifts matter here. `RootDirectory=`, `BindPaths=` and
 // `TemporaryFileSystem=` apply even to a command with that prefix.
 extension UnitSettings {
-    /// The system calls that `SystemCallFilter=` must allow for the gate's `ExecCondition=`
-    /// commands to work.
+    /// The system calls that the gate's `ExecCondition=` commands need.
     ///
-    /// The dynamic loader, `test` and the shell need them. Calls that the filter cannot forbid are
-    /// left out.
+    /// They are made by the dynamic loader, `test` and the shell, so the unit's `SystemCallFilter=`
+    /// must allow them. Calls that systemd always allows are left out.
     static let systemCallsOfGate: Set<String> = {
         let always: Set = [
             "access", "arch_prctl", "brk", "close", "faccessat", "fcntl", "fstat", "getcwd",
@@ -33,8 +32,8 @@ extension UnitSettings {
     ///
     /// Running the commands as root (prefix `+`) avoids the failure.
     ///
-    /// Uncertain cases return the setting, because a gate that never opens would be noticed only
-    /// during a failover.
+    /// If in doubt, this method returns the setting. Otherwise the unit might be unable to start,
+    /// and nobody would notice until a failover.
     func settingThatMayBlock(_ gate: UnitGate) -> String? {
         // Only the kernel knows what these security profiles allow.
         for key in [
@@ -47,7 +46,7 @@ extension UnitSettings {
         return settingThatHidesFiles(of: gate) ?? settingThatNeedsRoot
     }
 
-    /// Returns a sandbox setting that denies the gate's `ExecCondition=` commands a file they need,
+    /// Returns a sandbox setting that blocks a file needed by the gate's `ExecCondition=` commands,
     /// or `nil` if there is none.
     ///
     /// With such a setting, the commands are certain to fail unless they run as root (prefix `+`).
@@ -88,16 +87,18 @@ extension UnitSettings {
         return forbidden == 0 || longestMatch(in: "ExecPaths") > forbidden
     }
 
-    /// A sandbox setting that may work only after one of the unit's privileged start commands has
-    /// run.
+    /// A sandbox setting that may depend on preparations that the unit makes as root, or `nil` if
+    /// there is none.
     ///
-    /// The gate's commands run earlier, so they could fail unless they run as root. The value is
-    /// `nil` if there is no such setting.
+    /// For example, `ExecStartPre=+chown app /srv/app` lets the unit's user enter
+    /// `WorkingDirectory=`. The gate's `ExecCondition=` commands run before that step, so they
+    /// could fail unless they run as root too.
     ///
-    /// For example, `ExecStartPre=+chown app /srv/app` lets the user enter `WorkingDirectory=`, but
-    /// it runs after the gate's commands. Such a command already exposes root to the unit's
-    /// environment, so running the gate as root adds no risk. The result must not depend on the
-    /// files, which differ while the leader has a disk mounted.
+    /// Running them as root adds no risk here, because the unit already runs a root command with
+    /// the same environment.
+    ///
+    /// Only the settings are examined, not the files. The files look different while this machine
+    /// leads and has a disk mounted.
     private var settingThatNeedsRoot: String? {
         let commands = self["ExecStartPreEx"].list + self["ExecStartEx"].list
         let flags = Set(commands.flatMap { $0[2].texts })

@@ -72,13 +72,13 @@ struct DockerContainerAnalysis {
         return nil
     }
 
-    /// A warning that the unit's container could survive a crash of `raftd`, because only the
-    /// Docker client would be killed.
+    /// A warning that the unit's container could survive a crash of `raftd`, or `nil` if there is
+    /// no such risk.
     ///
-    /// The value is `nil` if there is no such risk.
+    /// After a crash, the unit is killed, which ends the Docker client but not the container.
     ///
-    /// `raftd` lets `ExecStop=` finish only if the client is alone in the control group, or if the
-    /// group is empty.
+    /// To be safe, the unit needs an `ExecStop=` that stops the container. Its control group must
+    /// also be empty or hold only the client, because only then is the unit spared from the kill.
     var crashWarning: String? {
         guard let startCommand else { return nil }
         let hasStop = !unit.commandLines(inSetting: "ExecStop").isEmpty

@@ -76,10 +76,11 @@ package struct UnitWarnings {
         return "\(subject) outlives a lease until ExecStop= has ended it, so keep the stop short"
     }
 
-    /// Returns a warning if the unit pulls in helper services that could run without the lease.
+    /// Returns a warning if the unit starts helper services that could run without the lease.
     ///
-    /// A helper is a dependency that also stops with the unit. An ordinary dependency, such as
-    /// `docker.service`, is meant to run on every machine and causes no warning.
+    /// The sign of such helpers is a dependency that systemd also stops together with the unit. An
+    /// ordinary dependency, such as `docker.service`, is meant to run on every machine and causes
+    /// no warning.
     private func helperUnitWarning(about unit: UnitSettings) -> String? {
         let pulledIn = unit.dependencies().filter { !isPartOfService($0) }
         guard pulledIn.contains(where: unit.dependents.contains) else { return nil }
@@ -137,8 +138,10 @@ package struct UnitWarnings {
 
     /// Returns whether this unit could safely be added to the service with `--unit`.
     ///
-    /// It must be accepted by that flag, and must then stay active. A unit whose condition fails
-    /// would end the whole service, as `rpc-svcgssd` does without Kerberos.
+    /// `raftd` must accept the unit, and the unit must stay active once started.
+    ///
+    /// A unit with an unmet `Condition...=` never becomes active, which would end the whole
+    /// service. An example is `rpc-svcgssd` on a machine without Kerberos.
     private func canBeAddedToService(_ unit: String) -> Bool {
         guard let name = UnitName(unit) else { return false }
         let settings = UnitSettings(name, properties(unit))
