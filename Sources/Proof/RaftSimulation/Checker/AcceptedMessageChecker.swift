@@ -4,9 +4,9 @@ internal import RaftServer
 /// Checks that a peer accepts only messages that were really sent to it, by a peer with the same
 /// configuration.
 ///
-/// If datagrams are signed, a message must also have been sent to the receiver's current
-/// incarnation. The receiver must accept it at most once, and never after a message from a later
-/// incarnation of the sender.
+/// Signed datagrams must also be safe from replay. The receiver must accept each at most once, and
+/// must reject any that was sent before its own restart. Once it has heard from a restarted sender,
+/// it must also reject what that sender sent before restarting.
 struct AcceptedMessageChecker: Sendable {
     private let hasKeys: Bool
 
@@ -19,8 +19,11 @@ struct AcceptedMessageChecker: Sendable {
     /// The serial numbers of the signed datagrams that have been accepted.
     private var acceptedSerials: Set<Int> = []
 
-    /// The latest incarnation of a sender from which a message was accepted, keyed by receiver and
-    /// then by sender.
+    /// For each receiver and sender, the sender's latest incarnation that the receiver has accepted
+    /// a message from.
+    ///
+    /// An incarnation is the life of one daemon process. The outer key is the receiver's machine
+    /// index, and the inner key is the sender's.
     private var incarnations: [Int: [Int: Int]] = [:]
 
     /// The incarnations in which each peer ran with an outdated cluster file.
@@ -108,8 +111,9 @@ struct AcceptedMessageChecker: Sendable {
 extension Message {
     /// Extracts the last original request from a merged `AppendEntries` message.
     ///
-    /// A follower can merge several requests into one. The result contains only the entries after
-    /// `sent.previous`. If this message does not contain that entry, it is returned unchanged.
+    /// A follower can merge several requests into one, so its node may see more entries than `sent`
+    /// contained. This method drops the entries up to and including `sent.previous`. If there is no
+    /// entry at that position, the message is returned unchanged.
     fileprivate func undoingMerge(toMatch sent: Message?) -> Message {
         guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
             let offset = joined.entries.firstIndex(where: { $0.position == sent.previous })

@@ -4,9 +4,10 @@ internal import RaftGuard
 /// Checks that the service never runs on two machines at once, and that it always ends before its
 /// lease expires.
 ///
-/// The service consists of a command or a systemd unit, a floating address, or both. A lease is
-/// measured by the clock of the machine that holds it. The checker also verifies that fencing
-/// tokens never decrease, and that a cleanup runs between two runs of the command.
+/// The service is a command or a systemd unit. It can also have a floating address, or consist of
+/// that address alone. A lease is measured by the clock of the machine that holds it. The checker
+/// also verifies that fencing tokens never decrease, and that a cleanup runs between two runs of
+/// the command.
 ///
 /// All sets and dictionaries identify a peer by its machine index.
 struct CommandChecker: Sendable {
@@ -28,10 +29,12 @@ struct CommandChecker: Sendable {
     /// The lease expiry that each peer has most recently promised to its guard process.
     private var promisedLeaseEnds: [Int: Instant] = [:]
 
-    /// The index of the service that each peer most recently led, or 0 for a peer without an entry.
+    /// For each peer, the index of the service that it most recently led, where a missing entry
+    /// means 0.
     ///
-    /// A run has several services if it bootstraps again, or if a recovery may lose entries (see
-    /// `TrackedCluster`). Commands of different services may run at the same time.
+    /// A run begins with service 0. Another bootstrap begins a separate service, and so does a
+    /// recovery that may lose entries (see `TrackedCluster`). Commands of separate services may run
+    /// at the same time.
     var services: [Int: Int] = [:]
 
     /// The latest fencing token of each service, together with the peer whose command received it.
@@ -51,10 +54,11 @@ struct CommandChecker: Sendable {
 
     private let hasCleanup: Bool
 
-    /// The peers whose cleanup is overdue because no guard process could be started to run it.
+    /// The peers that could not run their cleanup, because they failed to start a guard process.
     ///
-    /// Such a peer may hand over the leadership without the cleanup. Otherwise, a machine that
-    /// cannot start any more processes would keep the service down.
+    /// A leader normally must finish its cleanup before it hands over the leadership, but these
+    /// peers need not. Otherwise, a machine that cannot start any more processes would keep the
+    /// service down.
     var lateCleanups: Set<Int> = []
 
     /// The number of commands that had to end because their lease was not renewed in time.
@@ -181,8 +185,11 @@ struct CommandChecker: Sendable {
         services[first, default: 0] == services[second, default: 0]
     }
 
-    /// Requires the fencing tokens of a recovered service to be higher than those of the service
-    /// that it replaces.
+    /// Carries the latest fencing token over from the service `earlier` to its replacement
+    /// `service`.
+    ///
+    /// A recovery that may lose entries counts as a new service. Its fencing tokens must
+    /// nevertheless be higher than the old ones.
     mutating func inheritFencingToken(of earlier: Int, in service: Int) {
         tokens[service] = tokens[earlier]
     }
@@ -228,10 +235,13 @@ extension CommandChecker {
             ? [] : checkLeaseOverrun(of: "a running unit", index, at: now)
     }
 
-    /// Exempts a peer's floating address and systemd unit from the checks until its next lease.
+    /// Exempts a peer's floating address and systemd unit from the lease checks until the peer's
+    /// next lease.
     ///
-    /// This is for a peer whose daemon and guard process are both unable to release them. The
-    /// result contains a violation if the address or the unit has already outlived the lease.
+    /// Call this method when the daemon and its guard process are both dead or suspended, so that
+    /// neither can release the address or stop the unit.
+    ///
+    /// - Returns: A violation if the address or the unit has already outlived the lease.
     mutating func exemptAddressAndUnit(of index: Int, at now: Instant) -> [String] {
         exemptPeers.insert(index)
         return checkAddressRelease(of: index, at: now) + checkUnitEnd(of: index, at: now)

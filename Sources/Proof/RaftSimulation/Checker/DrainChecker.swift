@@ -3,12 +3,12 @@ internal import RaftServer
 
 /// Checks that a drained leader stops its service only if a follower is ready to take over.
 ///
-/// A drained peer is one that an operator has asked not to lead. The follower must be willing to
-/// lead, and must have the whole log or be catching up. The same rule applies to a leader that is
-/// leaving the cluster.
+/// A drained peer is one that an operator has asked not to lead. A follower is ready if it is
+/// willing to lead, and has the whole log or is catching up. The same rule applies to a leader that
+/// is leaving the cluster.
 ///
-/// The checker follows the leader's match indices itself instead of trusting the leader's own
-/// measurements.
+/// The checker measures each follower's progress from the match indices, instead of trusting the
+/// leader's own measurements.
 struct DrainChecker: Sendable {
     private struct FollowerProgress {
         var match = LogIndex.zero
@@ -34,8 +34,10 @@ struct DrainChecker: Sendable {
     /// The progress of the followers in each peer's latest term as leader, by machine index.
     private var leaderships: [Int: ReplicationProgress] = [:]
 
-    /// Checks that a ready successor exists if this step's log shows a drained or leaving leader
-    /// giving way.
+    /// Checks that a follower is ready to take over when a leader begins a hand-over.
+    ///
+    /// The check applies only to a leader that is drained or is leaving the cluster. The hand-over
+    /// is detected from `log`, the lines that the leader has logged in this step.
     mutating func checkSuccessorIsReady(
         _ node: RaftNode, _ log: [LogLine], of index: Int, at now: Instant
     )

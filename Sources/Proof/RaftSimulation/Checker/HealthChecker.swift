@@ -8,7 +8,7 @@ internal import RaftGuard
 struct HealthChecker: Sendable {
     private let plan: HealthCheckPlan?
 
-    /// The start time and the number of consecutive failed health checks of the running service.
+    /// When the service started, and how many health checks in a row it has failed.
     ///
     /// This is `nil` if the service is not running or has been asked to stop.
     private var run: (since: Instant, failures: UInt32)?
@@ -21,10 +21,10 @@ struct HealthChecker: Sendable {
     /// Whether the service has failed enough health checks in a row to be stopped.
     private var hasFailed = false
 
-    /// How many of the current consecutive health check failures coincided with a suspension of the
-    /// guard process.
+    /// The number of health checks that failed while the guard process was suspended.
     ///
-    /// The guard may ignore up to five such failures.
+    /// Only the current series of consecutive failures is counted. The guard may ignore up to five
+    /// such failures.
     private var failuresWhileSuspended: UInt32 = 0
 
     /// Whether `raftctl pause` is in effect, in which case no failure counts.

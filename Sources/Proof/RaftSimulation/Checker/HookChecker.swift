@@ -21,15 +21,16 @@ struct HookChecker: Sendable {
     private var hookStartTime: Instant?
     private var isTimeLimitWaived = false
 
-    /// Whether a hook has been notified that the peer is stopping.
+    /// Whether the daemon has run the hook to report that it is stopping.
     ///
-    /// That notice replaces a pending leader change, so the checker cannot predict the later
-    /// notices.
+    /// That report replaces a pending leader change, so the checker can no longer predict what
+    /// later hooks report.
     private var hasReportedStop = false
 
-    /// The number of times that the daemon has been asked to stop or has begun to stop by itself.
+    /// The number of times that the daemon has been asked to stop.
     ///
-    /// After the second time, the daemon no longer has to report leader changes.
+    /// A daemon that begins to stop by itself counts as asked once. After a second request, the
+    /// daemon may exit without reporting the remaining leader changes.
     private var stopCount = 0
 
     /// The time limit of a hook, plus a tolerance for a running daemon to enforce the limit.
@@ -60,8 +61,8 @@ struct HookChecker: Sendable {
 
     /// Checks that a server step requests the right hooks for the unreported leader changes.
     ///
-    /// The peer chooses the hook's notice in this step, even if the hook then has to wait for a
-    /// disk write.
+    /// The order is checked when a hook is requested, because the peer decides then what the hook
+    /// reports. The hook itself may start later, after a disk write.
     mutating func checkStep(_ inputs: [ServiceInput], _ actions: ServiceActions) -> [String] {
         for input in inputs {
             switch input {

@@ -1,12 +1,11 @@
 internal import Raft
 
-/// Checks that no two leaders' leases overlap in true time, as opposed to the time on any peer's
-/// clock.
+/// Checks that the leases of two leaders never overlap in true (simulated) time.
 ///
 /// The checker asks each node how much of its lease remains, and assumes that the node's clock runs
 /// as slowly as is permitted. A lease counts until its reported end, even if the peer dies or steps
-/// down earlier. Only a leadership transfer, or the last will that a dead leader's guard sends,
-/// gives a lease up early.
+/// down earlier. A lease ends early in two cases: the leader transfers the leadership, or it dies
+/// and its guard process announces that the service has stopped.
 ///
 /// Suppose that at 1,000 ms peer 1 reports a remaining lease of 200 ms. Its clock may run 0.45 %
 /// slow, so the lease counts until 1,200.905 ms. If peer 2 gets a lease at 1,200.5 ms, that is a
@@ -16,10 +15,11 @@ struct LeaseChecker: Sendable {
     /// The latest time at which each peer's lease can end, by machine index.
     private(set) var ends: [TrueTime] = []
 
-    /// The index of the service that each peer most recently led.
+    /// For each peer, the index of the service that it most recently led.
     ///
-    /// A run has several services if it bootstraps again, or if a recovery may lose entries (see
-    /// `TrackedCluster`). Leases of different services may overlap.
+    /// A run begins with service 0. Another bootstrap begins a separate service, and so does a
+    /// recovery that may lose entries (see `TrackedCluster`). Leases of separate services may
+    /// overlap.
     private var services: [Int] = []
 
     /// The time at which each peer was last seen without a lease.
@@ -97,10 +97,11 @@ struct LeaseChecker: Sendable {
         ends[holder] = min(ends[holder], now)
     }
 
-    /// Stops extending a leader's lease in this term, because the leader's clock has stopped.
+    /// Records that a leader's clock has stopped, because its virtual machine is frozen.
     ///
-    /// The lease keeps the end that it had at that moment. The leader believes in the lease for
-    /// longer, and the `SimulatedOperator` checks for how long when the machine wakes up.
+    /// From now on, the checker no longer extends this leader's lease in `term`. When the machine
+    /// wakes up, the leader still believes that it has the lease. The `SimulatedOperator` checks
+    /// separately how long that belief lasts.
     mutating func recordStoppedClock(of index: Int, in term: Term) {
         stoppedClocks.insert(LeaderIndexAndTerm(peer: index, term: term))
     }
@@ -142,8 +143,9 @@ struct LeaseChecker: Sendable {
     /// Ends a dead leader's lease early, because its guard process has announced that the service
     /// has stopped.
     ///
-    /// That announcement is called the last will. If the leader reported the lease to a client, the
-    /// lease still lasts as long as that client may rely on it.
+    /// That announcement is called the last will. The leader may earlier have told a client how
+    /// long its lease lasts. The client may rely on that, so the lease does not end before the
+    /// reported time.
     mutating func recordLastWill(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
         endLease(of: index, at: max(now, advertisedEnds[index]))

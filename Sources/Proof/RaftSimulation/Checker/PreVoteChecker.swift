@@ -28,7 +28,7 @@ struct PreVoteChecker: Sendable {
         return checkElection(of: new.id, in: new.durable.term, new.membership)
     }
 
-    /// Records that a voter grants the last pre-vote request that it received.
+    /// Records that `voter` has granted the most recent pre-vote request that it received.
     mutating func recordGrant(of voter: NodeID, to candidate: NodeID) {
         guard let lastRequests = lastRequests[voter], lastRequests.candidate == candidate else {
             return

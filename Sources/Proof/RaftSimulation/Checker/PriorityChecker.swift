@@ -3,10 +3,12 @@ internal import RaftServer
 
 /// Checks that the choice of the leader respects priorities, witnesses and drained peers.
 ///
-/// A witness has priority 0, and a drained peer has been asked by an operator not to lead. Either
-/// may lead only if it might have entries that other peers lack, and must then not get a lease. A
-/// leader may yield only to a peer of higher priority, and only after it has led long enough to
-/// observe that peer.
+/// A witness has priority 0, and a drained peer has been asked by an operator not to lead. Such a
+/// peer may be elected only if it might have entries that other peers lack. Even then, it must not
+/// get a lease.
+///
+/// A leader can also hand over because of priorities. Its successor must then have a higher
+/// priority, and the leader must have led long enough to observe the successor.
 struct PriorityChecker: Sendable {
     private let priorities: [Int]
 
@@ -17,20 +19,20 @@ struct PriorityChecker: Sendable {
     /// being checked.
     var membership: Membership?
 
-    /// The term and start time of each current leader, and whether it was drained or a witness when
-    /// it was elected.
+    /// For each current leader, its term and the time of its election by its own clock.
     ///
-    /// The time is measured by that peer's own clock.
+    /// `isReluctant` is true if the peer was drained or a witness when it was elected.
     private var leaderships: [Int: (term: Term, since: Instant, isReluctant: Bool)] = [:]
 
     /// Whether each peer is drained, as read from its disk at startup and updated by each later
     /// request.
     var isDrained: [Bool]
 
-    /// The term in which each peer may hold a lease even though it is drained.
+    /// For each peer, the term in which it may hold a lease despite being drained.
     ///
-    /// A peer that was drained while it was the leader may be reelected in the very next term,
-    /// because no other peer has led in between.
+    /// A drained peer has been asked not to lead, and normally gets no lease. But suppose that peer
+    /// 1 is drained while it leads term 5, and is then reelected in term 6. No other peer has led
+    /// in between, so peer 1 may hold a lease in term 6.
     var reclaimedTerms: [Int: Term] = [:]
 
     /// The minimum time for which a leader must observe a peer before yielding to it.

@@ -7,18 +7,19 @@ internal import RaftWire
 // tracks which cluster each machine belongs to, and checks that each new cluster was allowed to
 // begin.
 extension SimulationChecker {
-    /// How long an empty peer must refrain from bootstrapping after it hears from an existing
-    /// cluster, in microseconds.
+    /// The time for which a peer with an empty disk must not bootstrap after it has heard from an
+    /// existing cluster.
     ///
-    /// The value is reduced by a margin for clock drift.
+    /// The value is in microseconds, and is reduced by a margin for clock drift.
     private static let bootstrapHoldOff: Int64 = 2_900_000
 
     /// Returns the index in `clusters` of the cluster that a machine belongs to.
     func clusterIndex(ofMachine index: Int) -> Int { machines[index].clusterIndex }
 
-    /// Returns the index of the service to which a machine's cluster belongs.
+    /// Returns the index of the service that a machine belongs to.
     ///
-    /// A service is a cluster together with its lossless recoveries (see `TrackedCluster`).
+    /// The checker counts a cluster and its successors as one service, as long as no recovery
+    /// between them may have lost entries (see `TrackedCluster`).
     func serviceIndex(ofMachine index: Int) -> Int {
         clusters[clusterIndex(ofMachine: index)].service
     }
@@ -38,10 +39,11 @@ extension SimulationChecker {
 
     // MARK: Bootstrap
 
-    /// Records that a machine is taking part in a bootstrap, and assigns it to a cluster.
+    /// Records that a machine is taking part in a bootstrap, and assigns the machine to a cluster.
     ///
-    /// This happens when the machine enters its first term without a membership record. It joins
-    /// the latest unfinished bootstrap with the same peer ids, or else begins a new cluster.
+    /// A machine takes part when it enters its first term without a membership record. If a
+    /// bootstrap with the same peer ids is still in progress, the machine joins the latest such
+    /// bootstrap. Otherwise, it begins a new cluster.
     mutating func recordBootstrapAttempt(
         of index: Int, _ node: RaftNode, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses,
         at now: TrueTime
@@ -70,11 +72,11 @@ extension SimulationChecker {
             ? reasonNotToBootstrap(by: index, peers, addresses, at: now) : nil
     }
 
-    /// Returns the reason why a machine should not bootstrap a new cluster while another cluster
-    /// exists.
+    /// Returns why this machine must not bootstrap a new cluster, or `nil` if it may.
     ///
-    /// The result is `nil` if the machine could not have heard from any member of the other cluster
-    /// in time.
+    /// A machine must not bootstrap if it should know that a cluster already exists. Either it has
+    /// recently heard from a member of that cluster, or its cluster file lists a member that was
+    /// reachable the whole time.
     private func reasonNotToBootstrap(
         by index: Int, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses, at now: TrueTime
     ) -> String? {
@@ -97,10 +99,11 @@ extension SimulationChecker {
 
     // MARK: Records
 
-    /// Moves a machine to the cluster that its membership record names, and returns any violations.
+    /// Updates which cluster a machine belongs to, according to the cluster id in its membership
+    /// record.
     ///
-    /// If the record begins a recovery that no operator requested, this method checks that the
-    /// recovery was allowed.
+    /// A new cluster id can come from a recovery. If no operator requested that recovery, this
+    /// method checks that the peer was allowed to begin it, and returns any violations.
     mutating func trackMembershipRecord(
         _ record: MembershipRecord, of index: Int, applied: LogIndex, _ peers: [SimulatedPeer],
         at now: TrueTime
@@ -135,8 +138,9 @@ extension SimulationChecker {
 
     /// Checks that a peer was allowed to recover the cluster without an operator's request.
     ///
-    /// The peer's cluster file must permit that. The peer must also not have just heard from a
-    /// member that the recovery drops.
+    /// The peer's cluster file must permit automatic recovery. In addition, a recovery must not
+    /// drop a voter that is evidently alive. A voter counts as alive if the peer has heard from it
+    /// within the minimum election timeout.
     private func checkAutomaticRecovery(
         _ record: MembershipRecord, by index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
@@ -181,11 +185,11 @@ extension SimulationChecker {
         return violations
     }
 
-    /// Checks the first leader of a cluster, and records it.
+    /// Checks and records the first leader of a cluster.
     ///
-    /// For a recovered cluster, this method also decides whether the cluster continues its parent's
-    /// service (see `TrackedCluster`). If so, the leader must have every entry that the parent
-    /// committed.
+    /// If the cluster was created by a lossless recovery, the leader must have every entry that the
+    /// old cluster committed. The two clusters then count as one service (see `TrackedCluster`).
+    /// After any other recovery, the cluster counts as a new service.
     private mutating func checkFirstLeader(of own: Int, _ leader: RaftNode) -> [String] {
         defer { clusters[own].firstLeader = (leader.durable.term, leader.log.last) }
         let earlier = ancestry(of: own).dropFirst()
@@ -209,12 +213,14 @@ extension SimulationChecker {
 
     // MARK: Last copies
 
-    /// Checks that committed entries dropped by a recovery still exist on some disk after a disk
-    /// write.
+    /// Checks that a disk write has not destroyed the last copy of a committed entry.
     ///
-    /// Only the last such entry is checked. `old` is the last position that the disk's log had
-    /// before the write. The copy may be on any disk, including a removed disk, or in a log that
-    /// was set aside.
+    /// A recovery can begin a new cluster that lacks some committed entries of the old cluster.
+    /// Those entries must not be erased everywhere. At least one copy must remain in a log or a log
+    /// backup, even if only on a removed disk. It is enough to check the last of those entries.
+    ///
+    /// Call this method after the write. `old` is the position at which the disk's log ended before
+    /// the write.
     func checkCommittedEntrySurvives(
         previousLogEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
     ) -> [String] {

@@ -127,11 +127,12 @@ extension SimulationChecker {
         return violations + checkLease(of: index, peers, at: now)
     }
 
-    /// Returns the machine index of the leader's follower with this peer id.
+    /// Returns the index of the machine on which the follower `id` runs.
     ///
-    /// Several machines can have the same id, so the follower is identified by its disk id in the
-    /// leader's membership record. The result is `nil` if that disk is unknown, or is not in any
-    /// machine of the leader's cluster.
+    /// Several machines can have the same peer id, so the id alone is not enough. This method looks
+    /// up the follower's disk id in the leader's membership record, and finds the machine with that
+    /// disk. The result is `nil` if the disk id is unknown, or if no machine in the leader's
+    /// cluster has that disk.
     private func machineIndex(
         ofFollower id: NodeID, leaderIndex index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
     ) -> Int? {
@@ -145,7 +146,10 @@ extension SimulationChecker {
         }
     }
 
-    /// Checks a peer's current lease, unless the peers have different timings.
+    /// Checks that a peer's current lease overlaps with no other lease.
+    ///
+    /// Leases rely on all peers having the same timing, so runs with different timings skip this
+    /// check.
     mutating func checkLease(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String]
     {
         settings.timings.isEmpty ? leases.checkCurrentLease(of: index, peers, at: now) : []

@@ -33,7 +33,8 @@ struct SimulationChecker: Sendable {
 
     /// The index of the service that most recently elected a leader.
     ///
-    /// A service is a cluster together with its lossless recoveries (see `TrackedCluster`).
+    /// The checker counts a cluster and its successors as one service, as long as no recovery
+    /// between them may have lost entries (see `TrackedCluster`).
     var latestService = 0
 
     /// Whether a peer is handling an operator's request for a recovery right now.
@@ -92,7 +93,8 @@ struct SimulationChecker: Sendable {
 
     /// Records that a peer has lost its log.
     ///
-    /// Leaders up to this term then have an invalid match index for the peer.
+    /// A leader in `term` or an earlier term may still believe that the peer has the lost entries.
+    /// The checker therefore excuses that leader's match index for the peer.
     mutating func recordLostLog(of id: NodeID, upTo term: Term) {
         for cluster in clusters.indices {
             clusters[cluster].entries.recordLostDisk(of: id, upTo: term)

@@ -26,10 +26,12 @@ struct StoreChecker: Sendable {
 
     private var histories: [StoreKey: [KeyOperation]] = [:]
 
-    /// The writes that were refused because of a conflict.
+    /// The writes that were refused because the key had a different revision than the client
+    /// expected.
     ///
-    /// They are added to the histories only at the end, because the value of the conflicting
-    /// revision may become known later.
+    /// Such a refusal reveals the key's revision but not its value, which may become known later.
+    /// These writes are therefore added to the operation histories only for the final
+    /// linearizability check.
     private var conflicts: [(SimulatedClient.Operation, found: LogIndex, end: Int64)] = []
 
     /// The value that was written at each revision, as far as the clients have seen.

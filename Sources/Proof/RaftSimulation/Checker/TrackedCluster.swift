@@ -5,10 +5,11 @@ internal import RaftWire
 /// The checkers' state for one cluster, which begins with a bootstrap or a recovery and has its own
 /// cluster id.
 ///
-/// A run can contain several clusters. Raft's guarantees hold within one cluster. The guarantees
-/// about leases, fencing tokens and clients hold within a *service*, which is a cluster together
-/// with the clusters that continue it through recoveries that lose nothing. Clusters and services
-/// are both identified by an index into `SimulationChecker.clusters`.
+/// A run can contain several clusters, and Raft's guarantees hold only within each of them. The
+/// guarantees about leases, fencing tokens and clients reach further: they also hold across a
+/// recovery that loses no entries. Clusters that are linked by such lossless recoveries are called
+/// one *service*. A cluster is identified by its index in `SimulationChecker.clusters`, and a
+/// service by the index of its first cluster.
 ///
 /// Suppose that peers 1, 2 and 3 bootstrap cluster 0, and that peers 2 and 3 are then lost. If peer
 /// 1 recovers and may have missed committed entries, it begins cluster 1 and also service 1. A
@@ -21,14 +22,12 @@ struct TrackedCluster: Sendable {
 
     /// The checker for the clients of the `Ledger` state machine.
     ///
-    /// Clusters that continue this cluster through lossless recoveries use this checker instead of
-    /// their own.
+    /// After a lossless recovery, the new cluster keeps using the old cluster's checker.
     var clients = ClientChecker()
 
     /// The checker for the clients of the key-value store.
     ///
-    /// Clusters that continue this cluster through lossless recoveries use this checker instead of
-    /// their own.
+    /// After a lossless recovery, the new cluster keeps using the old cluster's checker.
     var store = StoreChecker()
 
     /// The index of the first cluster in this cluster's chain of lossless recoveries.
@@ -81,11 +80,10 @@ struct TrackedDaemon: Sendable {
     /// The `stamp` of the process's membership record, or `nil` if the process has no record.
     var recordStamp: SIMD3<UInt64>?
 
-    /// The index of the cluster that this machine helped to bootstrap.
+    /// The index of the cluster that this machine helped to bootstrap, if any.
     ///
-    /// A machine does so by entering its first term without a membership record. This is `nil` if
-    /// the machine has not taken part in a bootstrap with its current disk, or if the process
-    /// started with a record.
+    /// It is set when the machine enters its first term without a membership record. It is reset to
+    /// `nil` when the disk is replaced, or when the daemon restarts with a membership record.
     var bootstrappedCluster: Int?
 
     /// The reason why the process should not have bootstrapped a new cluster, or `nil` if it has
@@ -98,8 +96,7 @@ struct TrackedDaemon: Sendable {
     /// The time since which the process has been running without being suspended.
     var runningSince = TrueTime.zero
 
-    /// The last message that the daemon read from each machine, given as the sender's disk id and
-    /// the time.
+    /// When the daemon last heard from each other machine, and which disk that machine had then.
     ///
     /// The keys are machine indices. Only senders that had saved a membership record are included.
     var lastContacts: [Int: (disk: UInt64, time: TrueTime)] = [:]

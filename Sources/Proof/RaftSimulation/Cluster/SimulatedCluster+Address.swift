@@ -47,10 +47,10 @@ extension SimulatedCluster {
         record(.custom(.command, "draws the clients of the floating address"), at: index)
     }
 
-    /// Takes a machine's network for the floating address down until `end`, which also removes the
-    /// address.
+    /// Simulates an outage of the network that carries a machine's floating address.
     ///
-    /// A network manager does this when it reloads.
+    /// The machine loses the address, and the network stays down until `end`. A network manager
+    /// causes such an outage when it reloads.
     mutating func takeAddressNetworkDown(at index: Int, until end: TrueTime) {
         peers[index].offlineUntil = end
         removeAddress(at: index)

@@ -92,10 +92,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// Kills those processes of the command that the guard is able to find.
+    /// Kills the command's processes, except for any that the guard cannot find.
     ///
-    /// The guard's first attempt can miss descendants that have left the command's process group,
-    /// because searching for them would take too long.
+    /// A descendant may have left the command's process group. The guard's first attempt can miss
+    /// it, because a search would take too long.
     mutating func killProcessesVisibleToGuard(of index: Int) {
         guard let command = peers[index].command, command.descendants != nil, !command.wasKilled,
             command.processNumber.isMultiple(of: 2)
@@ -120,7 +120,7 @@ extension SimulatedCluster {
 
     /// Ends the command's main process, and also its descendants if the command was killed.
     ///
-    /// Once the cluster is healed, a command exits by itself only on a machine that has a
+    /// After the faults have ended, a command no longer exits by itself, unless its machine has a
     /// `ServiceDefect`.
     mutating func endCommand(_ index: Int, _ processNumber: Int, isKilled: Bool) {
         guard let command = peers[index].command, command.processNumber == processNumber,
@@ -167,11 +167,11 @@ extension SimulatedCluster {
         checkCommandEnd(of: index)
     }
 
-    /// Exempts a machine's service from the lease checks if both its daemon and its guard process
-    /// are dead or suspended.
+    /// Exempts a machine's service from the lease checks if no process is able to stop the service.
     ///
-    /// In that state no process could stop the service in time, so an overrun is not a violation.
-    /// The exemption covers the command, the floating address and the systemd unit.
+    /// That is the case when the daemon and the guard process are both dead or suspended. The
+    /// service may then outlive its lease without a violation. The exemption covers the command,
+    /// the floating address and the systemd unit.
     mutating func exemptCommandIfUnsupervised(of index: Int) {
         exemptAddressAndUnitIfUnsupervised(of: index)
         guard peers[index].command != nil, isUnsupervised(index) else { return }

@@ -52,11 +52,11 @@ extension SimulatedCluster {
         return true
     }
 
-    /// Writes a peer's `ClusterMemory` (what it remembers about the other peers) to its disk,
-    /// possibly late or not at all.
+    /// Writes what a peer remembers about the other peers to its disk.
     ///
-    /// A write that changes the set of peers never fails. The peer would not retry it until the
-    /// next change, and the check for outdated cluster files relies on it.
+    /// A disk fault can delay the write or make it fail. However, a write that changes the set of
+    /// peers never fails. The peer would not retry until its memory changed again, and outdated
+    /// cluster files are detected with the help of that set.
     mutating func write(_ memory: ClusterMemory, at index: Int) {
         let isSameSet = memory.members == peers[index].disk.memory.members
         if isSameSet, rollForDiskFault(.failingDisk, inTenThousand: 8) { return }
@@ -75,9 +75,9 @@ extension SimulatedCluster {
 
     /// Returns how many microseconds a disk write takes, or `nil` if the write fails.
     ///
-    /// Snapshots and retried writes are rare, so they get extra faults of their own. Otherwise,
-    /// hardly any of them would find the disk full, or still be in progress when the next change
-    /// arrives.
+    /// Snapshots and retried writes are rare, so the ordinary faults would hardly ever hit them.
+    /// They therefore get extra faults. A snapshot finds the disk full more often. A retry is often
+    /// slow, so that the next change arrives while the retry is in progress.
     private mutating func randomFlushDuration(of change: DurableChange, at index: Int) -> Int64? {
         let flush =
             settings.flushDuration
@@ -103,7 +103,9 @@ extension SimulatedCluster {
         return flush + generators.disks.longTailedNumber(from: 500, doublings: 12)
     }
 
-    /// Returns for how many more microseconds a scripted test blocks the writes to a peer's disk.
+    /// Returns how many more microseconds a peer's disk stays stalled.
+    ///
+    /// A scripted test can stall a disk, so that no write completes.
     func remainingDiskStall(of index: Int) -> Int64 { max(0, peers[index].stalledUntil - now) }
 
     /// Decides at random whether a disk fault occurs now, and counts the fault if it does.

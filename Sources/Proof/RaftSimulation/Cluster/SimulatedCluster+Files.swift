@@ -7,7 +7,8 @@ internal import RaftSafetyChecker
 extension SimulatedCluster {
     /// Returns whether the cluster is guaranteed to survive if this machine's disk is replaced now.
     ///
-    /// All peers must have started before, and no other disk may be empty or still recovering.
+    /// The cluster must have elected a leader, and no membership change may be pending. All peers
+    /// must have started at least once. No other disk may be empty or still recovering.
     func mayReplaceDisk(of victim: Int) -> Bool {
         guard checker.clusters[0].firstLeader != nil, peers.count > 1, hasSettledMembers else {
             return false

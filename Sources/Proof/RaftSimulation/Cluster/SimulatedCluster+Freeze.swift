@@ -18,7 +18,8 @@ extension SimulatedCluster {
     ///
     /// The daemon, the guard process and the clock stop, and the floating address does not expire.
     /// Other processes and the disk finish what they have begun. The daemon and the guard see the
-    /// results when they wake up, so from their point of view that work takes no time.
+    /// results when they wake up. Because the clock has stopped, that work seems to have taken no
+    /// time.
     mutating func freeze(_ index: Int) -> FrozenMachine {
         let lifetime = peers[index].address.map { $0.expiry - now }
         peers[index].address?.expiry = .never

@@ -9,8 +9,8 @@ extension SimulatedCluster {
     /// The configuration of the guard processes under the run's default timing.
     var guardPlan: GuardPlan { settings.guardPlan(at: settings.timing) }
 
-    /// Returns a random delay between one process writing to a channel and another process reading
-    /// from it, in microseconds.
+    /// Returns how many microseconds a message takes between a daemon and its guard process, chosen
+    /// at random.
     private mutating func channelDelay() -> Int64 {
         generators.processes.longTailedNumber(from: 10, doublings: 5)
     }

@@ -7,7 +7,9 @@ internal import RaftStoreHTTP
 // The daemon's side of the connection to its guard process, driven by the same `GuardSupervisor` as
 // in `raftd`.
 extension SimulatedCluster {
-    /// Checks the server's orders against its lease, and passes them on to the guard process.
+    /// Passes the server's orders on to the guard process.
+    ///
+    /// This method also checks that no order promises a longer lease than the peer holds.
     mutating func sendGuardOrders(_ orders: [GuardOrder], at index: Int) {
         for order in orders {
             let node = peers[index].node
@@ -68,7 +70,8 @@ extension SimulatedCluster {
 
     /// Passes updates about the guard process to the server, unless the daemon is exiting.
     ///
-    /// An exiting daemon ends here as soon as it no longer has to wait for its guard.
+    /// An exiting daemon waits for its guard to quit. Once that wait is over, this method ends the
+    /// daemon and schedules its restart.
     private mutating func forwardGuardUpdates(_ updates: [ServiceInput], to index: Int) {
         for input in updates where peers[index].isRunning {
             if case .guardReport(let report) = input {

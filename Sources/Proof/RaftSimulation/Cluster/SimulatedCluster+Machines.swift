@@ -9,8 +9,8 @@ internal import RaftStore
 extension SimulatedCluster {
     /// Adds one of the run's initial machines.
     ///
-    /// Its daemon runs from the start, unless the settings make it start late or leave it for a
-    /// script to add later.
+    /// Its daemon normally runs from the beginning. The settings can instead delay its start, or
+    /// leave the start to a scripted test.
     mutating func addInitialMachine() {
         let index = peers.count
         let initialMembers = 0..<settings.peers - settings.newcomers

@@ -20,8 +20,8 @@ enum FaultOpportunity: Hashable, Sendable {
 extension SimulatedCluster {
     /// Returns the id for a new disk in this machine.
     ///
-    /// The result is `nil` if the peer does not record the members, because the cluster is fixed or
-    /// the peer simulates an earlier version.
+    /// Only a peer that keeps a membership record needs a disk id. The result is therefore `nil` if
+    /// the members are fixed, or if the peer simulates an old version of `raftd`.
     mutating func newDiskID(at index: Int) -> UInt64? {
         guard settings.recordsMembers, index >= settings.oldPeers else { return nil }
         lastSerialNumber += 1
@@ -58,7 +58,8 @@ extension SimulatedCluster {
 
     /// Whether no membership change is due or in progress.
     ///
-    /// This is the case if every saved membership record is settled and lists the current disks.
+    /// Every saved membership record must be in the phase `settled`, and must list each peer as a
+    /// voter with its current disk.
     var hasSettledMembers: Bool {
         // Iterating over the peers instead of their indices would copy each peer.
         peers.indices.allSatisfy { index in
@@ -72,9 +73,9 @@ extension SimulatedCluster {
 
     /// Returns whether the cluster has fully adopted this cluster file.
     ///
-    /// All peers in the file must be running, must be allowed to vote, and must have saved the same
-    /// settled membership record, which lists exactly those peers. One of them must be a leader
-    /// whose service works.
+    /// All peers in the file must be running and allowed to vote. They must all have saved the same
+    /// membership record. That record must list exactly those peers, with no change in progress.
+    /// One of the peers must be a leader with a working service.
     func hasSettled(on file: SimulatedClusterFile) -> Bool {
         let members = machines(of: file)
         guard members.count == file.hosts.count, let record = peers[members[0]].disk.record,

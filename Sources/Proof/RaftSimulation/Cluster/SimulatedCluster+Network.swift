@@ -58,9 +58,11 @@ extension SimulatedCluster {
 
     /// Wraps a datagram in an `InFlightPacket` and sends it from one machine to another.
     ///
-    /// The packet belongs to the sender's current incarnation unless `incarnation` names an earlier
-    /// one. If `Settings.changesMachines` is set, the packet waits in `pendingPackets` until the
-    /// driver of the run dispatches it.
+    /// The packet is marked with the sender's incarnation, which counts the crashes of its daemon.
+    /// Pass `incarnation` to send on behalf of a daemon that has died.
+    ///
+    /// If `Settings.changesMachines` is set, the packet waits in `pendingPackets` until the driver
+    /// of the run dispatches it.
     mutating func transmit(
         _ bytes: [UInt8], _ envelope: Envelope?, from sender: Int, to receiver: Int,
         inIncarnation incarnation: Int? = nil
@@ -125,8 +127,8 @@ extension SimulatedCluster {
 
     /// Records that two machines have failed to reach each other in time.
     ///
-    /// Either machine is then excused if it bootstraps a new cluster while the other belongs to an
-    /// existing one.
+    /// A machine normally must not bootstrap a new cluster if a peer in its cluster file already
+    /// belongs to one. The checker allows it if that peer was unreachable.
     mutating func markUnreachable(between one: Int, and other: Int) {
         checker.machines[one].unreachableMachines.insert(other)
         checker.machines[other].unreachableMachines.insert(one)
@@ -248,7 +250,7 @@ extension Message {
         }
     }
 
-    /// Whether this message is a follower's reply that it has received the entries but has not
+    /// Whether this message is a follower's reply saying that it has received entries but has not
     /// saved them yet.
     fileprivate var reportsUnsavedEntries: Bool {
         guard case .appendEntriesReply(let reply) = self else { return false }

@@ -152,8 +152,8 @@ extension SimulatedCluster {
 
     /// Starts a machine's daemon from the contents of its disk.
     ///
-    /// If the previous daemon's guard process still holds the lock on the disk, the start is
-    /// postponed until that guard exits.
+    /// The guard process of the previous daemon may still hold the lock on the disk. In that case,
+    /// the start is postponed until that guard exits.
     mutating func start(_ index: Int) {
         resetClockAfterPowerLoss(index)
         let peer = peers[index]
@@ -201,20 +201,22 @@ extension SimulatedCluster {
         if peers[index].isRunning { fireTimers(index) }
     }
 
-    /// The longest time for which hooks can delay a daemon's exit, in microseconds.
+    /// The longest time for which leader-change hooks can delay a daemon's exit, in microseconds.
     ///
-    /// One hook can be running and two can be pending, and each may run until it is killed.
+    /// One hook can be running while two more are pending. Each of the three may run until its time
+    /// limit.
     var longestHookDelay: Int64 { settings.mix[.hook] > 0 ? 33_000_000 : 0 }
 
-    /// Reports a violation if a daemon is still running after `delay` microseconds plus the time
-    /// that a shutdown may take.
+    /// Schedules a check that a daemon exits in time.
     ///
-    /// A leadership transfer takes at most an election timeout. A stalled guard process is replaced
-    /// half a second after its deadline, which includes the cleanup and its last attempt. A command
-    /// that cannot be killed gets its grace period plus one second.
+    /// The daemon gets `delay` microseconds, plus the longest time that a shutdown may take. That
+    /// time allows for three things. A leadership transfer takes at most an election timeout. A
+    /// stalled guard process is replaced half a second after its deadline, which leaves time for
+    /// the cleanup, including the last attempt. A command that cannot be killed gets its grace
+    /// period plus one second.
     ///
-    /// The check is skipped if the peer's `stallCount` no longer equals the given `stallCount`,
-    /// because a fault has then held the daemon up.
+    /// Pass the peer's current `stallCount`. If that count changes, a fault has held the daemon up,
+    /// and the check is skipped.
     mutating func expectExit(of index: Int, after delay: Int64, _ stallCount: Int) {
         let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestTimeAfterKill.microseconds : 0
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds

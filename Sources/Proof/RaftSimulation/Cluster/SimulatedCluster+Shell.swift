@@ -116,7 +116,8 @@ extension SimulatedCluster {
 
     /// Ends the health check or cleanup with this process number, and notifies the guard.
     ///
-    /// If the service's command has already ended, this process was the guard's last descendant.
+    /// If the service's command has already ended, the guard also learns that it has no descendants
+    /// left.
     private mutating func endShellProcess(_ index: Int, _ processNumber: Int) {
         guard let shellProcess = peers[index].guardProcess?.shellProcess,
             shellProcess.processNumber == processNumber

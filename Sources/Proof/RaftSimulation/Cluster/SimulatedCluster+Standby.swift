@@ -48,8 +48,8 @@ extension SimulatedCluster {
 
     /// Lets a standby take one action, which is random while faults are injected.
     ///
-    /// Action 0 withdraws the request for the leadership, 1 freezes the standby, 2 writes to the
-    /// store, and 3 to 7 request the leadership.
+    /// The standby can withdraw its request for the leadership (action 0), freeze (1), write to the
+    /// store (2), or request the leadership (3 to 7).
     private mutating func performStandbyAction(_ index: Int, _ processNumber: Int) {
         guard let command = peers[index].command, command.processNumber == processNumber,
             !command.hasMainProcessEnded,
@@ -116,7 +116,8 @@ extension SimulatedCluster {
 
     /// Answers a standby's pending request for the leadership, as the daemon does.
     ///
-    /// The standby's socket is closed once its run or its leadership is over.
+    /// This method also closes the standby's socket if the daemon has moved on from this run of the
+    /// command, or has lost the leadership that the standby served.
     mutating func answerStandbyLeadRequest(at index: Int) {
         guard let socket = peers[index].standbySocket else { return }
         let server = peers[index].server

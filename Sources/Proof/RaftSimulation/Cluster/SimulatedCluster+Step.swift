@@ -72,10 +72,11 @@ extension SimulatedCluster {
         return effect
     }
 
-    /// Traces and checks one step of a server, and then sends the step's requests.
+    /// Traces and checks one step of a server, and then sends the Raft requests that the step has
+    /// produced.
     ///
-    /// The inputs of the step are checked one at a time. The daemon may crash before it has sent
-    /// all requests.
+    /// A step can handle several inputs, which are checked one at a time. A fault can crash the
+    /// daemon before it has sent all requests.
     private mutating func processStep(
         _ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int
     ) {
@@ -185,9 +186,9 @@ extension SimulatedCluster {
         restart(index)
     }
 
-    /// Performs the actions of a step whose state has been saved.
+    /// Performs the actions of a server step, after the step's changes have been saved to disk.
     ///
-    /// The daemon crashes partway through if the peer has a `crashPoint`.
+    /// If the peer has a `crashPoint`, the daemon crashes partway through.
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
         if let record = actions.peer.record {
@@ -273,7 +274,8 @@ extension ServiceInput {
         if case .peer(.event(.persisted)) = self { true } else { false }
     }
 
-    /// Whether this input belongs to a reload that leaves the cluster file unchanged.
+    /// Whether this input is part of a reload of the daemon's files, but brings no new cluster
+    /// file.
     fileprivate var isPlainReload: Bool {
         switch self {
         case .peer(.configurationRead(let change)): change.file == nil

@@ -7,7 +7,7 @@ struct SimulatedUnit: Sendable {
 
     /// The term in which systemd may start the unit, or `nil` if it may not start the unit now.
     ///
-    /// The gate is the condition that lets systemd start the unit only while this machine holds the
+    /// This permission is called the gate. The gate is open only while this machine holds the
     /// lease.
     var gate: Term?
 
@@ -131,8 +131,8 @@ extension SimulatedCluster {
 
     /// Starts the systemd unit if the guard process currently allows that.
     ///
-    /// This permission is called the gate. Once the start has passed the gate, it continues even if
-    /// the gate is shut afterwards.
+    /// This permission is called the gate, and is checked only once. A start that has begun
+    /// continues even if the guard then shuts the gate.
     private mutating func startUnit(at index: Int) {
         guard let term = peers[index].unit.gate else { return setUnitState(.inactive, at: index) }
         // The simulator counts the unit as having a process from the moment that it passes the

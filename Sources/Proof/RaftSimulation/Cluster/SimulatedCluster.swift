@@ -55,9 +55,11 @@ package struct SimulatedCluster: Sendable {
     /// dispatches them, so it can inject a fault between a step and the departure of its datagrams.
     var pendingPackets: [InFlightPacket] = []
 
-    /// The critical moments that have just occurred, at which the driver may inject a fault.
+    /// The steps of a membership change that have just happened, and after which a fault would do
+    /// the most harm.
     ///
-    /// They are collected only if `Settings.changesMachines` is set.
+    /// The driver of the run reads this list to time its faults. The list is filled only if
+    /// `Settings.changesMachines` is set.
     var faultOpportunities: [FaultOpportunity] = []
 
     /// The simulated programs that read and write the key-value store.
@@ -69,7 +71,9 @@ package struct SimulatedCluster: Sendable {
     /// This is the machine that last claimed the address, or `nil` if none has.
     var neighbourCache: Int?
 
-    /// The most recent reply that a peer has sent to a client other than the store's clients.
+    /// The most recent reply that a peer has sent to a client.
+    ///
+    /// Replies to the simulated clients of the key-value store are not included.
     var lastReply: [UInt8] = []
 
     var generators: RandomGenerators
@@ -117,7 +121,7 @@ package struct SimulatedCluster: Sendable {
     ///
     /// An additional draw in one part then does not change the numbers that the other parts get.
     struct RandomGenerators: Sendable {
-        /// The generator that a server uses when it starts.
+        /// The generator from which each server draws random numbers while it starts.
         var starts: SeededGenerator
 
         /// The generator that the servers use in their steps.
@@ -156,7 +160,7 @@ package struct SimulatedCluster: Sendable {
 
     /// Returns a random clock drift in parts per million.
     ///
-    /// In half of the cases, the result is the greatest permitted drift.
+    /// Half of the time, the result is at the permitted limit, either fast or slow.
     mutating func randomDrift() -> Int64 {
         let drift = SimulatedClock.greatestDrift
         guard generators.faults.oneIn(2) else {
@@ -168,8 +172,9 @@ package struct SimulatedCluster: Sendable {
     /// Returns the current time on a peer's own clock.
     func clock(_ index: Int) -> Instant { peers[index].clock.instant(at: now) }
 
-    /// Calls `body` with in-place access to a peer, because calling the peer's server directly
-    /// would copy the whole peer.
+    /// Calls `body` with in-place access to a peer.
+    ///
+    /// This is an optimization. Calling the peer's server directly would copy the whole peer.
     mutating func withPeer<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
         body(&peers[index])
     }

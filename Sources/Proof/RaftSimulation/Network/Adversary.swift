@@ -14,11 +14,11 @@ struct Adversary: Sendable {
         case bitFlip, recombination, truncation, removalOfSignature, composition
     }
 
-    /// Builds a replayed or forged packet from the captured datagrams, or returns `nil` if no
-    /// suitable datagram was drawn.
+    /// Builds a replayed or forged packet from randomly picked captured datagrams.
     ///
-    /// The packet counts as genuine only if a peer really sent exactly those bytes to this
-    /// receiver.
+    /// The result is `nil` if nothing has been captured, or if a picked datagram is too short to
+    /// have a signature. The checker treats the packet as genuine only if a peer really sent
+    /// exactly those bytes to this receiver.
     func makeAttackPacket(_ addresses: SimulatedAddresses, using generator: inout SeededGenerator)
         -> InFlightPacket?
     {
@@ -76,12 +76,14 @@ struct Adversary: Sendable {
         return packets.isEmpty ? nil : generator.pick(packets)
     }
 
-    /// Wraps the attacker's bytes in a packet, which counts as genuine if a peer really sent the
-    /// same bytes.
+    /// Wraps the attacker's bytes in a packet.
     ///
-    /// An attack can reproduce a genuine datagram in several ways. It may replay the datagram from
-    /// its sender's new address, recombine two copies of one message, or forward a datagram that
-    /// went to its addressee's former address.
+    /// An attack can happen to reproduce a datagram that a peer really sent. The result is then the
+    /// original packet, so that the checker does not mistake it for a forgery.
+    ///
+    /// For example, the attacker may replay a datagram from its sender's new address, or recombine
+    /// two copies of one message. The attacker may also forward a datagram from a peer's former
+    /// address to the current one.
     private func makePacket(
         _ bytes: [UInt8], from sender: Int, to receiver: Int, _ addresses: SimulatedAddresses
     ) -> InFlightPacket {

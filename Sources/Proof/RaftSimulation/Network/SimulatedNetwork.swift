@@ -21,9 +21,10 @@ struct SimulatedNetwork: Sendable {
     /// The uplink of each host, or an empty array if the bandwidth is unlimited.
     private var uplinks: [Uplink]
 
-    /// The indices of the peers in one majority whose mutual links are never severed.
+    /// The indices of a majority of the peers, between which no link is ever severed.
     ///
-    /// These peers are sure to reach each other once the network is healed.
+    /// A severed link stays down even after `heal()`, so only these peers are sure to reach each
+    /// other then.
     private(set) var connectedMajority: [Int]
 
     /// Whether datagrams are still being lost, delayed, reordered and duplicated at random.
@@ -195,8 +196,10 @@ struct Link: Hashable, Sendable {
     /// How long a flapping link stays up, and then stays down, in microseconds.
     var flapInterval: Int64 = 1
 
-    /// The arrival time of the last datagram since the link was healed, which no later datagram may
-    /// overtake.
+    /// The arrival time of the most recently sent datagram.
+    ///
+    /// After the network is healed, no later datagram may arrive before this time, so the link
+    /// delivers in order.
     var lastArrival = TrueTime.zero
 
     func isOpen(at now: TrueTime) -> Bool {
@@ -239,8 +242,8 @@ struct InFlightPacket: Sendable {
 
     /// The id of the sender's disk.
     ///
-    /// This is set only in runs that change their machines, if the disk has a membership record and
-    /// the datagram contains a Raft message.
+    /// This is set only for a Raft message from a sender that has saved a membership record. It is
+    /// always `nil` unless `Settings.changesMachines` is set.
     var senderDiskID: UInt64?
 
     /// The index of the machine that the packet is meant for.

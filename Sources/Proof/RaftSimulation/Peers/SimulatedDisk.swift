@@ -19,10 +19,11 @@ struct SimulatedDisk: Hashable, Sendable {
     /// Whether `raftctl pause` is in effect, which is saved together with `state`.
     var isPaused = false
 
-    /// How long the peer must honour an acknowledgement to a leader, or `nil` if no duration has
-    /// been saved.
+    /// How long the peer must refuse votes after it has acknowledged a leader, or `nil` if no
+    /// duration has been saved.
     ///
-    /// The duration is the peer's minimum election timeout, and is saved together with `state`.
+    /// The leader's lease relies on this promise. The duration is the peer's minimum election
+    /// timeout, and is saved together with `state`.
     var promiseDuration: Duration?
 
     /// What the peer remembers about the other peers, which is stored in a separate file that is
@@ -96,16 +97,17 @@ struct SimulatedDisk: Hashable, Sendable {
 
     /// Whether a peer with this disk can vote without restrictions.
     ///
-    /// The peer must know its voting rights, and must have regained all entries that it might have
-    /// acknowledged and then lost.
+    /// A peer that has lost its disk may have forgotten votes and acknowledged entries. It first
+    /// has to learn its `VotingRights` from the other peers. Its term and its log must then catch
+    /// up with the limits that those rights set.
     var canElect: Bool {
         guard let votingRights = state.votingRights, !isLogDamaged else { return false }
         return state.term >= votingRights.floor && log.last >= votingRights.log
     }
 
-    /// Whether the disk holds all the state that the cluster expects it to have.
+    /// Whether this disk is neither empty nor still catching up after a loss of data.
     ///
-    /// Only a minority of the disks may lack that state at any time.
+    /// At any time, this may be false for only a minority of the disks.
     var hasRecovered: Bool { canElect && state.term > .zero }
 }
 
@@ -115,9 +117,9 @@ struct SimulatedDisk: Hashable, Sendable {
 /// A rotation has three stages. First every peer accepts the new key, then every peer signs with
 /// it, and finally every peer drops the old key.
 ///
-/// No file may get more than one stage ahead of any peer. Suppose that peer 1 already signed with
-/// the new key while peer 2 had loaded only the old one. Peer 2 would then reject every datagram
-/// from peer 1.
+/// A stage may begin only when every peer has loaded the previous stage. Suppose that peer 1
+/// already signed with the new key while peer 2 had loaded only the old one. Peer 2 would then
+/// reject every datagram from peer 1.
 struct SimulatedKeyFiles: Sendable {
     /// The number of rotation stages that each machine's key file has gone through.
     private var writtenStages: [Int]

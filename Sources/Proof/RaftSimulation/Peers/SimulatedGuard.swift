@@ -18,8 +18,9 @@ struct SimulatedGuard: Sendable {
     /// Whether the guard process is suspended, so that inputs queue up in its inbox.
     var isSuspended = false
 
-    /// Whether the guard holds a copy of the daemon's socket, which keeps the host from refusing
-    /// datagrams after the daemon has died.
+    /// Whether the guard process holds a copy of the daemon's socket.
+    ///
+    /// While it does, datagrams to a dead daemon do not cause a "connection refused" error.
     var holdsSocket = true
 
     /// The health check or cleanup that is currently running, if any.

@@ -113,9 +113,9 @@ struct SimulatedPeer: Sendable {
     /// The time until which this machine has no network for the floating address.
     var offlineUntil = TrueTime.zero
 
-    /// The HTTP handler of the local socket through which the service uses the store, if any.
+    /// The HTTP handler that gives the service access to the store over a local socket, if any.
     ///
-    /// It belongs to this peer's current or most recent leadership.
+    /// The handler was created for this peer's current or most recent term as leader.
     var storeService: StoreHTTPHandler?
 
     /// The HTTP socket of the standby command and the number of the standby's run, or `nil` if no
@@ -176,10 +176,11 @@ struct SimulatedPeer: Sendable {
     /// Returns whether the disk holds everything that this message promises, such as the term, the
     /// vote and the acknowledged entries.
     ///
-    /// Requests and pre-vote grants promise nothing. Suppose that peer 2 acknowledges entry 7 in
-    /// term 3 while its disk ends at entry 6. The leader may then commit entry 7, and a crash of
-    /// peer 2 would leave that entry on a minority of the disks. This method detects the early
-    /// reply even if no crash follows.
+    /// Suppose that peer 2 acknowledges entry 7 in term 3 while its disk ends at entry 6. The
+    /// leader may then commit entry 7, and a crash of peer 2 would leave that entry on a minority
+    /// of the disks. This method detects the early reply even if no crash follows.
+    ///
+    /// Requests and pre-vote grants promise nothing, so the result is always `true` for them.
     @inline(__always)
     func hasSavedStateRequired(by message: Message, to receiver: NodeID) -> Bool {
         guard message.kind != .request, !message.grantsPreVote else { return true }

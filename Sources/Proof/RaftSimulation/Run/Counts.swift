@@ -28,10 +28,9 @@ struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
 
 // With integer keys, the counts form a histogram of durations in whole milliseconds.
 extension Counts<Int> {
-    /// Returns the duration that this fraction of all samples does not exceed, or `nil` if there
-    /// are no samples.
+    /// Returns a quantile of the recorded durations in milliseconds, or `nil` if there are none.
     ///
-    /// The fraction is between 0 and 1.
+    /// `fraction` is between 0 and 1. For example, 0.5 gives the median.
     func quantile(_ fraction: Double) -> Int? {
         var remaining = Int((Double(numbers.values.reduce(0, +)) * fraction).rounded(.up))
         return numbers.keys.sorted().first { milliseconds in

@@ -43,7 +43,7 @@ package struct RunStatistics: Hashable, Sendable {
         case fencedOperations = "changes fenced"
         case elections = "elections held"
         case won = "elections won"
-        /// The elections that a candidate saw fail, because it lost or the vote was split.
+        /// The elections in which a candidate learned that it had lost or that the vote was split.
         case split = "elections lost or split"
         case terms
         case transfers = "leadership transfers begun"

@@ -79,11 +79,12 @@ extension Settings {
         return settings
     }
 
-    /// Returns the settings for a run with faults in which a failing service moves to another
+    /// Returns the settings for a run that tests whether a failing service moves to another
     /// machine.
     ///
-    /// The settings are based on `typicalInstallation(peers:seed:)`. The leader resigns when its
-    /// service exits, or the health check runs on every machine.
+    /// The settings add random faults to `typicalInstallation(peers:seed:)`. The leader resigns
+    /// when its service fails. If the service is only a floating address, the health check runs on
+    /// every machine.
     static func withFailingService(peers: Int, seed: UInt64) -> Settings {
         var settings = typicalInstallation(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
@@ -136,8 +137,10 @@ extension Settings {
         return settings
     }
 
-    /// Lets clients propose up to `count` commands at once, and divides the size limit of one
-    /// command among them.
+    /// Lets clients propose up to `count` commands at once.
+    ///
+    /// The maximum size of a command is divided by `count`, so that a burst is about as large as a
+    /// single command could be before.
     package mutating func proposeInBursts(of count: Int) {
         longestBurst = count
         longestCommand = max(4, longestCommand / count)
@@ -263,11 +266,12 @@ extension Settings {
         return timingFitsLatency && timing.fits(roundTrip: .microseconds(longestRoundTrip))
     }
 
-    /// Whether the timing suits the network latency, so that a leader is heard in time and can keep
-    /// its lease.
+    /// Whether the timing suits the network latency, so that heartbeats arrive in time and a leader
+    /// can keep its lease.
     ///
-    /// The condition is stricter with standbys. A standby that loses its lease has to warm up
-    /// again, so its leader would keep handing over.
+    /// The condition is stricter if the service runs as a standby, which starts early and warms up
+    /// before its peer leads. After each lost lease, the standby would have to warm up again, so
+    /// the leadership would keep moving.
     var timingFitsLatency: Bool {
         if isStandby {
             var timing = timing

@@ -62,8 +62,8 @@ package struct Settings: Hashable, Sendable {
 
     /// The extra time for flushing the term and the vote, in microseconds.
     ///
-    /// This models slow disks in a cluster with few proposals. If every flush took that long, the
-    /// leader would miss heartbeats with each entry.
+    /// This models slow disks in a cluster with few proposals. Flushes of log entries stay fast,
+    /// because otherwise every entry would make the leader miss heartbeats.
     var extraVoteFlushDuration: Int64 = 0
 
     /// The maximum size of a proposed command in bytes, although most commands have only four
@@ -89,17 +89,20 @@ package struct Settings: Hashable, Sendable {
     /// With 0, a peer takes a snapshot after each entry.
     var leastLogBytes = 1 << 20
 
-    /// The maximum number of bytes that a peer applies in one iteration of its event loop.
+    /// The maximum number of bytes that a peer applies to its state machine in one iteration of its
+    /// event loop.
     ///
-    /// A larger snapshot is decoded in the background.
+    /// A snapshot that exceeds this limit is decoded in the background.
     var appliedBytesPerIteration = 1 << 16
 
     /// Whether the peers have a state machine, in which case a leader begins its term by appending
     /// an entry.
     var hasStateMachine = true
 
-    /// The number of peers, counted from the first, that simulate an old version without the newer
-    /// datagram fields.
+    /// The number of peers that simulate an old version of `raftd`, which lacks the newer datagram
+    /// fields.
+    ///
+    /// These are the first peers of the cluster.
     var oldPeers = 0
 
     /// The priority of each peer by machine index, which applies only if the mix includes

@@ -23,16 +23,18 @@ package struct Simulation: Hashable, Sendable {
     /// The number of membership changes in the run, or `nil` if the machines stay the same.
     package private(set) var changes: Int?
 
-    /// Whether the run tests the health verdict of `raftctl check` instead of running the usual
-    /// tests after the healing.
+    /// Whether the run tests the health verdict of `raftctl check`.
+    ///
+    /// This replaces the usual tests that follow the period of faults.
     package var checksVerdict = false
 
     /// Whether the run injects only hiccups, which are brief disturbances that the service must
     /// survive.
     private var hasHiccups = false
 
-    /// Whether the service is made to fail on all machines except one, instead of running the usual
-    /// tests after the healing.
+    /// Whether the run makes the service fail on all machines except one.
+    ///
+    /// This replaces most of the usual tests that follow the period of faults.
     private var hasDefects = false
 
     /// Creates a run with five seconds of faults, after which the service fails on all machines

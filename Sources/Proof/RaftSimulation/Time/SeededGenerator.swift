@@ -14,8 +14,8 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
 
     /// A generator that always returns the same number, for starting a server in a scripted test.
     ///
-    /// The constant minimizes the nodes' jitter, and makes a run independent of the number of
-    /// earlier draws.
+    /// The number is chosen to minimize the random part of the nodes' timeouts. Because it never
+    /// changes, a run does not depend on how many numbers were drawn before.
     static let constantForStarts: SeededGenerator = {
         var inStep = SplitMix64(seed: constantSeed)
         return SeededGenerator(seed: 0, constant: inStep.next())

@@ -15,7 +15,7 @@ enum ExternalEvent: Hashable, Sendable {
     /// The service's command has started on the leader of this term.
     case commandStarted(Term)
     case commandEnded
-    /// Any other event, with its kind for a recording and its text for the trace.
+    /// Any other event, described by a kind (for the `Recording`) and a text (for the `Trace`).
     case custom(Recording.Cause.EventKind, String)
 
     /// The event's kind in a recording, and its text in a trace.
