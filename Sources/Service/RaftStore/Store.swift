@@ -36,7 +36,8 @@ package struct Store: Hashable, Sendable {
     /// The index of the last log entry that changed or deleted any key.
     package internal(set) var revision = LogIndex.zero
 
-    /// The log index of the last transaction that was applied, whatever its outcome.
+    /// The log index of the last transaction that the store has processed, even if it rejected that
+    /// transaction.
     ///
     /// A client puts this index into a ``StoreTransaction/IdempotencyToken``.
     package internal(set) var position = LogIndex.zero
@@ -122,11 +123,13 @@ package struct Store: Hashable, Sendable {
 /// The outcomes of the most recent transactions, which let the store apply a retried transaction
 /// only once.
 ///
-/// This needs neither sessions nor a clock. Before it creates a transaction, the client reads the
-/// store's log position, and every copy of the transaction carries that position. All copies are
-/// therefore in later log entries. If the store remembers all transactions since that position, a
-/// transaction that is not among them is new. If some have been forgotten, the store cannot tell,
-/// and rejects the transaction.
+/// This needs neither sessions nor a clock. The client first reads the store's log position, and
+/// puts it into the transaction together with a random number. Every copy of the transaction lands
+/// in the log after that position.
+///
+/// If the store remembers the number, the transaction is a repeat. Otherwise it is new, provided
+/// that the store remembers every transaction since that position. If the store has forgotten some
+/// of them, it cannot tell, and rejects the transaction.
 ///
 /// Suppose that a client reads position 100, and sends a transaction with the random number 7 that
 /// sets `cursor` to `a`. Peer 1 commits it at index 101, and dies before it replies. Another client
@@ -161,10 +164,11 @@ struct RecentOutcomes: Hashable, Sendable {
 
     init(lastForgotten: LogIndex = .zero) { self.lastForgotten = lastForgotten }
 
-    /// Returns the outcome to report for a retried transaction, or `nil` if the transaction is new.
+    /// Returns the earlier outcome of the transaction with this token, or `nil` if the transaction
+    /// is new.
     ///
-    /// The outcome is `forgotten` if the token is too old to tell. Only a new transaction may be
-    /// applied.
+    /// If the token is so old that an earlier outcome may have been discarded, the result is
+    /// `forgotten`. The caller may apply the transaction only if the result is `nil`.
     func outcome(of token: StoreTransaction.IdempotencyToken) -> StoreOutcome? {
         if let outcome = outcomes[token.number] { return outcome }
         return token.since < lastForgotten ? .forgotten : nil

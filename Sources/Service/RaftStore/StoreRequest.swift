@@ -12,7 +12,8 @@ package enum StoreRequest: Hashable, Sendable {
 
     /// Asks for the value of a key.
     ///
-    /// If the key still has the revision `unless`, the response is `unchanged` instead.
+    /// `unless` is the revision that the client already has. If the key is still at that revision,
+    /// the response is `unchanged` instead of the value.
     case value(StoreKey, unless: LogIndex?)
 
     /// Asks for the keys that begin with a prefix, and also for their values if `hasValues` is

@@ -52,10 +52,12 @@ package struct StoreTransaction: Hashable, Sendable {
         /// A random number that is the same in every copy of the transaction.
         package let number: UInt64
 
-        /// The store's log position, which the client read before it created the transaction.
+        /// The store's log position (``Store/position``), which the client read before it created
+        /// the transaction.
         ///
-        /// Every copy of the transaction lands in a later log entry. This lets the store tell
-        /// whether it may have forgotten an earlier copy. See ``Store/position``.
+        /// The store remembers only recent transactions. Every copy of this transaction lands in
+        /// the log after this position. So if the store has forgotten nothing since then, it is
+        /// sure to recognize a repeat.
         package let since: LogIndex
 
         package init(number: UInt64, since: LogIndex) {

@@ -81,14 +81,17 @@ package struct StoreClient {
             at: .now, using: &generator)
     }
 
-    /// Updates the list of peers if a reply suggests that the cluster file is out of date.
+    /// Updates the list of peers if a "not the leader" reply suggests that the cluster file is out
+    /// of date.
     ///
-    /// Returns whether the list has changed. If a peer names a leader that the cluster file omits,
-    /// the client fetches the members from that peer.
+    /// If the reply names a leader that the cluster file omits, the client fetches the current
+    /// members from the replying peer.
     ///
-    /// Once `searchTime` has passed, the client also searches once for a leader that has moved to
-    /// another address. If that fails and the replying peer knows no leader, the client fetches the
-    /// members from that peer.
+    /// Otherwise the client does nothing until `searchTime`. It then searches, only once, for peers
+    /// that have moved to another address. If it finds none and the reply names no leader, it
+    /// fetches the members as above.
+    ///
+    /// - Returns: Whether the list of peers has changed.
     private func discoverMembers(
         _ event: PeerQuery.Event, searchingAfter searchTime: inout Instant?
     )

@@ -16,7 +16,7 @@ struct StoreConversation: Sendable {
         /// The peer cannot respond, for example because it is not the leader, so the client should
         /// try again.
         case declined
-        /// All peers reject the request for good, for this reason.
+        /// Every contacted peer has refused the request permanently, so a retry is pointless.
         case refused(StoreReply)
     }
 
@@ -27,7 +27,8 @@ struct StoreConversation: Sendable {
         var attempt = 0
         var firstSendTime = Instant.zero
         var nextSendTime = Instant.zero
-        /// The peer's last reply to this datagram if that was a rejection, and `nil` otherwise.
+        /// The peer's last rejection of this datagram, or `nil` if there is none or the peer has
+        /// become unreachable.
         var refusal: StoreReply?
     }
 
@@ -35,19 +36,20 @@ struct StoreConversation: Sendable {
     /// buffer.
     private static let maximumInFlight = 32
 
-    /// The cap on the measured round-trip time.
+    /// The upper limit for the round-trip time that is added to each retry interval.
     ///
-    /// The round-trip time is added to the retry interval. The cap makes sure that a retry comes
-    /// before the client gives up.
+    /// Without it, one slow reply could postpone the next retry until after the client has given
+    /// up.
     private static let longestRoundTrip = Duration.milliseconds(200)
 
     /// How long to wait before asking a peer again after it has replied "not the leader".
     private static let searchBackoff = Duration.milliseconds(25)
 
-    /// The Raft timing that the client assumes for congestion control.
+    /// The Raft timing that the client assumes the cluster to use.
     ///
-    /// The congestion window uses it to limit the queueing delay that the client causes. Of a
-    /// default lease, 100 ms are set aside for the service and for the followers' data.
+    /// The client's traffic must not delay heartbeats so much that the leader loses its lease. The
+    /// congestion window calculates the tolerable delay from this timing. It is the default timing,
+    /// with 100 ms of the lease reserved for stopping the service and for the followers' traffic.
     private static let timing = {
         var timing = Timing()
         timing.leaseNotice = .milliseconds(100)
@@ -103,7 +105,7 @@ struct StoreConversation: Sendable {
         }
     }
 
-    /// The time at which to call ``requests(at:)`` again if no reply arrives first.
+    /// The time at which to call ``takeDueDatagrams(at:)`` again if no reply arrives first.
     ///
     /// It is `nil` if no datagram is in flight.
     var deadline: Instant? { inFlight.map { datagrams[$0].nextSendTime }.min() }
@@ -145,8 +147,8 @@ struct StoreConversation: Sendable {
 
     /// Measures the round trip of an in-flight datagram, and updates the congestion window.
     ///
-    /// This is called only for replies that needed no work from the peer, so that the time reflects
-    /// the delay of the link.
+    /// Call this only for replies that the peer sends immediately. The time that it takes to
+    /// execute a request would be mistaken for network delay.
     private mutating func recordRoundTrip(ofSlot slot: Int, at now: Instant) {
         let elapsed = now - datagrams[inFlight[slot]].firstSendTime
         roundTrip = min(elapsed, Self.longestRoundTrip)

@@ -6,8 +6,8 @@ package import RaftWire
 /// One read or change of the store, which is retried across peers until the leader responds or the
 /// time runs out.
 ///
-/// The exchange does no I/O. The caller sends the datagrams from ``requests(at:)``, passes the
-/// replies to ``handle(_:at:)``, and stops when ``result`` is set. Each attempt is a
+/// The exchange does no I/O. The caller sends the datagrams from ``takeDueDatagrams(at:)``, passes
+/// the replies to ``handle(_:at:)``, and stops when ``result`` is set. Each attempt is a
 /// `StoreConversation`, either with the known leader or with all peers in order to find the leader.
 /// If the leader rejects the request or falls silent, the search starts again.
 ///
@@ -19,11 +19,10 @@ package struct StoreExchange: Sendable {
     package enum Operation: Hashable, Sendable {
         /// Get the response to this read-only request.
         case read(StoreRequest)
-        /// Apply these changes if the conditions hold and, unless the term is `nil`, only in that
-        /// term.
+        /// Apply these changes if the conditions hold.
         ///
-        /// The changes take effect at most once and have a single outcome, even if they are retried
-        /// with different leaders.
+        /// If a term is given, the changes take effect only in that term. They are applied at most
+        /// once, and every retry gets the same outcome, even from another leader.
         case change(in: Term?, if: [StoreCondition], [StoreChange])
     }
 
@@ -45,7 +44,7 @@ package struct StoreExchange: Sendable {
     private let peerCount: Int
     /// The time at which the exchange gives up.
     ///
-    /// It keeps going past this time while pieces of a long request or response are still getting
+    /// A long request or response may run past this time, as long as its datagrams keep getting
     /// through.
     private let limit: Instant
     private let silenceTimeout: Duration
@@ -92,8 +91,10 @@ package struct StoreExchange: Sendable {
             for: operation, transaction, leader, peerCount, using: &self.generator)
     }
 
-    /// Whether no transaction has been created yet, so that this exchange can safely be replaced by
-    /// a new one.
+    /// Whether the exchange cannot have changed the store, because it has not created a transaction
+    /// yet.
+    ///
+    /// Until it does, the caller can safely discard it and start over.
     package var hasChangedNothing: Bool { transaction == nil }
 
     /// The congestion window for the link to the leader, which the caller can carry over to the
@@ -103,7 +104,7 @@ package struct StoreExchange: Sendable {
         set { conversation.window = newValue }
     }
 
-    /// The time at which to call ``requests(at:)`` again if no reply arrives first.
+    /// The time at which to call ``takeDueDatagrams(at:)`` again if no reply arrives first.
     package var deadline: Instant {
         min(conversation.deadline ?? conversationDeadline, conversationDeadline)
     }
@@ -135,11 +136,11 @@ package struct StoreExchange: Sendable {
         conversation.handle(event, at: now)
     }
 
-    /// Creates the next conversation, which goes to the known leader or, if there is none, to all
+    /// Creates the next attempt, which goes to the leader if it is known, and otherwise to all
     /// peers.
     ///
-    /// A change or a long request must go to a single peer, so a short request for the log position
-    /// finds the leader first.
+    /// A change or a multi-datagram request must not go to all peers. If the leader is unknown, the
+    /// attempt asks for the log position instead, just to find the leader.
     private static func makeConversation(
         for operation: Operation, _ transaction: StoreTransaction?, _ leader: Int?, _ peers: Int,
         using generator: inout SplitMix64
@@ -186,7 +187,8 @@ package struct StoreExchange: Sendable {
 
     /// Handles the leader's response, which normally ends the exchange.
     ///
-    /// A change first asks for the log position. That response creates the transaction instead.
+    /// A change takes two requests, and the first only fetches the store's log position. When that
+    /// position arrives, this method builds the transaction for the second request.
     private mutating func handleResponse(_ answer: StoreResponse) {
         switch operation {
         case .read(currentRequest): result = .success(answer)

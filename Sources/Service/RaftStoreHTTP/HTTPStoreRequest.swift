@@ -19,10 +19,10 @@ extension HTTPStoreRequest {
 
         let target: Target
 
-        /// The revision that the client already knows, in a long poll.
+        /// The revision that the client already has, if the read is a long poll.
         ///
-        /// The response waits until the data has changed from that revision. The value is `nil` if
-        /// the client wants a response at once.
+        /// The response is held back until the data changes from that revision. The value is `nil`
+        /// for an ordinary read.
         var after: LogIndex?
 
         /// The longest time to wait for a change after the revision `after`.
@@ -30,9 +30,10 @@ extension HTTPStoreRequest {
 
         var preconditions = Preconditions()
 
-        /// The key or prefix with each `+` replaced by a space, which the client may have meant.
+        /// The requested key or prefix with each `+` replaced by a space, or `nil` if it contains
+        /// no `+`.
         ///
-        /// It is `nil` if the key or prefix contains no `+`.
+        /// The client may have meant a space, so this spelling is used to give it a hint.
         var nameWithSpaces: [UInt8]?
 
         /// How long a read waits for a change if the client gives no time, in seconds.
@@ -41,8 +42,10 @@ extension HTTPStoreRequest {
         /// The longest wait for a change that a client may ask for, in seconds.
         static let longestWait = 300
 
-        /// Returns whether the read can be answered now, because it waits for no change or the
-        /// change has happened.
+        /// Returns whether the read can be answered now.
+        ///
+        /// An ordinary read always can. A long poll can be answered once its data has changed from
+        /// the revision `after`.
         func isReady(in store: Store) -> Bool {
             guard let after else { return true }
             switch target {
@@ -74,10 +77,12 @@ extension HTTPStoreRequest {
         /// It is `nil` for a POST, whose conditions are in its body.
         var preconditions: Preconditions?
 
-        /// Returns the write to retry after a revision conflict, or `nil` if the outcome is final.
+        /// Returns the write to try next after a revision conflict, or `nil` if the outcome is
+        /// final.
         ///
-        /// The write is retried if the request's `If-Match` and `If-None-Match` headers also allow
-        /// the key's actual revision.
+        /// `If-Match` and `If-None-Match` may allow several revisions of the key, but one attempt
+        /// cannot test for all of them. If the conflict reveals a revision that the headers allow,
+        /// the next attempt expects that revision.
         func nextAttempt(after outcome: StoreOutcome) -> HTTPStoreRequest.Write? {
             guard case .conflict(let key, let found) = outcome, let preconditions,
                 preconditions.allows(found)

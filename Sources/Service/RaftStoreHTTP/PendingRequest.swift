@@ -29,9 +29,10 @@ enum PendingRequest {
         }
     }
 
-    /// Whether this is a waiting read that needs a new confirmation from the leader.
+    /// Whether this is a read for which the leader still has to be asked to confirm its leadership.
     ///
-    /// That is the case, for example, when a long poll times out.
+    /// For example, a long poll that has timed out needs a new confirmation before it may report
+    /// that nothing has changed.
     var needsReadTicket: Bool {
         if case .read(_, nil, _) = self { true } else { false }
     }

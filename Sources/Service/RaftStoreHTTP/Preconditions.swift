@@ -53,21 +53,22 @@ struct Preconditions: Hashable, Sendable {
         ifMatchAccepts(revision) && !ifNoneMatchRejects(revision)
     }
 
-    /// The HTTP status to send if the preconditions rule out a key listing, or `nil` if they allow
-    /// it.
+    /// The HTTP status to send instead of a key listing, or `nil` if the preconditions allow the
+    /// listing.
     ///
-    /// A listing has no entity tag to match.
+    /// A listing has no entity tag. So `If-Match` with specific tags gives 412, and `If-None-Match:
+    /// *` gives 304.
     var statusInsteadOfListing: Status? {
         if case .revisions? = match { return .preconditionFailed }
         return noneMatch == .any ? .notModified : nil
     }
 
-    /// Translates the HTTP preconditions into conditions for a transaction, which hold only if the
-    /// preconditions do.
+    /// Translates the `If-Match` and `If-None-Match` headers into conditions for a transaction.
     ///
-    /// A transaction cannot express alternatives, and its format cannot change, because all
-    /// releases must agree on the meaning of the log. So each attempt names one state of the key.
-    /// If the store finds a different state that is also allowed, the change is proposed again.
+    /// The headers may allow several revisions of the key, but a transaction's conditions have no
+    /// "or". It cannot be added, because all releases must agree on the meaning of the log. So each
+    /// attempt guesses one allowed state of the key. If the store finds another state that the
+    /// headers also allow, the change is proposed again.
     ///
     /// Suppose that a client sends `If-Match: "7", "9"`, and the key has revision 7. The first
     /// attempt requires revision 9, and ends in a conflict that reports revision 7. The header

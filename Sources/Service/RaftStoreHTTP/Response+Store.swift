@@ -119,7 +119,8 @@ extension Status {
 
     /// Converts this HTTP error status into a store error.
     ///
-    /// The HTTP server uses such a status to reject an invalid or incomplete request.
+    /// The status comes from the HTTP server, which rejects invalid or incomplete requests before
+    /// they reach the store.
     fileprivate func storeProblem(for method: Request.Method?) -> StoreProblem {
         switch self {
         case .contentTooLarge:

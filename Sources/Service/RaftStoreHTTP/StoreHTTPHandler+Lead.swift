@@ -8,8 +8,8 @@ internal import RaftStore
 extension StoreHTTPHandler {
     static let leadPath = "/lead"
 
-    /// Whether the standby has sent or withdrawn a request to lead since `ServiceServer` was last
-    /// told.
+    /// Whether `ServiceServer` has yet to be told that the standby has sent or withdrawn a `POST
+    /// /lead` request.
     var hasLeadStateChanged: Bool {
         term == nil && hasReportedLeadRequest != requests.values.contains(where: \.isLead)
     }
@@ -46,10 +46,10 @@ extension StoreHTTPHandler {
         return [.asksToLead(hasReportedLeadRequest, run: run)]
     }
 
-    /// Responds to the waiting `POST /lead` requests, unless the server says that they must keep
-    /// waiting.
+    /// Responds to the waiting `POST /lead` requests, unless `answer` is `notYet`.
     ///
-    /// The first grant binds a standby's socket to the granted term.
+    /// A standby (a service without a lease) has no term yet. Once it is allowed to lead, all its
+    /// requests are restricted to the granted term.
     package mutating func respondToLeadRequests(with answer: PermissionToLead, at now: Instant) {
         hasNewLeadRequest = false
         let response: Response
@@ -66,9 +66,10 @@ extension StoreHTTPHandler {
         }
     }
 
-    /// Binds a standby's socket to a term.
+    /// Restricts a standby's socket to the term in which the standby may now lead.
     ///
-    /// Reads that are still waiting must from now on be confirmed by the leader.
+    /// Until now, its reads could return stale data. Any reads that are still waiting are queued
+    /// again, so that the leader confirms them first.
     private mutating func bind(to term: Term, at now: Instant) {
         self.term = term
         for (number, request) in requests {

@@ -19,8 +19,9 @@ package import RaftStore
 /// anything. A standby (a service that has no lease yet) gets a handler without a term. It may only
 /// read this peer's possibly stale copy of the store, until its `POST /lead` is granted.
 ///
-/// Only an applied log entry can reject a change for good. If the leader does not accept a change,
-/// the error is "busy". If the outcome is not known, the error is "unknown".
+/// The store decides whether a change succeeds when it applies the change's log entry. If the
+/// leader does not accept the change into its log, the error is "busy", and the client may retry.
+/// If the outcome is not known, the error is "unknown".
 package struct StoreHTTPHandler: Sendable {
     /// The HTTP server, which holds the state of the client connections.
     package var server = HTTPServer(.store)
@@ -55,8 +56,7 @@ package struct StoreHTTPHandler: Sendable {
 
     private var lastTicket: UInt64 = 0
 
-    /// The store's revision at the last check of the long polls, which are reads that wait for a
-    /// change.
+    /// The store's revision when the handler last checked whether any long poll can be answered.
     private var lastCheckedRevision = LogIndex.zero
 
     /// The connections that have been given a response since the last call of
@@ -87,8 +87,9 @@ package struct StoreHTTPHandler: Sendable {
 
     /// Creates the handler for a standby, which is a service that has no lease yet.
     ///
-    /// Tickets start at the number of the standby's run, which is a time in microseconds. A late
-    /// result for an earlier run in the same term therefore matches none of this handler's tickets.
+    /// `run` identifies the standby's run, and is its start time in microseconds. The handler
+    /// numbers its requests (tickets) upwards from that value. So a late result for an earlier run
+    /// in the same term cannot be mistaken for one of this run.
     package init(standby run: UInt64) {
         self.run = run
         lastTicket = run
@@ -245,10 +246,11 @@ package struct StoreHTTPHandler: Sendable {
         return inputs
     }
 
-    /// Responds to a proposed change with its outcome, or with `problem` if the outcome is `nil`.
+    /// Sends the client the outcome of the change with this ticket, or `problem` if `outcome` is
+    /// `nil`.
     ///
-    /// If the request's preconditions allow another attempt, the change is queued for a retry
-    /// instead.
+    /// After a revision conflict, the request's `If-Match` and `If-None-Match` headers may allow
+    /// another attempt. The change is then queued for a retry instead.
     private mutating func completeChange(
         _ ticket: UInt64, _ outcome: StoreOutcome?, else problem: StoreProblem, at now: Instant
     ) {
@@ -271,10 +273,13 @@ package struct StoreHTTPHandler: Sendable {
         }
     }
 
-    /// Responds to a read that the leader has confirmed, or lets it wait for a change.
+    /// Responds to a read that the leader has confirmed.
     ///
-    /// A key listing is produced on another thread, so in that case the method returns the input
-    /// that requests it.
+    /// A long poll keeps waiting if its data has not changed. A key listing is slow, and is
+    /// produced on another thread.
+    ///
+    /// - Returns: The input that asks `ServiceServer` for a key listing, or `nil` if none is
+    ///   needed.
     private mutating func serveRead(
         _ read: HTTPStoreRequest.Read, to number: Int, from store: Store, at now: Instant
     ) -> ServiceInput? {

@@ -14,8 +14,8 @@ internal import RaftServer
 struct CommandExitTracker: Hashable, Sendable {
     private let settings: CommandSettings
 
-    /// How often the service has exited or crashed without being asked to, or was stopped because
-    /// its health check failed.
+    /// How often the service has failed, by exiting unexpectedly, crashing or failing its health
+    /// check.
     private(set) var exits: UInt64 = 0
 
     /// How many of the `exits` happened while the service was a standby, running ahead of time
@@ -41,11 +41,11 @@ struct CommandExitTracker: Hashable, Sendable {
     /// It is `nil` if there is nothing to add to the exit status.
     private(set) var advice: String?
 
-    /// The term in which a late lease renewal stopped the last run, or `nil` if the run ended for
-    /// another reason.
+    /// The term in which the last run was stopped because its lease was not renewed in time.
     ///
-    /// The first late renewal in a term counts as an accident, and the service restarts at once. If
-    /// the next run in that term ends in the same way, the restart is delayed.
+    /// It is `nil` if the run ended for another reason. One late renewal counts as an accident, so
+    /// the service restarts at once. If the next run in the same term loses its lease too, the
+    /// restart is delayed.
     private var lateRenewalTerm: Term?
 
     /// When systemd last restarted a crashed unit of the current run.
@@ -71,8 +71,9 @@ struct CommandExitTracker: Hashable, Sendable {
 
     /// Records the end of a run, logs it, and returns what the peer should do next.
     ///
-    /// Returns `nil` if the service may start again at once. That is the case if `raftd` ordered
-    /// the stop, or if the lease was renewed too late for the first time.
+    /// Returns `nil` if the service may start again at once. That is the case after a stop that
+    /// `raftd` ordered. It is also the case after an expired lease, unless the previous run in this
+    /// term ended in the same way.
     mutating func recordEnd(
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
         _ step: inout ServiceStep
@@ -183,10 +184,10 @@ struct CommandExitTracker: Hashable, Sendable {
 }
 
 extension CommandEnd {
-    /// The status with which `raftd` exits after this end of the service, under `--on-exit exit`.
+    /// The exit status that `raftd` takes over from the service under `--on-exit exit`.
     ///
-    /// A service that is stopped because of its health check may exit with status 0. The status is
-    /// raised to 1 in that case, because a service manager would otherwise not restart `raftd`.
+    /// A service that is stopped for failing its health check may still exit with status 0. `raftd`
+    /// then exits with status 1, because a service manager would otherwise not restart it.
     fileprivate var daemonExitStatus: UInt32 {
         let status = exit?.shellExitStatus ?? 1
         return reason == .check ? max(status, 1) : status

@@ -13,7 +13,8 @@ struct CommandRun: Hashable, Sendable {
     let startOrderTime: Instant
     /// Whether the guard process has confirmed that the service runs under the lease.
     ///
-    /// Only then may a standby learn its term.
+    /// A standby (a service that was started ahead of time) is told its term only after this
+    /// confirmation.
     var isLeaseConfirmed = false
     /// Whether the standby has sent a request to lead (`POST /lead`) that is still waiting for its
     /// response.
@@ -29,9 +30,9 @@ struct CommandRun: Hashable, Sendable {
     var hasFailedCheck = false
     /// Whether the health check has passed at least once during this run.
     var hasPassedCheck = false
-    /// Whether the health check has a passing result that is still valid.
+    /// Whether the service has passed its health check, and that result still counts.
     ///
-    /// A pass becomes invalid when systemd restarts a unit, and when `raftctl pause` begins or
+    /// The result is discarded when systemd restarts a unit, and when `raftctl pause` begins or
     /// ends.
     var hasCurrentCheckPass = false
     /// The end of the lease that was last sent to the guard process.

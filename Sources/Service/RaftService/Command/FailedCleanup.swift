@@ -50,10 +50,11 @@ struct FailedCleanup: Hashable, Sendable {
     /// Whether an attempt has been ordered and may still have running processes.
     var isUnderWay: Bool { if case .due = retryState { false } else { true } }
 
-    /// The time at which the next attempt is due, or by which the running attempt must have ended.
+    /// The time at which the next clean-up attempt is due, or at which the running attempt times
+    /// out.
     ///
-    /// It is `nil` if the attempt is stuck, or if the last attempt before `raftd` exits has been
-    /// made.
+    /// It is `nil` if the attempt is stuck. It is also `nil` once an exiting `raftd` has made its
+    /// final attempt.
     var deadline: Instant? {
         switch retryState {
         case .due(let instant): lastTrigger == .exit ? nil : instant
@@ -67,10 +68,11 @@ struct FailedCleanup: Hashable, Sendable {
         lastTrigger == trigger && !isUnderWay
     }
 
-    /// Begins another attempt at the clean-up if the backoff is over or the trigger is new.
+    /// Begins another attempt at the clean-up if one is due, and returns whether it did.
     ///
-    /// Returns whether the caller must order the clean-up. If an attempt is already running, it
-    /// counts as the attempt for the trigger.
+    /// If the result is `true`, the caller must order the guard process to run the clean-up. An
+    /// attempt is due when the backoff is over, or when `trigger` differs from the last trigger.
+    /// While an attempt is running, a new trigger does not start a second one.
     mutating func beginAttemptIfDue(
         on trigger: RetryTrigger?, timeout longest: Duration, at now: Instant
     ) -> Bool {
@@ -103,8 +105,8 @@ struct FailedCleanup: Hashable, Sendable {
 extension LeaderCommand {
     /// Whether the guard process is free to retry a failed clean-up.
     ///
-    /// The guard must be ready, and must run nothing but a standby. The value is always false once
-    /// repeated signals have made `raftd` exit without waiting.
+    /// The guard must be ready, and the service must not be running, except as a standby without a
+    /// lease. There are no more retries once repeated signals have told `raftd` to exit at once.
     var canRetryCleanup: Bool {
         let isFree = run.map { $0.isStandby && $0.state == .running } ?? true
         return isFree && guardState == .ready && exitUrgency != .hurried

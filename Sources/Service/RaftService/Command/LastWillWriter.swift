@@ -4,10 +4,10 @@ internal import RaftServer
 
 /// Prepares the leader's last will: the datagrams that its guard process sends if `raftd` dies.
 ///
-/// The last will orders the best successor to start an election at once. If the followers do not
-/// probe the leader, and so cannot quickly notice its death, it also orders the second-best
-/// successor a little later. The guard knows nothing about Raft and cannot sign datagrams, so
-/// `raftd` signs them in advance, and replaces the last will whenever its inputs change.
+/// The last will orders the best successor to start an election at once. The second-best successor
+/// gets the same order a little later, unless the followers probe the leader and so notice its
+/// death by themselves. The guard knows nothing about Raft and cannot sign datagrams. So `raftd`
+/// signs them in advance, and replaces the last will whenever it is out of date.
 ///
 /// Suppose that peer 1 leads term 5, peer 2 is its best successor, and `raftd` on peer 1 is killed.
 /// Without a last will, the next leader would have to assume that the service still runs on peer 1,
@@ -15,12 +15,12 @@ internal import RaftServer
 /// sends peer 2 a `TimeoutNow` which says that no lease is in use. Peer 2 wins term 6 and starts
 /// the service right away.
 ///
-/// The guard picks the first of up to three versions that is true at the time of sending:
+/// Each order comes in up to three versions, and the guard sends the first one that applies:
 ///
 /// 1. The service has ended, and nobody relies on a lease. The successor does not wait.
 /// 2. The service has ended, but a client was promised the lease for, say, another 200 ms, or the
 ///    lease of an earlier leader is still running. The successor waits for that time.
-/// 3. Nothing is promised, for example because the service has not exited yet. The successor waits
+/// 3. Neither is certain, for example because the service has not exited yet. The successor waits
 ///    for the full lease.
 struct LastWillWriter: Hashable, Sendable {
     /// The inputs from which the current last will was made.
@@ -37,8 +37,8 @@ struct LastWillWriter: Hashable, Sendable {
         /// The leader's term, or `nil` if the last will is empty.
         var term: Term?
         var successors: [NodeID] = []
-        /// The time at which all leases that an earlier leader or a client may rely on have
-        /// expired.
+        /// The time by which every lease of an earlier leader has expired, as has any lease that
+        /// was reported to a client.
         var leaseFreeFrom = Instant.zero
         var roundTrip = Duration.zero
         var addresses: [SocketAddress?] = []
@@ -47,9 +47,10 @@ struct LastWillWriter: Hashable, Sendable {
 
     private static let roundTripIncrement = Duration.milliseconds(20)
 
-    /// The longest useful delay for a message of the last will.
+    /// The longest time after the leader's death at which it is still useful to send a takeover
+    /// order.
     ///
-    /// By then, the followers have long since noticed the leader's death by themselves.
+    /// By then, the followers have long since noticed the death by themselves.
     private static let maximumDelay = Duration.milliseconds(500)
 
     /// Records a round trip, and returns the longest round trip of this term, rounded up to a
@@ -114,12 +115,13 @@ struct LastWillWriter: Hashable, Sendable {
             signatures: recipients.map { peer.signingKeyAndSession(with: $0) })
     }
 
-    /// Returns how long after the leader's death the takeover order is sent to this successor.
+    /// Returns the delays after the leader's death at which `successor` is sent the order to take
+    /// over.
     ///
     /// The order is sent several times, because datagrams can get lost.
     ///
-    /// The second-best successor gets its order only when the best one has either won the election
-    /// or missed its order. If both started an election at the same time, they would split the
+    /// The best successor gets its order at once. The second-best gets its order later, so that the
+    /// best one has time to win. If both started an election at the same time, they would split the
     /// votes.
     private func sendDelays(for successor: NodeID, _ inputs: Inputs) -> [Duration] {
         guard successor != inputs.successors.first else {
@@ -129,12 +131,12 @@ struct LastWillWriter: Hashable, Sendable {
         return start > Self.maximumDelay ? [] : [start, start + .milliseconds(10)]
     }
 
-    /// Signs the alternative takeover orders for a successor, and returns them with the best one
-    /// first.
+    /// Signs up to three versions of the order that tells `successor` to take over, and returns
+    /// them with the best one first.
     ///
-    /// The best order says that no lease is in use. It is valid only when every earlier lease has
-    /// expired, and no client can still rely on this leader's lease. The guard process checks by
-    /// itself whether the service has ended.
+    /// The versions differ in how long the successor must wait for old leases to expire. The best
+    /// version lets it start the service at once. The guard process may send that version only
+    /// after the service has ended and `inputs.leaseFreeFrom` has passed.
     private func signTakeoverOrders<Machine>(
         for successor: NodeID, _ inputs: Inputs, by peer: inout RaftServer<Machine>,
         at now: Instant

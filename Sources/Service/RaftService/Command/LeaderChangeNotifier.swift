@@ -51,7 +51,10 @@ struct LeaderChangeNotifier: Hashable, Sendable {
         }
     }
 
-    /// Whether all changes have been reported, or a stuck hook prevents any further reports.
+    /// Whether a shutdown no longer has to wait for the `--on-change` hook.
+    ///
+    /// That is the case once the hook has run for every queued change of leader, or if its process
+    /// cannot be killed.
     var isDone: Bool {
         let hasReportedEverything = phase == .idle && pendingNotices.isEmpty
         return hasReportedEverything || phase == .stuck

@@ -12,18 +12,20 @@ extension LeaderCommand {
         let until: Instant
     }
 
-    /// How long a floating address may be present on this machine before it is reported as stray,
-    /// if the guard process does not hold it.
+    /// How long a floating address may be on this machine unexpectedly before it is reported as
+    /// stray.
     ///
-    /// The kernel and the guard report separately, so they can disagree briefly during a hand-over.
+    /// An address is unexpected if the kernel has it although the guard process does not claim to
+    /// hold it. The kernel and the guard report separately, so they can disagree briefly during a
+    /// hand-over.
     private static let strayAddressDelay = Duration.seconds(1)
 
-    /// Records whether a network problem keeps this machine from using the floating IP addresses,
-    /// and logs any change.
+    /// Records and logs whether a network problem keeps this machine from using the floating IP
+    /// addresses.
     ///
-    /// `problem` is `nil` if the network is usable. While this machine holds the addresses, a
-    /// problem takes effect only if it persists, because a link may lose its carrier for just a
-    /// moment.
+    /// `problem` is `nil` if the network is usable. A link may lose its carrier for just a moment.
+    /// So while this machine holds the addresses, a new problem is ignored until it has lasted for
+    /// `networkLossTimeout`.
     mutating func updateNetworkStatus(problem: String?, _ step: inout ServiceStep) {
         let until =
             pendingNetworkProblem.take()?.until ?? step.now + settings.plan.networkLossTimeout

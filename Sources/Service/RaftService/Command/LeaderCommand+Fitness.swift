@@ -96,8 +96,8 @@ extension LeaderCommand {
 }
 
 extension ServiceServer {
-    /// Returns how much longer this peer must wait before its higher priority lets it preempt the
-    /// leader.
+    /// Returns how much longer this peer must wait before it may take over from a leader with a
+    /// lower priority.
     ///
     /// The result is zero unless the service has recently failed here.
     package func remainingPreemptionDelay(at now: Instant) -> Duration {

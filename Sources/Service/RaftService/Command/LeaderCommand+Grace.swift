@@ -3,14 +3,16 @@ internal import RaftGuard
 internal import RaftServer
 
 extension LeaderCommand {
-    /// Tells the guard process whether the health check's grace period must last its full time,
-    /// instead of ending at the first pass.
+    /// Tells the guard process whether a passing health check may end the service's start-up grace
+    /// period early.
     ///
-    /// Suppose that a server answers one check, and then stalls for 30 s while it loads its data.
-    /// Peer 1 stops it after three failures, and is then marked as failing. If the first pass ended
-    /// the grace period on the next leader too, the server would never finish loading anywhere. So
-    /// the grace period lasts its full time whenever the service has failed on this peer or on a
-    /// follower.
+    /// Failed checks do not count during the grace period, and normally the first pass ends it. But
+    /// once the service has failed on this peer or on a follower, the grace period lasts its full
+    /// time.
+    ///
+    /// Suppose that a server passes one check, and then stalls for 30 s while it loads its data.
+    /// Peer 1 stops it after three failed checks. If the next leader did the same, the server would
+    /// never finish loading anywhere.
     mutating func updateHealthCheckGracePolicy(_ node: RaftNode, _ step: inout ServiceStep) {
         guard settings.plan.check != nil, settings.checkScope == .leader, guardState == .ready
         else {
@@ -29,10 +31,10 @@ extension LeaderCommand {
 }
 
 extension RaftNode {
-    /// Whether this peer leads, and has a follower on which the service has failed.
+    /// Whether this peer is the leader, and the service has failed on one of its followers.
     ///
-    /// A witness (a peer with priority 0) does not count. Neither does a failure in term zero,
-    /// which stands for a missing program or unit that was never started.
+    /// Failures on a witness (a peer with priority 0) are ignored. So are failures in term zero,
+    /// which mean that the program or unit is missing and was never started.
     fileprivate var hasFailingFollower: Bool {
         guard isLeader else { return false }
         return others.contains { peer in

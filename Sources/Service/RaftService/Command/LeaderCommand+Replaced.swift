@@ -9,11 +9,12 @@ internal import RaftServer
 // keeps running, and its machine answers for the floating address. Only a message from another peer
 // can show peer 1 that it was replaced.
 extension LeaderCommand {
-    /// Gives up the rest of the lease if this peer learns that it was replaced long before the
-    /// lease ends.
+    /// Stops the service quickly if another leader has taken over while this peer's lease still
+    /// seems to be valid.
     ///
-    /// The floating addresses are removed at once, and the service gets only the short time to stop
-    /// that it has when a lease expires. This also cuts a planned stop short.
+    /// That can happen after this machine was frozen together with its clock. The floating
+    /// addresses are removed at once. The service gets only as much time to stop as when a lease
+    /// expires, even if a slower, planned stop is under way.
     ///
     /// Suppose that peer 1 leads term 5, and wakes from a freeze with 2.9 s of lease left on its
     /// clock. It then receives a heartbeat from peer 2, which leads term 6 and already runs the
@@ -21,7 +22,7 @@ extension LeaderCommand {
     /// both machines would answer for the floating address during that time.
     ///
     /// An ordinary hand-over never triggers this rule, because the next term begins only after the
-    /// run has ended or is stuck.
+    /// service has ended or has proved impossible to kill.
     mutating func abandonLeaseIfReplaced<Machine>(
         on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
@@ -50,12 +51,11 @@ extension LeaderCommand {
         stop(by: step.now + settings.plan.stopTimeAtLeaseEnd, &step)
     }
 
-    /// Orders the guard process to announce the floating addresses again when the leader hears from
-    /// a peer that had been silent.
+    /// Has the guard process announce the floating addresses again when a silent peer comes back.
     ///
-    /// That peer may be a former leader that has woken from a freeze. Before it learned of the
-    /// later term, its guard may have announced the addresses, or its kernel may have answered a
-    /// client that looked them up.
+    /// The returning peer may be a former leader that has woken from a freeze. Until it learned of
+    /// the new term, it still claimed the addresses, by announcing them or by answering lookups.
+    /// Clients may therefore be sending their traffic to the wrong machine.
     mutating func announceAddressesIfPeerReturned<Machine>(
         to peer: RaftServer<Machine>, _ step: inout ServiceStep
     ) {

@@ -57,8 +57,8 @@ extension LeaderCommand {
 
     /// Handles the exit of the guard process, which also ends the service.
     ///
-    /// If a clean-up is configured, the run counts as ended only when the next guard is ready,
-    /// because that guard runs the clean-up first.
+    /// If a clean-up is configured, the replacement guard runs it before it reports that it is
+    /// ready. The service's run counts as ended only after that report.
     mutating func handleGuardExit(_ step: inout ServiceStep) -> CommandExitTracker.FailureReaction?
     {
         guardState = .starting
@@ -77,8 +77,10 @@ extension LeaderCommand {
         return nil
     }
 
-    /// Records that no new guard process can be started, and ends the current run without waiting
-    /// for its clean-up.
+    /// Records that a new guard process could not be started.
+    ///
+    /// The service's current run counts as ended at once, because there is no guard to run its
+    /// clean-up.
     mutating func handleGuardStartFailure(_ reason: String, _ step: inout ServiceStep)
         -> CommandExitTracker
         .FailureReaction?
@@ -146,8 +148,8 @@ extension LeaderCommand {
 
     /// Records and logs a result of the running service's health check.
     ///
-    /// When the failures reach the limit, the guard process stops the service by itself, so this
-    /// method only marks the run.
+    /// This method never orders a stop. After too many failures in a row, the guard process stops
+    /// the service by itself.
     private mutating func handleCheckResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
     {
         guard case .running = run?.stage else { return }
@@ -199,9 +201,11 @@ extension LeaderCommand {
 
     /// Returns whether the current run was stopped because the lease expired.
     ///
-    /// A run that had not started its work does not count. Usually the guard process reports the
-    /// expiry itself. But after the machine was frozen, `raftd` may stop or kill the service before
-    /// the guard wakes up. Such an end counts too if it comes at the end of the lease.
+    /// Usually the guard process reports that reason itself. But after the machine was frozen,
+    /// `raftd` may wake up first, and stop or kill the service. That counts as an expiry too if the
+    /// lease was over or about to end.
+    ///
+    /// The result is `false` if the service had not yet started under the lease.
     func wasEndedByLeaseExpiry(_ end: CommandEnd, at now: Instant) -> Bool {
         guard let run, !run.isStandby else { return false }
         let hadStarted = run.isLeaseConfirmed || end.exit != nil

@@ -22,11 +22,12 @@ extension LeaderCommand {
     /// How long a standby may run without asking to lead before a warning is logged.
     static let slowWarmUpThreshold = Duration.seconds(60)
 
-    /// Manages the standby, which is the service running ahead of time without a lease.
+    /// Starts, stops or promotes the standby, which is the service running ahead of time without a
+    /// lease.
     ///
-    /// This starts or stops the standby, and promotes it when this peer holds the lease. Returns
-    /// `false`, and does nothing, if `--standby` is off or the service already has a lease. The
-    /// caller must then call `syncServiceWithLease` instead.
+    /// The standby is promoted when this peer holds the lease. Returns `false`, and does nothing,
+    /// if `--standby` is off or the service already has a lease. The caller must then call
+    /// `syncServiceWithLease` instead.
     mutating func manageStandby<Machine>(on peer: RaftServer<Machine>, _ step: inout ServiceStep)
         -> Bool
     {
@@ -109,10 +110,13 @@ extension LeaderCommand {
         step.log(.standbyReady(settings.name, after: step.now - run.startOrderTime))
     }
 
-    /// Undoes the promotion of a standby if the report shows that the standby ended first.
+    /// Turns the current run back into a standby if it ended before its promotion reached the guard
+    /// process.
     ///
-    /// The guard process had not yet read the order to promote it, so the report carries term zero.
-    /// It would not match a run that has the new term.
+    /// A standby is a run without a lease, and has term zero. Promoting it gives it the leader's
+    /// term. If the standby ends before the guard reads that order, the guard's report still
+    /// carries term zero. Unless the run's term is reset, the report would be ignored as belonging
+    /// to another run.
     mutating func undoPromotionIfStandbyEnded(after report: GuardReport) {
         guard run?.isLeaseConfirmed == false else { return }
         switch report {
@@ -141,11 +145,11 @@ extension LeaderCommand {
         return isReady ? .ready : .warming
     }
 
-    /// Returns the state of the service for clients such as `raftctl`, including the state of its
-    /// standby.
+    /// Returns the state of the service for clients such as `raftctl`.
     ///
-    /// A standby that has no lease yet is reported as `idle`. An older `raftctl` knows no better
-    /// state for it, and an alert about the service must not fire for a standby.
+    /// A standby (a service that runs without a lease) is reported as `idle`, with its details in a
+    /// separate field. Older releases of `raftctl` have no better state for it, and it must not
+    /// trigger alerts about the service.
     func report<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport {
         var report = report(of: peer.node, isWanted: peer.wantsWork, at: now)
         guard settings.isStandby, !peer.isWitness else { return report }

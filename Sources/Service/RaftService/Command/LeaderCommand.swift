@@ -23,15 +23,15 @@ internal import RaftServer
 /// Suppose that peer 1 leads term 5 with `--on-exit resign`, and its service stops responding.
 ///
 /// 1. The guard runs the check, and reports each failure as `.checked(.failing)`.
-///    `handleGuardReport` passes the result to `handleCheckResult`, which marks the run as failing.
-///    Peer 1 keeps leading.
+///    `handleGuardReport` passes the result to `handleHealthCheckResult`, which marks the run as
+///    failing. Peer 1 keeps leading.
 /// 2. After three failures in a row (the default), the guard stops the service without waiting for
 ///    an order. It runs the clean-up, and reports `.ended` with the reason `.check`.
-/// 3. `finishRun` passes that end to `CommandExitTracker.recordEnd`, which records a failure in
-///    term 5, starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
+/// 3. `finishRun` passes that end to `CommandExitTracker.recordEndOfRun`, which records a failure
+///    in term 5, starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
 ///    would return `.restart`, and the service would start again on peer 1 after the backoff.
 /// 4. `ServiceServer.applyFailureReaction` calls `RaftServer.resign()`. Then
-///    `ServiceServer.syncPeerAndCommand` tells the peer that `work` has ended, and that its
+///    `ServiceServer.syncPeerAndService` tells the peer that `work` has ended, and that its
 ///    `fitness` now includes the failure.
 /// 5. The `RaftServer` transfers leadership to the fittest follower that ranks above peer 1, say
 ///    peer 2. Once peer 2 holds the lease of term 6, its own `syncServiceWithLease` starts the
@@ -40,7 +40,7 @@ internal import RaftServer
 ///
 /// With `--check-on all`, the guard only reports the results, and `handleMachineHealthResult`
 /// receives them. Enough failures lower this peer's `fitness`, the `RaftServer` plans a hand-over
-/// if a follower is fitter, and `syncPeerAndCommand` orders the stop.
+/// if a follower is fitter, and `syncPeerAndService` orders the stop.
 struct LeaderCommand: Hashable, Sendable {
     let settings: CommandSettings
     var phase = Phase.idle
@@ -51,8 +51,8 @@ struct LeaderCommand: Hashable, Sendable {
     var interruptions = LeaseExpiryTracker()
     /// When this peer last checked whether to start the service.
     ///
-    /// `deadline(of:)` ignores a start that was already due at that time. Otherwise the event loop
-    /// would spin.
+    /// `nextWakeUpTime(given:)` ignores any start time before this check. Otherwise a start that is
+    /// overdue but blocked would make the event loop spin.
     var lastStartCheck: Instant
     /// A description of a process from an earlier run that could not be killed.
     ///
@@ -92,8 +92,8 @@ struct LeaderCommand: Hashable, Sendable {
     var isPaused = false
     /// Whether the current guard process has been ordered to pause.
     var isGuardPaused = false
-    /// Whether the current guard process has been ordered to let the health check's grace period
-    /// last its full time.
+    /// Whether the guard process was told that a passing health check must not end the start-up
+    /// grace period early.
     var isFullGracePeriodOrdered = false
     /// The earliest time at which a missing store socket may make this peer resign again.
     private var nextSocketResignation = Instant.zero
@@ -109,8 +109,8 @@ struct LeaderCommand: Hashable, Sendable {
     /// send an order.
     private static let minimumLeaseExtension = Duration.milliseconds(10)
 
-    /// How long a peer that resigned over a missing store socket waits before it resigns for that
-    /// reason again.
+    /// The minimum time between two resignations of this peer because the store's socket is
+    /// missing.
     ///
     /// If the socket is missing on every peer, the service must not keep moving from peer to peer.
     private static let socketResignationInterval = Duration.seconds(600)
@@ -158,10 +158,10 @@ struct LeaderCommand: Hashable, Sendable {
     /// processes.
     var isStuck: Bool { run?.isStuck == true || failedCleanup?.isStuck == true }
 
-    /// Whether the service is running, has ended or is stuck, which decides whether a hand-over
-    /// must wait.
+    /// Whether the service is running, has ended or cannot be killed.
     ///
-    /// A standby has no lease, so it counts as ended.
+    /// A hand-over of leadership waits while the service is running. A standby (a service without a
+    /// lease) counts as ended.
     var work: WorkState {
         guard run?.isStandby != true else {
             return failedCleanup?.isStuck == true ? .stuck : .ended
@@ -180,10 +180,10 @@ struct LeaderCommand: Hashable, Sendable {
         phaseStartTime = now
     }
 
-    /// Returns the next time at which the service may start, a run must have ended, or a failed
-    /// clean-up needs attention.
+    /// Returns the next time at which the event loop must wake up to manage the service.
     ///
-    /// Returns `nil` if nothing is scheduled.
+    /// That may be the time to start the service, the deadline for its stop, or a retry or timeout
+    /// of a failed clean-up. Returns `nil` if nothing is scheduled.
     func deadline(of node: RaftNode) -> Instant? {
         if let run, !canRetryCleanup { return run.endDeadline }
         let cleanup = canRetryCleanup ? failedCleanup?.deadline : nil
@@ -194,11 +194,11 @@ struct LeaderCommand: Hashable, Sendable {
         return start.orEarlier(cleanup)
     }
 
-    /// Returns the time at which the backoff is over and the leases of all earlier leaders have
-    /// expired.
+    /// Returns the earliest time at which the service may start on this peer.
     ///
-    /// Returns `nil` if this peer does not lead. The exception is the start of a standby, which
-    /// needs no lease and so waits only for the backoff.
+    /// Normally the restart backoff must be over, and the leases of all earlier leaders must have
+    /// expired. The result is then `nil` if this peer does not lead. A new standby runs without a
+    /// lease, so it waits only for the backoff, on any peer.
     private func earliestStart(of node: RaftNode) -> Instant? {
         guard !settings.isStandby || run != nil else { return exitTracker.failures.backoffEnd }
         return node.leaseFreeFrom.map { max(exitTracker.failures.backoffEnd, $0) }
@@ -217,11 +217,12 @@ struct LeaderCommand: Hashable, Sendable {
 
 // Orders to the guard process.
 extension LeaderCommand {
-    /// Starts, extends or stops the service so that it runs only while this peer holds the lease.
+    /// Starts or stops the service so that it runs only while this peer holds the lease.
     ///
-    /// The service starts only if `isWanted` is true. Each extension of the lease is sent to the
-    /// guard process. The result says what the peer should do if the service cannot be started, and
-    /// is `nil` otherwise.
+    /// The service starts only if `isWanted` is true. While it runs, each extension of the lease is
+    /// sent to the guard process.
+    ///
+    /// - Returns: What the peer should do if the service cannot be started, and otherwise `nil`.
     mutating func syncServiceWithLease(
         of node: RaftNode, isWanted: Bool, _ step: inout ServiceStep
     ) -> CommandExitTracker.FailureReaction? {
@@ -255,8 +256,8 @@ extension LeaderCommand {
     /// Orders the guard process to start the service, if the backoff is over and the lease is long
     /// enough.
     ///
-    /// If no guard can be started, the start fails, and the result says what the peer should do.
-    /// The result is `nil` otherwise.
+    /// - Returns: What the peer should do if the start fails because there is no guard process, and
+    ///   otherwise `nil`.
     private mutating func startIfPossible(
         _ node: RaftNode, _ step: inout ServiceStep
     ) -> CommandExitTracker.FailureReaction? {
@@ -451,8 +452,8 @@ package struct CommandSettings: Hashable, Sendable {
     /// up (`--standby`).
     package var isStandby: Bool
 
-    /// Whether the service may start processes as another user, so that `raftd` would have no
-    /// permission to kill them.
+    /// Whether the service could start processes as another user, which `raftd` would not be
+    /// permitted to kill.
     package var mayEscape = false
 
     /// Whether the health check runs only on the leader or on all peers (`--check-on`).

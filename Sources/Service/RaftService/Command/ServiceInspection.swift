@@ -20,9 +20,9 @@ package struct ServiceInspection: Hashable, Sendable {
     /// The name of a systemd unit that does the service's actual work, but could start without the
     /// lease.
     ///
-    /// For example, `postgresql` may have a gate (a drop-in that checks the lease), while
-    /// `postgresql@15-main` does the work and has none. The value is `nil` if there is no such
-    /// unit.
+    /// For example, `postgresql` may have a drop-in that checks the lease. But it pulls in
+    /// `postgresql@15-main`, which runs the database and has no such check. The value is `nil` if
+    /// there is no such unit.
     package var ungatedUnit: String?
 
     /// Whether a unit's gate, the systemd drop-in that checks the lease, should be rewritten.
@@ -30,10 +30,11 @@ package struct ServiceInspection: Hashable, Sendable {
     /// An outdated gate either runs as root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
-    /// A path that another user can modify to gain root, or `nil` if there is none.
+    /// A file system path through which an ordinary user could gain root, or `nil` if there is
+    /// none.
     ///
-    /// The risk arises when a unit's gate (its check for the lease) has to run as root and depends
-    /// on that path.
+    /// The lease check of a systemd unit (its gate) sometimes has to run as root. A user who can
+    /// change this path can make the check load their own code.
     package var pathThatExposesRoot: String?
 
     /// The total time that systemd allows for stopping the service's units one after the other.

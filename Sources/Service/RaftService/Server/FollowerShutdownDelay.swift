@@ -14,9 +14,10 @@ struct FollowerShutdownDelay: Hashable, Sendable {
     private var term: Term
     /// The time until which the follower waits for the leader to begin stopping its service.
     private var initialWaitEnd: Instant
-    /// When the leader's latest "service is stopping" report expires.
+    /// The time at which the follower stops trusting the leader's last reply that its service is
+    /// still stopping.
     ///
-    /// It is `nil` until the first such report arrives.
+    /// It is `nil` until the first such reply arrives.
     private var stopReportExpiry: Instant?
     private var nextQuery: Instant
 
@@ -30,8 +31,11 @@ struct FollowerShutdownDelay: Hashable, Sendable {
     /// Only the reply to the latest query counts, so the interval is longer than any round trip.
     static let queryInterval = Duration.milliseconds(500)
 
-    /// The time that is added to the service's own stop timeout, to allow for the initial wait and
-    /// for dependent units.
+    /// The extra time for which a follower may delay its exit, on top of the service's stop
+    /// timeout.
+    ///
+    /// The leader may begin to stop its service a little later, and dependent systemd units need
+    /// time to stop too.
     static let margin = Duration.seconds(30)
 
     /// The stop timeout to assume if the service's own timeout is unlimited or unknown.
@@ -56,8 +60,8 @@ struct FollowerShutdownDelay: Hashable, Sendable {
 
     /// Asks the leader whether it is stopping its service, if the next query is due.
     ///
-    /// This must happen before the peer finishes its step, because signing the query needs random
-    /// numbers.
+    /// Signing the query needs random numbers, which are available only until the peer finishes its
+    /// step. So call this before `RaftServer.finishStep`.
     mutating func queryLeaderIfDue<Machine>(
         of peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
@@ -66,7 +70,8 @@ struct FollowerShutdownDelay: Hashable, Sendable {
         peer.queryLeaderService(&step.peer)
     }
 
-    /// Handles the leader's latest reply, and returns whether the follower must keep waiting.
+    /// Updates the wait from the leader's latest reply, and returns whether the follower must keep
+    /// delaying its exit.
     mutating func updateFromLeaderReply<Machine>(
         on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     )

@@ -42,12 +42,10 @@ package struct ServiceActions: DeferrableActions {
         return exitStatus == nil ? nil : exit
     }
 
-    /// Removes and returns the orders for the guard process, which must not wait for the disk.
+    /// Removes and returns the orders for the guard process, or returns `nil` if there are none.
     ///
-    /// Returns `nil` if there are none.
-    ///
-    /// A delayed order could start the service, or extend its lease, after leadership has been
-    /// handed over.
+    /// Unlike other actions, these orders must not wait for a disk write. A delayed order could
+    /// start the service, or extend its lease, after leadership has been handed over.
     package mutating func takeUrgent() -> ServiceActions? {
         guard !guardOrders.isEmpty else { return nil }
         var urgent = ServiceActions()
@@ -82,8 +80,10 @@ package enum ServiceNotification: Hashable, Sendable {
     }
 }
 
-/// The context of one step of `ServiceServer`: the step of its Raft peer, and the actions that have
-/// been collected so far.
+/// The working state of `ServiceServer` while it handles one batch of inputs, which is called a
+/// step.
+///
+/// It collects the actions of the Raft peer and of the server itself.
 struct ServiceStep {
     var peer: ServerStep
     var actions = ServiceActions()

@@ -37,7 +37,8 @@ package enum ServiceInput: Hashable, Sendable {
 
     /// A client of the store's socket wants a list of keys.
     ///
-    /// The leader has already allowed this read. The result appears in ``ServiceActions/listings``.
+    /// The leader has already confirmed that the store may be read. The result appears in
+    /// ``ServiceActions/listings``.
     case list(HTTPKeyListingRequest)
 
     /// A client of the store's socket has disconnected, and no longer needs its key listing.

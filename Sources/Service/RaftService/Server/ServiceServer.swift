@@ -21,7 +21,7 @@ internal import RaftWire
 /// - `LastWillWriter` prepares the datagrams that the guard sends if `raftd` dies.
 /// - `LeaderChangeNotifier` runs the `--on-change` hook.
 ///
-/// The peer knows nothing about the other parts. They follow its lease, and `syncPeerAndCommand`
+/// The peer knows nothing about the other parts. They follow its lease, and `syncPeerAndService`
 /// tells the peer whether the service is still running, so that a hand-over waits for the service
 /// to end.
 package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
@@ -37,8 +37,9 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     var shutdown: ShutdownProgress?
     var systemState = SystemState.running
 
-    /// The time at which a slow boot of this machine no longer keeps the peer from taking over
-    /// leadership.
+    /// The time at which the peer stops waiting for this machine to finish booting.
+    ///
+    /// While the machine boots, the peer does not take over leadership from a working leader.
     private let bootDeadline: Instant
 
     /// Creates the server from the state that the peer saved before its last exit.
@@ -88,8 +89,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         return finishStep(&step)
     }
 
-    /// Runs the first half of a step, which handles the inputs and then starts, extends or stops
-    /// the service as needed.
+    /// Runs the first half of a step: handles the inputs, and then starts or stops the service or
+    /// extends its lease.
     @_specialize(where Machine == Store)
     private mutating func beginStep(with inputs: [ServiceInput], _ step: inout ServiceStep) {
         for input in inputs {
@@ -187,11 +188,13 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         }
     }
 
-    /// Brings the Raft peer and the state of the service up to date with each other.
+    /// Tells the Raft peer whether the service is still running, and how suitable this machine is
+    /// as a leader.
     ///
-    /// This stops the service if the peer is about to hand over, and tells the peer whether the
-    /// service is still running and how fit this machine is to lead. It also passes changes of
-    /// leader on to systemd and to the `--on-change` hook.
+    /// First, the method applies the peer's decisions to the service. It stops the service if the
+    /// peer is about to hand over, and passes on `raftctl pause`.
+    ///
+    /// It also reports any change of leader to systemd and to the `--on-change` hook.
     private mutating func syncPeerAndCommand(_ step: inout ServiceStep) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&step)
@@ -254,10 +257,10 @@ extension ServiceServer {
         }
     }
 
-    /// Records the end of the current run for `raftctl history`.
+    /// Records the end of the service's current run for `raftctl history`.
     ///
-    /// A peer that was frozen learns of the end late. No run outlives its lease, so the recorded
-    /// time is never later than the end of the lease.
+    /// If the machine was frozen, `now` may be long after the real end. A run cannot outlive its
+    /// lease, so the recorded time is capped at the end of the lease.
     private mutating func recordEndInHistory(_ cause: ServiceDowntime.Cause, at now: Instant) {
         guard let run = command?.run else { return }
         peer.recordWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))

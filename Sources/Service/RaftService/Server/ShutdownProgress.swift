@@ -17,8 +17,8 @@ struct ShutdownProgress: Hashable, Sendable {
     enum Stage: Hashable {
         /// The service is stopping, and the peer is handing over leadership.
         case handingOver
-        /// The `--on-change` hook reports the last change of leader, and a failed clean-up gets its
-        /// last attempt.
+        /// `raftd` runs the `--on-change` hook for the last change of leader, and retries a failed
+        /// clean-up one last time.
         case finalTasks
         /// The server has stopped, but its last actions may still be waiting for the disk.
         case done
@@ -38,7 +38,8 @@ extension ServiceServer {
 
     /// Begins an orderly shutdown, or speeds up a shutdown that has already begun.
     ///
-    /// A second signal kills the service, and one more ends all remaining waits.
+    /// A second signal kills the service. A further signal makes `raftd` exit without waiting for
+    /// the hook, a clean-up or the leader.
     private mutating func beginOrEscalateShutdown(_ step: inout ServiceStep) {
         if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: step.now, &step) }
         switch shutdown?.stage {

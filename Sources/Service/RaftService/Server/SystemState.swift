@@ -11,9 +11,11 @@ package enum SystemState: String, Hashable, Sendable {
     case running
     case stopping
 
-    /// The longest time for which a peer holds off taking over leadership while its machine boots.
+    /// The longest time for which a peer avoids taking over leadership because its machine is still
+    /// booting.
     ///
-    /// The limit exists because a boot job may hang forever. The leader then waits another 30 s, so
-    /// the service returns to this machine after 3 min at the latest.
+    /// The limit exists because a boot job may hang forever. Once it has passed, the current leader
+    /// waits another 30 s before it hands over. So the service returns to this machine after 3 min
+    /// at the latest.
     static let longestBoot = Duration.seconds(150)
 }

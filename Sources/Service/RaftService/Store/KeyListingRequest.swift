@@ -19,9 +19,10 @@ package struct HTTPKeyListingRequest: Hashable, Sendable {
 
     let request: StoreRequest
 
-    /// The prefix with each `+` replaced by a space, which the client may have meant.
+    /// The requested key prefix with each `+` replaced by a space, or `nil` if it contains no `+`.
     ///
-    /// It is `nil` if the prefix contains no `+`.
+    /// The client may have meant a space. If keys match this spelling, the response includes a
+    /// hint.
     let prefixWithSpaces: [UInt8]?
 
     /// Whether the client is a standby (a service without a lease), which reads this peer's

@@ -24,8 +24,8 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// How long a request is remembered after its last datagram.
     static let retention = Duration.seconds(5)
 
-    /// The minimum time for which a response of several datagrams is kept after its client falls
-    /// silent.
+    /// How long a multi-datagram response is protected from eviction after the client's last
+    /// datagram.
     ///
     /// After that time, the response may be evicted to make space for other requests.
     fileprivate static let minimumRetention = Duration.seconds(1)
@@ -72,8 +72,8 @@ struct StoreDatagramHandler: Hashable, Sendable {
 
     /// Handles a datagram that carries a piece of a request or asks for a piece of its response.
     ///
-    /// If `refusal` is not `nil`, a new request is rejected with that reply. Requests that are
-    /// already known are still served.
+    /// If `refusal` is not `nil`, it is the reply to any new request. Requests that are already
+    /// being tracked are still served.
     mutating func handleDatagram(
         _ datagram: StoreDatagram, from client: ReplyRecipient, unless refusal: StoreReply?,
         at now: Instant
@@ -205,8 +205,10 @@ extension StoreDatagramHandler.TrackedRequest {
         }
     }
 
-    /// Returns whether this request may be evicted, because its client has most likely received the
-    /// whole response.
+    /// Returns whether this request may be forgotten to make space for others.
+    ///
+    /// A finished request may be forgotten once its client has most likely received the whole
+    /// response.
     fileprivate func isEvictable(at now: Instant) -> Bool {
         switch state {
         case .incomplete, .executing: false

@@ -66,9 +66,10 @@ struct WaitingClients: Hashable, Sendable {
         return operation.client
     }
 
-    /// Queues a request for a key listing, after the leader has allowed the client to read.
+    /// Queues a request for a key listing, after the leader has confirmed that the store may be
+    /// read.
     ///
-    /// The listing is made from a later state of the store. That state is committed too, so the
+    /// The store may change before the listing is made. It contains only committed changes, so the
     /// listing is still linearizable.
     mutating func enqueueListing(_ listing: KeyListingRequest) { queuedListings.append(listing) }
 
@@ -96,8 +97,8 @@ struct WaitingClients: Hashable, Sendable {
 
 /// The outcome of a change to the store, as a label for the metrics.
 ///
-/// `busy` means that the leader did not accept the change, and `unknown` that the change may or may
-/// not have been made. The other outcomes come from an applied log entry.
+/// `busy` means that the leader did not accept the change. `unknown` means that the change may or
+/// may not have been made. The other cases are the results of applying the change's log entry.
 enum ChangeOutcome: String, CaseIterable {
     case done, conflict, full, fenced, busy, unknown
 
