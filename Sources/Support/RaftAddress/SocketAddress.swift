@@ -1,12 +1,12 @@
 /// An IPv4 or IPv6 address with a port.
 ///
-/// This is a plain value that makes no system calls, so the modules that contain only decision
-/// logic, and the simulator, can use it too. `RaftPOSIX` extends it with parsing, and converts it
-/// to and from the C structures of the socket API.
+/// This is a plain value that makes no system calls, so the simulator and other code without I/O
+/// can use it too. `RaftPOSIX` adds parsing, and the conversions to and from the C structures of
+/// the socket API.
 ///
 /// A dual-stack socket reports the IPv4 address `127.0.0.1` as `::ffff:127.0.0.1`. Such a mapped
-/// address is stored as the plain IPv4 address, so that the same address compares as equal no
-/// matter which socket it came from.
+/// address is stored as the plain IPv4 address. Two addresses therefore compare as equal no matter
+/// which socket reported them.
 @usableFromInline
 package struct SocketAddress: Hashable, Sendable {
     /// The version of the Internet Protocol to which an address belongs.
@@ -108,10 +108,10 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// Returns the wildcard address of a family (`0.0.0.0` or `::`) with this port, which stands
-    /// for all interfaces.
+    /// Returns the wildcard address (`0.0.0.0` or `::`) with the given port.
     ///
-    /// A socket that is bound to the IPv6 wildcard address also serves IPv4.
+    /// A wildcard address stands for all interfaces. A socket that is bound to the IPv6 wildcard
+    /// address also serves IPv4.
     package static func wildcard(_ family: Family, port: UInt16) -> SocketAddress {
         switch family {
         case .ipv4: SocketAddress(.ipv4(0), port: port)

@@ -48,9 +48,9 @@ package struct CommandSyntax: Sendable {
 
     let operands: [Operand]
 
-    /// The help entry for a command line that the user passes after `--`, for the program to run.
+    /// The help text for the arguments after `--`, if they form a command to run.
     ///
-    /// It is `nil` if the arguments after `--` are ordinary operands.
+    /// The value is `nil` if the arguments after `--` are ordinary operands.
     let trailingArguments: ProgramSyntax.HelpSection?
 
     /// The program's global flags that this subcommand rejects, because they would have no effect.

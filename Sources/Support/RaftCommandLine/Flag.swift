@@ -30,7 +30,9 @@ package struct Flag: Sendable {
     /// Such a flag is either internal to this project's programs, or accepted for compatibility.
     let isHidden: Bool
 
-    /// Whether the flag accepts an empty value, which a script may pass if a variable is not set.
+    /// Whether the flag accepts an empty value.
+    ///
+    /// A script may pass an empty value by expanding a shell variable that is not set.
     let mayBeEmpty: Bool
 
     package init(

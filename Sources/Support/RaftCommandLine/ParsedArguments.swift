@@ -128,8 +128,8 @@ extension ParsedArguments {
     /// Returns all values that were given for a flag, in command-line order.
     package func values(_ flag: Flag) -> [String] { values[flag.name] ?? [] }
 
-    /// Converts the given flags and their parsed values back into arguments, for passing to another
-    /// program.
+    /// Rebuilds the command-line arguments for the given flags, so that they can be passed to
+    /// another program.
     package func commandLine(for flags: [Flag]) -> [String] {
         flags.flatMap { flag in
             values(flag).flatMap { value -> [String] in

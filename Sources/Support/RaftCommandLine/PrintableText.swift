@@ -36,9 +36,10 @@ extension String {
         return digits.count >= Self.minimumKeyDigits && digits.allSatisfy(\.isHexadecimalDigit)
     }
 
-    /// The smallest number of consecutive hexadecimal digits that is treated as a secret key.
+    /// How many consecutive hexadecimal digits it takes for a text to count as a secret key.
     ///
-    /// A key has 64 digits. The limit catches most of a key, but not a UUID or a commit hash.
+    /// A key has 64 digits. This threshold also catches a key that is slightly cut off, but not a
+    /// UUID or a commit hash.
     private static let minimumKeyDigits = 48
 
     private static let keyPlaceholder = "(a key)"

@@ -21,8 +21,9 @@ extension ProgramSyntax {
         return .run(parsed)
     }
 
-    /// Returns the text that a built-in request such as `--help` or `--version` prints, or `nil` if
-    /// there is no such request.
+    /// Returns the text to print for a built-in option such as `--help` or `--version`.
+    ///
+    /// The result is `nil` if the command line has no such option.
     private func builtInOutput(for parsed: ParsedArguments) throws(UsageError) -> String? {
         if parsed.has(.version) { return "\(name) \(Self.version)\n" }
         if parsed.has(.manualPage) { return manualPage }

@@ -48,9 +48,9 @@ package struct ProgramSyntax: Sendable {
     /// Whether the program requires a subcommand.
     let needsCommand: Bool
 
-    /// The help entry for a command line that the user passes after `--`, for the program to run.
+    /// The help text for the arguments after `--`, if they form a command to run.
     ///
-    /// It is `nil` if the program takes no such command line.
+    /// The value is `nil` if the program does not accept a command to run.
     let trailingArguments: HelpSection?
 
     let sections: [HelpSection]

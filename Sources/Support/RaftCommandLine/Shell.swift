@@ -102,8 +102,8 @@ extension Flag {
 
     /// Returns the bash command that completes a path.
     ///
-    /// Only paths use `-o filenames`, because that option makes bash treat any word as a directory
-    /// if a directory with that name exists.
+    /// The option `-o filenames` is set only here, and not for the whole script. With that option,
+    /// bash would complete a subcommand as a directory whenever a directory has the same name.
     private func pathCompletion(_ action: String) -> String {
         "compopt -o filenames; \(compgenCommand(action))"
     }

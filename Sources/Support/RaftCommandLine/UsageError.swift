@@ -21,11 +21,11 @@ extension ProgramSyntax {
 }
 
 extension String {
-    /// Returns a suffix for an error message, such as `; did you mean state?`, that suggests the
-    /// most similar of the given words.
+    /// Suggests a correction for this mistyped word, such as `; did you mean state?`, to append to
+    /// an error message.
     ///
-    /// The result is `nil` if no word is similar enough. Case is ignored, and a prefix of a word
-    /// counts as similar to that word.
+    /// The most similar of `words` is suggested, and the result is `nil` if none is similar enough.
+    /// Case is ignored, and a prefix of a word counts as similar to that word.
     package func suggestion(from words: [String]) -> String? {
         let typed = lowercased()
         let distances = words.map { word in
@@ -57,12 +57,11 @@ extension String {
 }
 
 extension String {
-    /// A warning that this path is probably mistyped, with advice on how to fix it.
+    /// A warning with advice if this path looks mistyped, and otherwise `nil`.
     ///
-    /// It is `nil` if the path looks right.
-    ///
-    /// No shell expands `~` or `$HOME` after `--data-dir=`, inside quotes, in a file, or under
-    /// systemd. Docker keeps the quotation marks in an environment file. A script with Windows line
+    /// Paths often contain characters that the user did not intend. For example, `~` and `$HOME`
+    /// are not expanded after `--data-dir=`, inside quotes, in a file, or under systemd. Docker
+    /// keeps the quotation marks around a value in an environment file. A script with Windows line
     /// endings adds a carriage return to the last word of a line.
     package var pathWarning: String? {
         if looksLikeSecretKey { return "this is a key, not a path" }

@@ -97,7 +97,7 @@ package struct HTTPServer: Sendable {
 
     /// Evicts one connection to make room for another.
     ///
-    /// Event streams are spared as long as they make up at most half of all connections.
+    /// No event stream is evicted unless more than half of all connections are event streams.
     ///
     /// - Returns: Whether there was a connection to evict.
     @discardableResult
@@ -111,16 +111,15 @@ package struct HTTPServer: Sendable {
 
     /// Evicts a connection from the client that has the most connections.
     ///
-    /// Only connections that satisfy `isCandidate` are considered.
+    /// Only connections that satisfy `isCandidate` are considered. The server first picks the
+    /// network with the most connections, and then the client with the most connections in that
+    /// network. Of that client's connections, it closes the one that has been idle the longest.
+    /// Event streams and requests that are waiting for a response are evicted last.
     ///
-    /// The server picks the network with the most connections, and then the client in that network
-    /// with the most. It closes that client's connection that has been idle the longest. Event
-    /// streams and requests that are waiting for a response are evicted last.
-    ///
-    /// If all networks have equally many connections, the older half of the event streams is
-    /// exempt. New clients from many different addresses then only replace each other in the
-    /// younger half. They can neither end a stream that has been open for a long time, nor lock out
-    /// later clients.
+    /// A flood of clients from many different addresses leaves all networks with equally many
+    /// connections. In that case, the older half of the event streams is never evicted. The flood
+    /// then cannot end a long-lived stream, and later clients can still get a place in the newer
+    /// half.
     private mutating func evictConnection(among isCandidate: (Connection) -> Bool) -> Bool {
         let all = connections.filter { $0.key != protectedConnection && isCandidate($0.value) }
         var candidates = all.connectionsInLargestGroups(by: \.client.network)
@@ -264,8 +263,10 @@ extension [Int] {
 }
 
 extension [Int: Connection] {
-    /// Groups the connections by client or network, and returns the connections in the largest
-    /// groups.
+    /// Returns the connections of the client or network that has the most connections.
+    ///
+    /// `group` returns the client or network of a connection. If there is a tie, all the tied
+    /// groups are included.
     fileprivate func connectionsInLargestGroups(by group: (Connection) -> ClientIdentity) -> Self {
         let shares = Dictionary<ClientIdentity, Int>(
             values.map { (group($0), 1) }, uniquingKeysWith: +)

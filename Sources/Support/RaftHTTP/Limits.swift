@@ -2,9 +2,9 @@
 package struct Limits: Sendable {
     /// The maximum size in bytes of a request line and its header fields together.
     ///
-    /// A single line may use all of it. Browsers also send the cookies of other services on the
-    /// same host, of up to 4,096 bytes each (RFC 6265, §6.1). Servers should also support request
-    /// lines of 8,000 bytes (RFC 9112, §3).
+    /// A single line may take up the whole limit, because lines can be long. A browser also sends
+    /// the cookies of other services on the same host, and each cookie can have 4,096 bytes (RFC
+    /// 6265, §6.1). A server should also support a request line of 8,000 bytes (RFC 9112, §3).
     package var headBytes = 16_384
 
     /// The maximum number of header fields in a request.
@@ -15,14 +15,15 @@ package struct Limits: Sendable {
     /// If it is 0, the methods PUT, POST and DELETE are rejected.
     package var contentBytes = 0
 
-    /// The maximum number of request bytes that all connections together may buffer.
+    /// The maximum number of request bytes that the server buffers for all connections together.
     ///
-    /// A client whose request exceeds the limit has to try again.
+    /// Beyond this limit, a large request is rejected with status 503, and the client has to try
+    /// again.
     package var receivedBytes = 1 << 24
 
-    /// Creates the response to an invalid or incomplete request.
+    /// A closure that creates the error response for an invalid or incomplete request.
     ///
-    /// The method is `nil` if it could not be parsed.
+    /// Its second argument is the request's method, or `nil` if the method could not be parsed.
     package var makeErrorResponse: @Sendable (Status, Request.Method?) -> Response = { status, _ in
         Response(status)
     }

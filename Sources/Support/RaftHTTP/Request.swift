@@ -6,10 +6,10 @@ package struct Request: Hashable, Sendable {
     package enum Method: String, Hashable, Sendable, CaseIterable {
         case get = "GET"
         case head = "HEAD"
-        /// The `OPTIONS` method, which reports the allowed methods and the status that a GET
-        /// request would get.
+        /// The `OPTIONS` method, which HAProxy uses for its default health check.
         ///
-        /// HAProxy uses this method for its default health check.
+        /// The response lists the allowed methods, and has the same status that a GET request would
+        /// get.
         case options = "OPTIONS"
         case put = "PUT"
         case post = "POST"

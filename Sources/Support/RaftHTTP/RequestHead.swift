@@ -87,8 +87,8 @@ private struct RequestLine {
     /// Splits a request target into its host, path and query.
     ///
     /// The target is either a path or an absolute URL. The absolute form is meant for proxies, but
-    /// "a server MUST accept" it (RFC 9112, §3.2.2). The target `*` is valid only for a method that
-    /// may refer to the server as a whole.
+    /// "a server MUST accept" it (RFC 9112, §3.2.2). If `allowsAsterisk` is true, the target may
+    /// also be `*`, which means the server as a whole.
     private static func parseTarget(
         _ target: ArraySlice<UInt8>, allowsAsterisk: Bool
     ) throws(Status) -> (host: String?, path: String, query: String?) {
@@ -121,8 +121,7 @@ private struct HeaderFields {
 
     private(set) var host: String?
 
-    /// The values of the header fields that are passed on in `Request`, keyed by their lowercase
-    /// names.
+    /// The header values to copy into the `Request`, keyed by lowercase header name.
     private(set) var values: [String: String] = [:]
 
     private(set) var expectsContinue = false

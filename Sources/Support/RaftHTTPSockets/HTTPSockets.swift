@@ -76,7 +76,8 @@ package struct HTTPSockets: ~Copyable {
 
     /// Accepts new connections, and passes the bytes received from clients to the `HTTPServer`.
     ///
-    /// `next` returns the next new connection.
+    /// The closure `next` accepts one connection from the listening socket, or returns `nil` if no
+    /// client is waiting.
     ///
     /// - Returns: The numbers of the connections that may have output to send, or may need to be
     ///   closed.
@@ -177,8 +178,9 @@ package struct HTTPSockets: ~Copyable {
 extension ClientIdentity {
     /// Identifies a client by its IP address, for the server's connection limits.
     ///
-    /// All clients without an IP address count as a single client. One machine can own a whole IPv6
-    /// /64 network, so IPv6 addresses are grouped by network, except for link-local addresses.
+    /// All clients without an IP address count as a single client. IPv6 addresses are grouped by
+    /// their /64 network, because one machine can own a whole such network. Link-local addresses
+    /// are not grouped.
     package init(_ host: SocketAddress.Host?) {
         // The first 10 bits of a link-local address (RFC 4291, §2.5.6).
         let linkLocal: UInt64 = 0b11_1111_1010

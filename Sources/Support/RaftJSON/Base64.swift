@@ -29,7 +29,8 @@ package enum Base64 {
 
     /// Decodes a JSON string that contains Base64, or returns `nil` if the Base64 is invalid.
     ///
-    /// The string's content starts at `position`, which is advanced to the closing quotation mark.
+    /// `position` must point just past the opening quotation mark. On return, it points at the
+    /// closing one.
     package static func decodeJSONString(in text: Span<UInt8>, at position: inout Int) -> [UInt8]? {
         let start = position
         position = unsafe text.extracting(start...).withUnsafeBufferPointer {

@@ -71,8 +71,9 @@ extension JSONParser {
         return character
     }
 
-    /// Parses the four hexadecimal digits of a `\u` escape, along with a second escape if the two
-    /// form a surrogate pair.
+    /// Parses the four hexadecimal digits of a `\u` escape.
+    ///
+    /// If they are the first half of a surrogate pair, the following escape is parsed too.
     private mutating func parseCodePoint() throws(JSONSyntaxError) -> Unicode.Scalar {
         let first = try parseCodeUnit()
         if let scalar = Unicode.Scalar(first) { return scalar }

@@ -9,14 +9,13 @@ package struct JSONSyntaxError: Error, Hashable, Sendable {
 
 /// A strict JSON parser (RFC 8259) that reports the position of a syntax error.
 ///
-/// The toolchain's own parser does not report the position. It also accepts `1.0` as an integer,
-/// allows a comma before a closing bracket, and hides duplicate keys. Linking it costs every
-/// process 4 MB of memory.
+/// The JSON parser that ships with Swift does not report the position. It also accepts `1.0` as an
+/// integer, allows a comma before a closing bracket, and hides duplicate keys. Linking it would
+/// cost every process 4 MB of memory.
 ///
-/// There are two entry points. ``parseValue(_:)`` builds a ``JSONValue`` tree, which suits
-/// configuration files. ``parseDocument(_:)`` only validates and indexes the text, and returns a
-/// ``JSONDocument`` that decodes values on demand, which suits datagrams. ``JSONWriter`` is the
-/// counterpart that produces JSON.
+/// There are two entry points. For a configuration file, ``parseValue(_:)`` builds a ``JSONValue``
+/// tree. For a datagram, ``parseDocument(_:)`` only validates and indexes the text, and the
+/// resulting ``JSONDocument`` decodes values on demand. To produce JSON, use ``JSONWriter``.
 package struct JSONParser {
     /// The maximum nesting depth of arrays and objects.
     ///

@@ -1,7 +1,7 @@
 internal import CRaftBytes
 
 extension String {
-    /// The text as a quoted JSON string, whose escapes keep it on a single line.
+    /// The text as a quoted JSON string, with line breaks escaped so that it stays on one line.
     package var quoted: String {
         var bytes: [UInt8] = []
         bytes.append(quoted: self)
@@ -53,7 +53,7 @@ extension [UInt8] {
 }
 
 extension Span<UInt8> {
-    /// Returns the index of the first byte from `start` on that is not plain text.
+    /// Skips plain text, beginning at `start`, and returns the index of the first byte after it.
     ///
     /// Plain text is printable ASCII other than quotation marks and backslashes. Most JSON strings
     /// contain nothing else.

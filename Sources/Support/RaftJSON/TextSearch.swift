@@ -23,10 +23,9 @@ extension StringProtocol {
 
     /// Replaces every occurrence of a substring, comparing bytes instead of characters.
     ///
-    /// This makes the method safe to use for escaping.
-    ///
-    /// A search by `Character` would miss an apostrophe that is followed by a combining accent,
-    /// because Swift counts the two as one character. A shell still sees the apostrophe.
+    /// Comparing bytes matters when text is escaped for a shell. Swift counts an apostrophe and a
+    /// following combining accent as one `Character`, so a search by character would miss that
+    /// apostrophe. The shell would still see it.
     package func replacing(text: String, with replacement: String) -> String {
         precondition(!text.isEmpty, "the text to replace has a character")
         var result: [UInt8] = []

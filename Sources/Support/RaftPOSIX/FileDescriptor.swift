@@ -39,7 +39,7 @@ package struct FileDescriptor: ~Copyable, Sendable {
 
 /// The result of reading from a pipe, a stream socket or a file.
 package enum StreamReadResult: Hashable, Sendable {
-    /// The read returned these bytes, which are never empty.
+    /// The read returned these bytes, of which there is at least one.
     case bytes([UInt8])
 
     /// No data is available yet.
@@ -51,7 +51,9 @@ package enum StreamReadResult: Hashable, Sendable {
 
 /// The result of writing to a pipe, a stream socket or a file.
 package enum StreamWriteResult: Hashable, Sendable {
-    /// This many bytes were written, which is at least one unless the input was empty.
+    /// This many bytes were written.
+    ///
+    /// The count is zero only if there was nothing to write.
     case written(Int)
 
     /// Nothing was written, because the stream's buffer is full.

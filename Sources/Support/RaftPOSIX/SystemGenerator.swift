@@ -2,9 +2,9 @@ import CRaftSystem
 
 /// A random number generator that gets its numbers from the kernel.
 ///
-/// It replaces the standard library's system generator, which is an empty value and
-/// therefore has no address as a local variable. The thread sanitizer occasionally crashes when
-/// generic code passes such a value on.
+/// Use it instead of the standard library's generator, which occasionally crashes the thread
+/// sanitizer. That generator has size zero, so a local variable of its type has no address. The
+/// crash happens when generic code passes such a variable on.
 package struct SystemGenerator: RandomNumberGenerator, Sendable {
     private var last: UInt64 = 0
 

@@ -1,7 +1,7 @@
 /// The file system operations that a peer needs in order to store its durable state.
 ///
-/// ``LocalFileSystem`` is the real implementation. Tests substitute one that can fail or crash at
-/// any call, and that then loses everything that was not flushed.
+/// ``LocalFileSystem`` is the real implementation. Tests substitute a simulated file system that
+/// can fail or crash at any call. A simulated crash loses everything that was not flushed.
 package protocol FileSystem {
     /// The type that represents an open directory of this file system.
     associatedtype OpenDirectory: Directory
@@ -91,10 +91,10 @@ package protocol File {
     /// Truncates the file to this size.
     func truncate(to size: Int) throws(SystemError)
 
-    /// Extends the file to `size` bytes by allocating blocks that read as zeros, without writing
-    /// them.
+    /// Preallocates disk blocks to extend the file to `size` bytes.
     ///
-    /// A flush may not save the new size until a write has reached the new end of the file.
+    /// The new blocks are not written, but they read as zeros. To be sure that a flush saves the
+    /// new size, first write to the new end of the file.
     ///
     /// - Returns: Whether the blocks were allocated.
     func reserve(upTo size: Int) -> Bool

@@ -36,9 +36,9 @@ extension FileUtilities {
 
     /// Writes a system file atomically, with exactly these permissions regardless of the umask.
     ///
-    /// No other user can read the contents before the permissions are set. Each call removes the
-    /// temporary file that an interrupted call may have left, so only one process at a time may
-    /// install a given path.
+    /// The contents go to a temporary file first, which no other user can read until the
+    /// permissions are set. If an interrupted call has left that temporary file behind, it is
+    /// removed. Two processes must therefore not install the same path at the same time.
     ///
     /// - Throws: ``SystemError``, if the file cannot be written or the group does not exist.
     package static func install(
@@ -70,7 +70,7 @@ extension FileUtilities {
 
     /// Writes and flushes a temporary file, and renames it over the target.
     ///
-    /// Error messages mention `path`, which is the path that the caller asked for.
+    /// Errors name `path`, which the user knows, instead of the temporary file.
     private static func writeAndRename(
         _ file: borrowing FileDescriptor, _ temporaryPath: String, with bytes: [UInt8],
         to target: String,

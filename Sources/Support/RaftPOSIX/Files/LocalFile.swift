@@ -8,9 +8,10 @@ package final class LocalFile: File {
 
     /// The maximum number of bytes that are passed to a single `pwrite` call.
     ///
-    /// Linux caches each write in one unit of memory, called a folio. If folios are megabytes
-    /// large, every later flush of a few bytes has to examine a whole folio. If they are as small
-    /// as a page, writing large records takes twice as long.
+    /// Linux caches each write in one block of memory, called a folio, so this limit sets the size
+    /// of the folios. The value is a compromise. With folios of several megabytes, even flushing a
+    /// few bytes has to examine a whole folio. With folios of one page, writing large records takes
+    /// twice as long.
     private static let maximumWriteSize = 1 << 16
 
     init(_ descriptor: consuming FileDescriptor, path: String) {

@@ -2,8 +2,8 @@ import Glibc
 
 /// A directory that holds the Unix domain sockets of one process.
 ///
-/// Its path is short enough for socket addresses, and every user may traverse it in order to
-/// connect.
+/// The directory's path is kept short, because the path of a socket has a length limit. Every user
+/// may traverse the directory in order to connect to a socket.
 package struct SocketDirectory: Hashable, Sendable {
     package let path: String
 
@@ -16,8 +16,11 @@ package struct SocketDirectory: Hashable, Sendable {
     /// none is suitable.
     ///
     /// A parent is unsuitable if the directory cannot be created in it, or if the paths of the
-    /// sockets would be too long. Any sockets that an earlier process left in the directory are
-    /// removed, so `name` must be unique on this machine, and must stay the same after a restart.
+    /// sockets would be too long.
+    ///
+    /// If the directory already exists, the sockets in it are removed as leftovers of an earlier
+    /// run. `name` must therefore be unique on this machine, and must stay the same after a
+    /// restart.
     package init?(named name: String, in parents: [String]) {
         for parent in parents {
             let path = "\(parent)/\(name)"

@@ -1,9 +1,11 @@
 import Glibc
 
-/// A name that other processes in the same network namespace can discover while this value exists.
+/// Publishes a name to the other processes in the same network namespace, for as long as this value
+/// exists.
 ///
-/// The name is the address of an abstract Unix domain socket that accepts no connections. It
-/// therefore needs no directory, never wakes the process, and leaves nothing behind after a crash.
+/// The name is published by binding an abstract Unix domain socket to it. Such a socket needs no
+/// directory, and leaves nothing behind after a crash. It accepts no connections, so it never wakes
+/// this process.
 package struct AbstractSocketName: ~Copyable, Sendable {
     private let ownedDescriptor: FileDescriptor
 

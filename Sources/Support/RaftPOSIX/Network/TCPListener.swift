@@ -11,10 +11,10 @@ package struct TCPListener: ~Copyable, Sendable {
     /// The descriptor to poll, which is readable when a client is waiting to be accepted.
     package var descriptor: CInt { ownedDescriptor.rawValue }
 
-    /// Listens at this address, on a port that the system chooses if the port is 0.
+    /// Starts listening at this address.
     ///
-    /// The IPv6 wildcard address also serves IPv4. Connections of an earlier process that are still
-    /// closing do not keep the address in use.
+    /// If the port is 0, the system chooses one. The IPv6 wildcard address also serves IPv4.
+    /// Binding succeeds even while the connections of an earlier process are still closing.
     ///
     /// - Throws: ``SystemError``. Its number is ``ErrorNumber/addressInUse`` if another process
     ///   listens there, and ``ErrorNumber/addressNotAvailable`` if the address does not belong to

@@ -86,12 +86,12 @@ extension ErrorNumber {
         [EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENETDOWN, EACCES].contains(rawValue)
     }
 
-    /// Whether this error may have been caused by an earlier datagram instead of by the call that
-    /// reported it.
+    /// Whether this error may have been caused by an earlier datagram instead of by the current
+    /// call.
     ///
-    /// The kernel turns ICMP and ICMPv6 messages into these errors, and reports them on the next
-    /// call on the socket. A call that fails with such an error is therefore retried. An earlier
-    /// datagram's error is gone by then, whereas an error of the call itself occurs again.
+    /// When an ICMP or ICMPv6 error arrives, the kernel reports it on the next call on the socket,
+    /// whatever that call is. Retrying the call tells the two causes apart. An earlier datagram's
+    /// error is reported only once, whereas the call's own error occurs again.
     var mayBeFromEarlierDatagram: Bool {
         switch rawValue {
         case ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENONET, EPROTO, ENOPROTOOPT,

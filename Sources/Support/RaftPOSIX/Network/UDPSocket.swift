@@ -10,12 +10,12 @@ import Glibc
 /// When the network refuses a datagram, Linux reports the error on the next call on the socket,
 /// even if that call has nothing to do with the datagram. Suppose that peer 1 sends a heartbeat to
 /// peer 2, whose process is down, and then one to peer 3. The second `sendto` can fail with
-/// `ECONNREFUSED` although peer 3 is healthy. So that peer 3 does not miss its heartbeat, `send`
-/// and `receive` recognize such errors and retry the call.
+/// `ECONNREFUSED` although peer 3 is healthy. `send` and `receive` recognize such errors and retry
+/// the call, so peer 3 still gets its heartbeat.
 ///
 /// The details of the refusal wait in the socket's error queue. ``Poll`` reports
 /// ``Readiness/failed`` while that queue is not empty, and ``nextDeliveryFailure()`` reads from it.
-/// If nothing is refused, this costs no additional system call.
+/// As long as no datagram is refused, the queue costs no additional system calls.
 package struct UDPSocket: ~Copyable, Sendable {
     /// How many times to try a send or receive call that fails because of an earlier datagram.
     ///
@@ -71,21 +71,20 @@ package struct UDPSocket: ~Copyable, Sendable {
 
     /// Opens an additional socket on the port of an existing socket.
     ///
-    /// If the new socket is connected, it receives only from that remote address. Those datagrams
-    /// wait in the new socket's own buffer, so they are not dropped when the buffer of the first
-    /// socket is full.
+    /// This gives the datagrams from `remoteAddress` a receive buffer of their own, so they are not
+    /// dropped when the buffer of `first` is full.
     ///
-    /// No other process can bind the port. Linux lets sockets share an address only if they belong
-    /// to the same user and all have `SO_REUSEPORT`, and these sockets have that option only during
-    /// this call.
+    /// Linux lets sockets share an address only if they belong to the same user and all have
+    /// `SO_REUSEPORT`. That option is set only during this call, so no other process can bind the
+    /// port afterwards.
     ///
     /// - Parameters:
     ///   - first: The socket whose port is shared.
     ///   - others: The descriptors of the sockets that already share the port.
     ///   - address: The address to bind, with the shared port, or `nil` for the address of `first`.
     ///   - remoteAddress: The only source to receive from, or `nil` to receive from all sources.
-    ///     Check the source of each datagram anyway, because others may arrive before the socket is
-    ///     connected.
+    ///     Check the source of each datagram anyway, because datagrams from other sources may
+    ///     arrive before the socket is connected.
     /// - Throws: ``SystemError``, for example if there is no route to the remote address.
     package init(
         sharingPortWith first: borrowing UDPSocket, _ others: [CInt],

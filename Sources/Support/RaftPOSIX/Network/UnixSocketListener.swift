@@ -90,8 +90,8 @@ package struct UnixSocketClient: Hashable, Sendable {
 
     /// Returns whether the client is a descendant of the given process.
     ///
-    /// After the client has exited, another process may reuse its process ID. Such a process is
-    /// accepted only if it has the same user as the client.
+    /// The client may have exited, and another process may have reused its process ID. As a
+    /// precaution, the result is true only if the process still has the client's user ID.
     package func descends(from ancestor: ProcessID) -> Bool {
         guard let process, process.descends(from: ancestor) else { return false }
         return process.users.contains(user)

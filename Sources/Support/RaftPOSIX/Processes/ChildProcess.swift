@@ -17,9 +17,9 @@ package enum ChildExit: Hashable, Sendable {
 
 /// A child process that runs in its own process group, and is killed when this value is destroyed.
 ///
-/// If the child has not been reaped by then, its whole group is killed and the child is reaped. So
-/// no process or zombie is left behind by accident, unless the kernel takes more than a second to
-/// end the child.
+/// Destroying the value kills the whole group and reaps the child, unless the child has already
+/// been reaped. No process or zombie is therefore left behind by accident. The exception is a child
+/// that takes more than a second to die, which is not reaped.
 package struct ChildProcess: ~Copyable {
     /// The process ID of the child, which is also the ID of its process group.
     ///
@@ -30,19 +30,19 @@ package struct ChildProcess: ~Copyable {
 
     /// Starts a program, and returns once it is running.
     ///
-    /// - Throws: ``SystemError`` for the call `start`. Its number is ``ErrorNumber/notFound`` if
-    ///   the program does not exist, and ``ErrorNumber/accessDenied`` if this user may not run it.
+    /// - Throws: ``SystemError``, with `start` as the name of the failed call. Its number is
+    ///   ``ErrorNumber/notFound`` if the program does not exist, and ``ErrorNumber/accessDenied``
+    ///   if this user may not run it.
     package init(_ launch: LaunchConfiguration) throws(SystemError) {
         let id = try launch.start()
         self.id = id
         self.reapedExit = nil
     }
 
-    /// Reaps the child if it has ended and returns how it ended, or returns `nil` if it is still
-    /// running.
+    /// Reaps the child and returns how it ended, or returns `nil` if it is still running.
     ///
-    /// Until the child is reaped, no other process can get its ID. So kill the rest of its group
-    /// before calling this method, while the signal cannot hit an unrelated process.
+    /// To kill the rest of the child's process group, do so before calling this method. Once the
+    /// child has been reaped, its ID can be reused, and a signal could hit an unrelated process.
     ///
     /// - Throws: ``SystemError``, if other code has already reaped the child.
     package mutating func reap() throws(SystemError) -> ChildExit? {

@@ -32,11 +32,10 @@ extension LaunchConfiguration {
             + "/bin/sh -c"
     }
 
-    /// Explains why a program failed to start, or returns `nil` unless the system's error is
-    /// misleading.
+    /// Returns a better explanation if a program failed to start with a misleading error.
     ///
     /// The system reports "no such file" even if the program exists and only its interpreter or its
-    /// dynamic loader is missing.
+    /// dynamic loader is missing. The result is `nil` if the system's own message is accurate.
     package static func explainLaunchFailure(ofProgram name: String, error number: ErrorNumber)
         -> String?
     {

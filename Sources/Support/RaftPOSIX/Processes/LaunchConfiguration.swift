@@ -52,8 +52,8 @@ package struct LaunchConfiguration: Sendable {
 
     /// Whether the child starts without the capabilities `CAP_NET_ADMIN` and `CAP_NET_RAW`.
     ///
-    /// A child that runs as root keeps them, unless the current process is forbidden to gain new
-    /// privileges (`no_new_privs`).
+    /// This has no effect on a child that runs as root, because `exec` gives root its capabilities
+    /// back. The exception is when the current process has `no_new_privs` set.
     package var dropsNetworkRights = false
 
     /// Creates a configuration for starting a program.

@@ -4,9 +4,9 @@ import Glibc
 extension ProcessID {
     /// Whether the kernel lists the children of each process in `/proc`.
     ///
-    /// A kernel that was built without `CONFIG_PROC_CHILDREN` does not. In that case, ``children``
-    /// and ``descendants(except:)`` have to scan all processes on the machine, which takes a few
-    /// microseconds per process, so do anything urgent before calling them.
+    /// This requires a kernel that was built with `CONFIG_PROC_CHILDREN`. Without it, ``children``
+    /// and ``descendants(except:)`` have to scan all processes on the machine. The scan takes a few
+    /// microseconds per process, so do anything urgent first.
     package static let areChildrenListed =
         (try? FileUtilities.text(of: "/proc/thread-self/children")) != nil
 
@@ -18,12 +18,12 @@ extension ProcessID {
         Self.areChildrenListed ? listedChildren : Self.childrenByParent()[self] ?? []
     }
 
-    /// Returns the children of this process, their children, and so on, with each parent before its
-    /// children.
+    /// Returns all descendants of this process, with each parent before its children.
     ///
-    /// The processes in `spared` are left out, together with their descendants. If this process
-    /// adopts orphans (``ThisProcess/adoptOrphans()``), the result includes the descendants whose
-    /// parent exits during the search.
+    /// The processes in `spared` are left out, together with their descendants.
+    ///
+    /// A descendant becomes an orphan if its parent exits during the search. It is still found,
+    /// provided that this process adopts orphans (``ThisProcess/adoptOrphans()``).
     package func descendants(except spared: [ProcessID] = []) -> [ProcessID] {
         guard !Self.areChildrenListed else {
             return descendants(except: spared) { $0.listedChildren }
@@ -58,9 +58,10 @@ extension ProcessID {
     /// Kills this child process, its process group, and any of its descendants in other groups or
     /// sessions.
     ///
-    /// The child is killed last, because orphaned descendants are found through it
-    /// (``LaunchConfiguration/adoptsOrphans``). Its group is stopped first, so that a script cannot
-    /// go on to its next step when one of its commands is killed.
+    /// The group is first suspended with `SIGSTOP`. Otherwise a script could go on to its next step
+    /// when one of its commands is killed. The child itself is killed last, because it adopts the
+    /// orphaned descendants (``LaunchConfiguration/adoptsOrphans``), and they could not be found
+    /// without it.
     package func killTree() {
         sendToGroup(.stop)
         var killed: Set<ProcessID> = []
@@ -90,13 +91,13 @@ extension ProcessID {
         return false
     }
 
-    /// The first process in this process tree that has been stopped by a signal.
+    /// The first process found to be stopped by a signal, among this process and its descendants.
     ///
-    /// Descendants are included because a program is often started through another one, such as a
-    /// shell. The value is `nil` if no stopped process is found.
+    /// The value is `nil` if none is found. Descendants are included because a program is often
+    /// started through another one, such as a shell.
     ///
-    /// To stay cheap, the search checks at most 16 processes, and only those that were started by a
-    /// main thread. If the kernel does not list children, only this process is checked.
+    /// To stay cheap, the search checks at most 16 processes, and follows only the children of each
+    /// process's main thread. If `/proc` does not list children, only this process is checked.
     package var firstStoppedInTree: ProcessID? {
         var unread = [self]
         for _ in 0..<16 {

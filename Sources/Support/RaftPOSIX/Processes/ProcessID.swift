@@ -48,8 +48,8 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
     /// Sends a signal to the process group that this process leads, and returns false if there is
     /// no such group.
     ///
-    /// The process must be a child of the caller that has not been reaped yet. Otherwise an
-    /// unrelated process may have reused its ID.
+    /// Use this only for a child process that has not been reaped yet. The ID of any other process
+    /// may have been reused by an unrelated process.
     @discardableResult
     package func sendToGroup(_ signal: Signal) -> Bool { sendToGroup(number: signal.rawValue) }
 

@@ -46,8 +46,8 @@ package enum ServiceManager {
     /// Returns the first socket that systemd has passed through socket activation, or `nil` if
     /// there is none.
     ///
-    /// The process ID must match `LISTEN_PID`, because a child process may have inherited the
-    /// environment variables without the socket.
+    /// The result is also `nil` unless `process` matches `LISTEN_PID`. That check is needed because
+    /// a child process can inherit the environment variables without inheriting the socket.
     static func passedSocket(to process: pid_t, in environment: Environment) -> CInt? {
         guard environment["LISTEN_PID"].flatMap(pid_t.init) == process,
             let count = environment["LISTEN_FDS"].flatMap(Int.init), count > 0

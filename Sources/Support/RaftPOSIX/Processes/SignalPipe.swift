@@ -77,8 +77,8 @@ package struct SignalPipe: ~Copyable {
 
     /// Reads and discards all bytes in the pipe.
     ///
-    /// Call this before reading the pending signals, so that a signal that arrives afterwards
-    /// leaves its byte in the pipe and ends the next wait.
+    /// Call this before reading the pending signals. In the opposite order, a signal could arrive
+    /// in between and have its byte discarded, and it would then not wake the event loop.
     private borrowing func drainPipe() {
         var bytes: [UInt8] = Array(repeating: 0, count: 64)
         while retryingOnInterrupt({ unsafe read(descriptor, &bytes, 64) }) == 64 {}

@@ -3,11 +3,13 @@ import Glibc
 /// Lossless conversion of arguments, environment variables and paths, which are not always valid
 /// UTF-8.
 ///
-/// A byte that is not valid UTF-8 is *escaped* as a character of the last private-use plane, from
-/// U+10FF80 for 0x80 to U+10FFFF for 0xFF. It becomes the original byte again when the string is
-/// passed back to the system. If the input itself contains such a character, each of its bytes is
-/// escaped, so every input survives the round trip unchanged. Python does the same with surrogates
-/// (PEP 383), which a Swift string cannot hold.
+/// Each invalid byte is *escaped*, which means that it is stored as a private-use character. The
+/// bytes 0x80 to 0xFF become U+10FF80 to U+10FFFF. When the string is passed back to the system,
+/// these characters become the original bytes again.
+///
+/// The input may already contain one of these characters. Each byte of that character is then
+/// escaped too, so every input survives the round trip unchanged. Python uses the same scheme with
+/// surrogates (PEP 383), but a Swift string cannot hold those.
 extension String {
     private static let escapes: ClosedRange<UInt32> = 0x10FF80...0x10FFFF
 
@@ -74,10 +76,11 @@ extension String {
         mayHaveEscapes ? systemBytes.map { CChar(bitPattern: $0) } + [0] : Array(utf8CString)
     }
 
-    /// Whether the string may contain an escaped byte.
+    /// Whether the string may contain an escaped byte, that is, a private-use character that stands
+    /// for invalid UTF-8.
     ///
-    /// The test only searches for the byte 0xF4, which in UTF-8 begins the characters of the last
-    /// plane and no others.
+    /// This is only a quick test for the byte 0xF4. In UTF-8, that byte begins the characters from
+    /// U+100000 on, which include all the escapes.
     private var mayHaveEscapes: Bool {
         let bytes = utf8.span
         return bytes.indices.contains { bytes[$0] == 0xF4 }

@@ -36,8 +36,9 @@ package final class SystemThread {
     ///
     /// This is meant for library code, which must leave signal handling to the application.
     ///
-    /// The new thread and any threads that it starts receive only the signals of a crash. In
-    /// particular, a `SIGPIPE` that they cause does not kill the process.
+    /// Only the signals that report a crash stay unblocked, in the new thread and in any threads
+    /// that it starts. In particular, a `SIGPIPE` from one of these threads does not kill the
+    /// process.
     package static func startWithoutSignals(
         _ body: sending @escaping () -> Void
     ) throws(SystemError) {

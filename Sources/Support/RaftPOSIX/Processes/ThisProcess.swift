@@ -6,9 +6,11 @@ package enum ThisProcess {
     /// The command-line arguments without the program's name, preserving any bytes that are not
     /// valid UTF-8.
     ///
-    /// Swift's `CommandLine` searches for the arguments next to the environment, and finds none if
-    /// a library has set a variable before `main`. If the arguments cannot be read, the process
-    /// exits, because it would otherwise do something that it was not asked to do.
+    /// Swift's `CommandLine` is not reliable enough. It looks for the arguments next to the
+    /// environment in memory, and the environment moves if a library sets a variable before `main`.
+    ///
+    /// If the arguments cannot be read, the process exits. Running without them could do something
+    /// that the user did not ask for.
     package static var arguments: [String] {
         guard let start = unsafe csystem_arguments() else {
             StandardStream.error.write("cannot read the arguments of this program\n")

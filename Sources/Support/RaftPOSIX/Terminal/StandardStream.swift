@@ -115,10 +115,11 @@ package enum StandardStream: Hashable, Sendable {
 
     /// Opens `/dev/null` in place of any closed standard descriptor (0, 1 or 2).
     ///
-    /// Otherwise the next file or socket to be opened would get one of these numbers, and messages
-    /// for standard error could end up in it. `/dev/null` is opened in the wrong direction, so
-    /// reads and writes still fail, and a closed input is not mistaken for an empty one. Call this
-    /// method before opening anything else.
+    /// Call this method before opening anything else. Otherwise the next file or socket would get
+    /// one of these numbers, and messages for standard error could end up in it.
+    ///
+    /// Standard input is opened write-only, and the two outputs are opened read-only. Using them
+    /// therefore still fails, and a closed input is not mistaken for an empty one.
     package static func reserveClosedDescriptors() {
         for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) == -1 {
             // `open` returns the lowest free number, which is `descriptor`, because all lower ones

@@ -3,15 +3,14 @@ package import Raft
 import Synchronization
 
 extension Instant {
-    /// The current time on a clock that started when this machine booted, and that all its
-    /// processes share.
+    /// The time since this machine booted, which is the same for all its processes.
     ///
     /// A lease needs a clock that never goes back, never jumps, and runs at the rate of the
     /// hardware. No single Linux clock is suitable:
     ///
     /// - `CLOCK_MONOTONIC` stops while the machine sleeps. A leader that woke up after an hour
     ///   would believe that its lease still had time left. A time service may also change the rate
-    ///   of this clock: `chronyd` by 8%, and the kernel allows 10% and more.
+    ///   of this clock. `chronyd` can change it by 8%, and the kernel allows 10% and more.
     /// - `CLOCK_BOOTTIME` keeps running while the machine sleeps, but its rate may change in the
     ///   same way.
     /// - `CLOCK_MONOTONIC_RAW` keeps its rate, but stops while the machine sleeps.
@@ -50,9 +49,10 @@ struct SystemClock {
 
     /// Returns the total time in nanoseconds that the machine has slept since it booted.
     ///
-    /// The result is the difference between two clocks, which cannot be read at the same instant.
-    /// `CLOCK_MONOTONIC` is read last, so that the difference is never too large. The largest
-    /// difference seen so far is returned, so that time never goes back.
+    /// The result is `CLOCK_BOOTTIME` minus `CLOCK_MONOTONIC`. The two clocks cannot be read at the
+    /// same instant, so the difference varies slightly. Reading `CLOCK_MONOTONIC` last ensures that
+    /// the difference is never too large. Returning the largest difference seen so far ensures that
+    /// time never goes back.
     fileprivate static func nanosecondsAsleep() -> UInt64 {
         let total = sinceBoot.nanoseconds
         let awake = monotonic.nanoseconds

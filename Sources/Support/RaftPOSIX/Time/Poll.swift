@@ -45,8 +45,8 @@ package enum Poll {
     ///
     /// - Parameters:
     ///   - descriptors: The open descriptors to watch for input.
-    ///   - output: An open descriptor that is written to. The wait ends as soon as its reader is
-    ///     gone.
+    ///   - output: An output descriptor, such as a pipe. The wait also ends if its reader closes
+    ///     the other end.
     ///   - deadline: When to stop waiting, or `nil` to wait without a limit.
     /// - Returns: The readiness of each descriptor in order, followed by that of `output` if it was
     ///   given. All elements are empty if the wait timed out.
@@ -137,10 +137,10 @@ package struct PollList: Sendable {
 
     package func isReady(_ descriptor: CInt?) -> Bool { !self[descriptor].isEmpty }
 
-    /// Resets the recorded poll result of a descriptor, after the caller has handled its events.
+    /// Clears the poll result of a descriptor, after the caller has handled its events.
     ///
-    /// The error flag is cleared, and the descriptor stays ready only if `isReadable` says that it
-    /// may still have data.
+    /// Pass true for `isReadable` if the descriptor may still have data, so that it stays marked as
+    /// readable. The error flag is cleared in either case.
     package mutating func resetReadiness(of descriptor: CInt, isReadable: Bool) {
         guard let index = entries.firstIndex(where: { $0.fd == descriptor }) else { return }
         entries[index].revents = isReadable ? Int16(POLLIN) : 0
@@ -166,10 +166,12 @@ package struct SuspendAwareTimer: ~Copyable {
 
     /// Sets the timer to fire no later than the deadline, or stops it if the deadline is `nil`.
     ///
-    /// The kernel's timers use a clock whose rate a time service may change by 10%. So that this
-    /// never makes the timer late, it is set early by an eighth of the remaining time. For example,
-    /// with 800 ms to go it is set to 700 ms, which takes 778 ms if that clock is 10% slow. When
-    /// the timer fires, check `Instant.now`, and set the timer again if necessary.
+    /// The timer may fire early. When it fires, check `Instant.now`, and set the timer again if
+    /// necessary.
+    ///
+    /// A time service may slow down the clock of the kernel's timers by 10%. To make up for that,
+    /// the timer is set early by an eighth of the remaining time. For example, with 800 ms to go it
+    /// is set to 700 ms, which takes 778 ms on the slow clock.
     package borrowing func set(to deadline: Instant?) {
         let result = csystem_set_timer(descriptor, deadline.map(Self.bootClockNanoseconds) ?? 0)
         precondition(result == 0, "timerfd_settime: \(ErrorNumber.last)")
