@@ -14,8 +14,9 @@ package struct Page: Sendable {
     /// The JSON that tells the page what to show.
     private let data: String
 
-    /// The `connect-src` value of the content security policy, which lets the page fetch either
-    /// nothing or only from its own origin.
+    /// The `connect-src` value of the content security policy.
+    ///
+    /// It is `'self'` for the live page, and `'none'` for a page that plays recordings.
     private let connectSource: String
 
     /// Creates a page that plays recorded runs of the simulator.
@@ -48,11 +49,11 @@ package struct Page: Sendable {
         return lines.compactMap(expandTemplateLine).joined(separator: "\n")
     }
 
-    /// Expands one line of the HTML template by inlining the security policy, style sheet, data or
-    /// script that it refers to.
+    /// Returns the text that replaces one line of the HTML template.
     ///
-    /// All scripts are inlined in place of `start.js`, so the result is `nil` for the other script
-    /// tags. Any other line is returned unchanged.
+    /// A line that refers to the security policy, the style sheet or the data gets that content
+    /// inlined. The tag for `start.js` is replaced by all scripts together, so the other script
+    /// tags are dropped by returning `nil`. Any other line is returned unchanged.
     private func expandTemplateLine(_ line: Substring) -> String? {
         switch line {
         case #"<meta http-equiv="Content-Security-Policy" content="">"#:

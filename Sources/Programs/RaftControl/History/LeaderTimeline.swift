@@ -8,26 +8,25 @@ internal import RaftWire
 /// because a peer forgets everything when it restarts, and only a leader knows when it started the
 /// service. The timeline is built in three passes:
 ///
-/// 1. Every change to a leader creates or refines the `Tenure` of that leader and term.
-/// 2. Every change to "no leader" dates the end of the tenure before it.
+/// 1. Each report of a new leader creates or refines the `Tenure` of that leader and term.
+/// 2. Each report of a lost leader gives an end time for that leader's tenure.
 /// 3. Consecutive tenures are compared, to find how long there was no leader and no service.
 ///
 /// Some gaps are known only approximately. Suppose that peer 1 leads and freezes at 10.0 s, after a
 /// last heartbeat at 9.9 s, and that peer 2 is elected at 13.0 s. The followers know only the time
-/// of that heartbeat, so the gap is reported as *at most* 3.1 s. When peer 1 wakes up at 60 s, it
-/// records that its tenure has ended only then. Its own record would hide the gap entirely, which
-/// is why the earliest end that any peer remembers is the one that counts.
+/// of that heartbeat, so the gap is reported as *at most* 3.1 s. Peer 1 wakes up at 60 s, and
+/// records 60 s as the end of its tenure. That time would hide the gap entirely, so the timeline
+/// uses the earliest end that any peer remembers.
 struct LeaderTimeline: Equatable {
     /// Marks a reported duration as an upper or a lower bound on the true duration.
     ///
     /// The raw values appear in the output of `raftctl history --json`.
     enum DurationBound: String { case atMost, atLeast }
 
-    /// A gap between leaders that is known only as a lower bound is not reported if it is shorter
-    /// than this.
+    /// The shortest gap between leaders that is worth reporting as "at least" that long.
     ///
-    /// A frozen leader that wakes up needs a moment to hear of its successor, even if the successor
-    /// was elected long ago. A shorter gap may be no more than that moment.
+    /// When a frozen leader wakes up, it steps down, and hears of its successor a moment later.
+    /// That moment looks like a short gap, even if the successor was elected long ago.
     private static let minimumLowerBound = Duration.seconds(1)
 
     /// The period during which one peer was the leader of one term.
@@ -47,10 +46,9 @@ struct LeaderTimeline: Equatable {
         ///
         /// It is `nil` if no peer remembers an end.
         var until: Instant?
-        /// Whether the leaderless time after this tenure is known only as an upper or a lower
-        /// bound.
+        /// Whether the gap between this tenure and the next is only an upper or a lower bound.
         ///
-        /// It is `nil` if that time is known exactly.
+        /// It is `nil` if the gap is exact.
         var endBound: DurationBound?
         /// Whether a follower, and not only the leader itself, remembers the end of the tenure.
         var isEndSeenByFollower = false
@@ -76,7 +74,8 @@ struct LeaderTimeline: Equatable {
         ///
         /// It is `nil` if that is unknown.
         var serviceEnd: Instant?
-        /// Whether the outage that begins at `serviceEnd` is only an upper or a lower bound.
+        /// Whether the length of the service outage since `serviceEnd` is only an upper or a lower
+        /// bound.
         ///
         /// It is `nil` if the length is exact.
         var serviceBound: DurationBound?
@@ -84,13 +83,14 @@ struct LeaderTimeline: Equatable {
         var reportingPeers: [NodeID]
         /// The outages of the service during this tenure, as the leader remembers them.
         var outages: [Outage]
-        /// The service outage that this leader has left unresolved.
+        /// The service outage that was still going on after this tenure, or is going on now.
         ///
-        /// It began during the tenure or at its end. It is `nil` if no peer remembers the start of
-        /// such an outage.
+        /// It began either when the service stopped under this leader, or when the tenure ended. It
+        /// is `nil` if no peer remembers either event.
         var lastOutage: Outage?
-        /// The previous leader, if it handed over because its service had failed, and `nil`
-        /// otherwise.
+        /// The previous leader, if it handed over leadership because its service had failed.
+        ///
+        /// It is `nil` if this tenure began for any other reason.
         var failedLeader: NodeID?
     }
 
@@ -138,10 +138,10 @@ struct LeaderTimeline: Equatable {
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier
     }
 
-    /// Records the ends of the tenures in one peer's history, and how long that peer was without a
-    /// leader after each.
+    /// Records when each tenure ended, according to one peer's history.
     ///
-    /// A tenure ends when the peer loses its leader, unless that leader returns in the same term.
+    /// A tenure ends when the peer loses its leader, unless the same leader returns in the same
+    /// term. If the peer was a follower, the method also records how long it then had no leader.
     private mutating func recordTenureEnds(in history: ReportedLeaderChanges) {
         var last: LeaderAndTerm?
         var end: ReportedLeaderChanges.Change?
@@ -166,11 +166,11 @@ struct LeaderTimeline: Equatable {
         recordTenureEnd(of: last, end, by: history.peer)
     }
 
-    /// Records one peer's view of when a tenure ended, keeping the earliest end that any peer
-    /// remembers.
+    /// Records when a tenure ended according to `peer`, unless another peer remembers an earlier
+    /// end.
     ///
-    /// If the leader noticed the end before a follower did, the leader cannot have been frozen, so
-    /// its time is exact.
+    /// A leader may have been frozen, so the end that it reports for itself can be too late. But if
+    /// it noticed the end before a follower did, it was not frozen, and its time counts as exact.
     private mutating func recordTenureEnd(
         of leadership: LeaderAndTerm?, _ end: ReportedLeaderChanges.Change?, by peer: NodeID
     ) {
@@ -198,7 +198,8 @@ struct LeaderTimeline: Equatable {
     ///
     /// It is `nil` if the service is running or the time is unknown.
     private(set) var serviceEnd: Instant?
-    /// Whether the outage that begins at `serviceEnd` is only an upper or a lower bound.
+    /// Whether the length of the service outage since `serviceEnd` is only an upper or a lower
+    /// bound.
     ///
     /// It is `nil` if the length is exact.
     private(set) var serviceBound: DurationBound?
@@ -244,11 +245,13 @@ struct LeaderTimeline: Equatable {
     /// If none does, the cluster may have no service at all.
     var hasService: Bool { tenures.contains { $0.serviceStartTime != nil } }
 
-    /// Determines when the service stopped for the last time in a tenure, and stores that in
-    /// `lastOutage` and `serviceEnd`.
+    /// Records when the service last stopped under the leader of `tenure`.
     ///
-    /// Unless the leader remembers an earlier stop, the service is assumed to stop when the tenure
-    /// ends, but no later than `limit`. If the leader never started the service, `serviceEnd` stays
+    /// The leader may remember stopping the service. Otherwise the service is assumed to have
+    /// stopped when the tenure ended, and at `limit` at the latest.
+    ///
+    /// The time is stored in the tenure's `lastOutage` and in the timeline's `serviceEnd`. If this
+    /// leader never started the service, an earlier outage is still going on, so `serviceEnd` stays
     /// as it is.
     private mutating func recordServiceStopTime(
         after tenure: inout Tenure, noLaterThan limit: Instant?
@@ -269,11 +272,12 @@ struct LeaderTimeline: Equatable {
 }
 
 extension LeaderTimeline.Tenure {
-    /// Corrects the end time of this tenure, using one follower's measurement of how long it had no
-    /// leader.
+    /// Corrects the end time of this tenure, using one follower's measurement of the gap before
+    /// `next`.
     ///
-    /// The clocks of two peers can be compared only to within the delays of their replies. A gap
-    /// computed from two peers' times would therefore differ from query to query.
+    /// The end of this tenure and the start of `next` may have been reported by different peers.
+    /// Each peer's times are off by the delay of its reply, so their difference would vary from
+    /// query to query. A gap that a single follower has measured does not vary.
     fileprivate mutating func correctEndTime(before next: Self) {
         guard let gap = next.measuredGaps.bestMeasurement(from: leadership, to: next) else {
             // A follower that was frozen dates the old leader's last heartbeat too late.
@@ -286,8 +290,10 @@ extension LeaderTimeline.Tenure {
         endBound = gap.bound
     }
 
-    /// The last service outage if this leader has not restarted the service since, and `nil`
-    /// otherwise.
+    /// The service outage that this leader has recorded without an end, because it never restarted
+    /// the service.
+    ///
+    /// It is `nil` if there is no such outage.
     fileprivate var openOutage: Outage? { outages.last { $0.until == nil } }
 
     /// The service outages that began and ended during this tenure.
@@ -297,7 +303,8 @@ extension LeaderTimeline.Tenure {
 
     /// Whether it is certain that this leader never started the service.
     ///
-    /// Only the leader itself remembers a start, so this requires its own report.
+    /// Only the leader itself remembers starting the service. Without a report from the leader, the
+    /// value is therefore `false`.
     var hadNoService: Bool {
         serviceStartTime == nil && reportingPeers.contains(leadership.leader)
     }
@@ -315,11 +322,13 @@ extension LeaderTimeline.Tenure {
 }
 
 extension LeaderTimeline.DurationBound {
-    /// Determines whether a peer's record of losing its leader gives an upper or a lower bound on
-    /// the leaderless time.
+    /// Determines how exact a leaderless gap is, given the `change` in which one peer lost its
+    /// leader.
     ///
-    /// The result is `nil` if the record is exact. `isOwn` says whether that peer is the lost
-    /// leader itself.
+    /// A follower often knows only the leader's last sign of life, so its gap is an upper bound. A
+    /// leader may have been frozen and have noticed its replacement late, so its gap can be a lower
+    /// bound. `isOwn` says whether the reporting peer is that leader. The result is `nil` if the
+    /// gap is exact.
     fileprivate init?(
         after change: ReportedLeaderChanges.Change, of leadership: LeaderAndTerm, isOwn: Bool
     ) {

@@ -5,10 +5,11 @@ internal import RaftClient
 ///
 /// It lasts from losing the old leader to learning of the next one.
 struct LeaderlessInterval: Equatable {
-    /// A follower's measurement is used only if it learned of the new leader within this time after
-    /// the election.
+    /// How soon after an election a follower must learn of the new leader for its measured gap to
+    /// count.
     ///
-    /// A follower that takes longer was frozen or cut off, and has measured its own absence.
+    /// A follower that takes longer was frozen or cut off. It has measured its own absence rather
+    /// than the time without a leader.
     fileprivate static let longestDelay = Duration.milliseconds(100)
 
     let peer: NodeID
@@ -24,13 +25,17 @@ struct LeaderlessInterval: Equatable {
 }
 
 extension [LeaderlessInterval] {
-    /// Chooses the measurement to report as the gap between two leaders, or returns `nil` if none
-    /// is usable.
+    /// Chooses which follower's measurement to report as the gap between two leaders.
     ///
-    /// An exact gap is better than a bound. Next, another peer's measurement is better than the new
-    /// leader's, because the leader is the most likely peer to be killed or restarted next, which
-    /// would change the figure. Among equals the longest gap wins, because a busy peer notices the
-    /// loss late. The order of the peers does not matter.
+    /// The criteria are, in this order:
+    ///
+    /// 1. An exact measurement is better than an upper or a lower bound.
+    /// 2. The new leader's own measurement comes last. The leader is the most likely peer to be
+    ///    killed or restarted next. It would then forget its measurement, and the reported gap
+    ///    would change.
+    /// 3. The longest measurement wins, because a busy peer notices the loss of the leader late.
+    ///
+    /// The order of the peers does not matter. The result is `nil` if no measurement is usable.
     func bestMeasurement(from old: LeaderAndTerm, to new: LeaderTimeline.Tenure)
         -> LeaderlessInterval?
     {

@@ -17,8 +17,9 @@ struct ReportedLeaderChanges: Equatable {
         ///
         /// It is `nil` unless the reporting peer is that leader and has started the service.
         var serviceStartTime: Instant?
-        /// Whether the leader was elected before `at`, because it was already leading when the
-        /// reporting peer started.
+        /// Whether the election really happened earlier than the time `at`.
+        ///
+        /// This is the case if the leader was already in office when the reporting peer started.
         var beganEarlier = false
         var gaps: [ServiceDowntime] = []
 
@@ -39,8 +40,8 @@ extension ReportedLeaderChanges {
     ///
     /// Each change is dated by subtracting its age from the arrival time of its page.
     ///
-    /// If the last page is missing, any losses of the leader at the end of the list are left out,
-    /// because the leader may have come back.
+    /// The last page may be missing. Any "leader lost" changes at the end of the list are then
+    /// dropped, because the missing page could show that the same leader came back.
     init(of peer: NodeID, _ pages: [PeerQuery.ReceivedReply]) {
         var changes = pages.flatMap { received -> [Change] in
             guard case .leaderChanges(let page) = received.reply else { return [] }

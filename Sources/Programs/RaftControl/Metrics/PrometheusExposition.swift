@@ -87,7 +87,10 @@ struct PrometheusExposition {
         }
     }
 
-    /// Adds the gauge `raft_peer_outage`, which shows the service outages that each peer reports.
+    /// Adds the gauge `raft_peer_outage`, which reports the serious problems that a peer can detect
+    /// by itself.
+    ///
+    /// Such a problem means that the service is not working, or may be running twice.
     mutating func add(peerOutages: [Finding], of cluster: String) {
         for finding in peerOutages {
             for peer in finding.peers {

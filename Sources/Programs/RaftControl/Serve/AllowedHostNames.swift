@@ -4,10 +4,10 @@ internal import RaftConfiguration
 /// The host names that `raftctl serve` accepts in HTTP requests, as a defence against DNS
 /// rebinding.
 ///
-/// The owner of a domain can point its name at any address, and a web page from that domain may
-/// then read everything that is served there. The server therefore answers only to names that are
-/// known to be its own. It always answers to IP addresses, because a page from another machine
-/// cannot have this machine's address as its origin.
+/// An attacker can point their own domain at this server's address. A web page from that domain
+/// could then read all of the server's responses. The server therefore accepts only names that are
+/// known to be its own. It accepts any IP address, because a page from another machine cannot have
+/// this machine's address as its origin.
 struct AllowedHostNames {
     private let names: Set<String>
 
@@ -15,7 +15,8 @@ struct AllowedHostNames {
 
     /// Returns whether the server may answer a request with the given `Host` header.
     ///
-    /// A request without the header is allowed, because every browser sends it.
+    /// A request without the header is allowed. DNS rebinding works through a browser, and browsers
+    /// always send the header.
     func allows(_ host: String?) -> Bool {
         guard let host, !host.isEmpty else { return true }
         return Self.isIPAddress(host) || names.contains(Self.normalized(host))

@@ -14,9 +14,9 @@ extension ClusterRequestHandler {
 
     /// Answers all requests for `/leader` and `/health`, using the replies of this machine's peers.
     ///
-    /// The responses omit the lease's remaining time, so that no client relies on it. After a
-    /// crash, the failover would have to wait for such a client, and load balancers poll
-    /// constantly.
+    /// The responses deliberately omit how long the leader's lease will last. If a client relied on
+    /// that time, a failover after a crash would have to wait until the time had passed. Load
+    /// balancers poll constantly, so there would always be such a client.
     mutating func answerHealthChecks(from query: PeerQuery, at now: Instant) {
         let leader = localLeaderReport(query, at: now)
         let text = healthCheckBody(
@@ -57,9 +57,10 @@ extension ClusterRequestHandler {
 
     private static let noLocalPeerReason = "no peer has an address of this machine"
 
-    /// Returns whether enough local peers have replied to answer `/leader` and `/health`.
+    /// Returns whether `/leader` and `/health` can be answered without waiting for more replies.
     ///
-    /// Further replies then cannot change the responses.
+    /// That is the case once a local peer has reported that it leads and holds the lease. It is
+    /// also the case once every local peer has replied or is unreachable.
     func canAnswerHealthChecks(from query: PeerQuery, at now: Instant) -> Bool {
         localLeaderReport(query, at: now) != nil
             || localPeerIndices.allSatisfy { index in

@@ -16,7 +16,8 @@ internal import RaftVerdict
 struct ClusterRequestHandler {
     /// The HTTP server that all clusters share.
     ///
-    /// `ClusterWebsite` swaps it into this property for the duration of each call.
+    /// The server is only on loan: `ClusterWebsite` swaps it into this property before it calls the
+    /// handler, and takes it back afterwards.
     var server = HTTPServer()
 
     /// The indices in `configuration.peers` of the peers that run on this machine.
@@ -41,9 +42,10 @@ struct ClusterRequestHandler {
     private var lastView: ClusterView?
     private var lastVerdict: String?
     private var timersSentAt: Instant?
-    /// For each peer, the latest time at which it was certainly in the state that `lastView` shows.
+    /// For each peer, when its state in `lastView` was last confirmed.
     ///
-    /// This is the send time of the last request whose reply matched that view.
+    /// A reply with an unchanged state counts as a confirmation. The stored time is when the
+    /// request for that reply was sent.
     private var confirmationTimes: [Instant?] = []
     /// Builds the page's headline, which says where the service runs or how long it has been down.
     var headlineBuilder: HeadlineBuilder
@@ -132,8 +134,8 @@ struct ClusterRequestHandler {
     /// Starts the event stream on a connection, and sends the cluster's settings as the first
     /// event.
     ///
-    /// The state follows after the next query, because the state that was last sent to other
-    /// clients is out of date. A HEAD request gets no events.
+    /// The cluster's state is not sent yet, because the cached state is out of date. It follows
+    /// after the next query of the peers. A HEAD request gets no events.
     ///
     /// - Returns: Whether the stream was started.
     private mutating func startEventStream(_ number: Int, at now: Instant) -> Bool {
@@ -161,9 +163,11 @@ extension ClusterRequestHandler {
     /// Answers the requests for `/state` and `/ready`, and publishes any changes on the event
     /// stream.
     ///
-    /// For each peer, `asked` holds the send time of the last request that it has answered.
-    /// - Returns: Whether the peers' leader history may have changed. New log entries alone do not
-    ///   change it.
+    /// `asked` has one element per peer: the send time of the request behind that peer's latest
+    /// reply.
+    ///
+    /// - Returns: Whether the history of leader changes should be queried again, because the
+    ///   cluster's state has changed. New log entries alone do not count as a change.
     mutating func answerStateRequests(view: ClusterView, asked: [Instant?] = [], at now: Instant)
         -> Bool
     {
@@ -218,11 +222,10 @@ extension ClusterRequestHandler {
         for number in numbers ?? watchers { server.publish(event, to: number, at: now) }
     }
 
-    /// Sends the election timers at most once per heartbeat interval, and also the verdict if its
-    /// text has changed.
+    /// Sends the peers' election timers to the event stream, at most once per heartbeat interval.
     ///
-    /// The timers are sent periodically because they change all the time, whereas the other events
-    /// are sent only after a change.
+    /// The timers change all the time, so they are sent periodically rather than after every
+    /// change. The cluster's health verdict is sent along with them if it has changed.
     private mutating func publishElectionTimers(
         of view: ClusterView, _ asked: [Instant?], at now: Instant
     ) {
@@ -236,12 +239,13 @@ extension ClusterRequestHandler {
         publishEvent("verdict", verdict, at: now)
     }
 
-    /// Sends the `answers` event, which gives the age in milliseconds of each peer's displayed
-    /// state.
+    /// Sends the `answers` event, which tells the live page how old each peer's displayed state is,
+    /// in milliseconds.
     ///
-    /// The page needs the ages to compute when a lease ends, because a frozen leader does not
-    /// report that. An age counts from the request rather than from the reply. That way the
-    /// displayed lease never outlasts the first reply of a successor.
+    /// A frozen leader cannot report that its lease has ended, so the page works out the end from
+    /// these ages. Each age is measured from when the request was sent, not from when the reply
+    /// arrived. That way the page never shows an old lease as lasting beyond the next leader's
+    /// first reply.
     private mutating func publishReplyAges(_ asked: [Instant?], at now: Instant) {
         guard !asked.isEmpty else { return }
         let ages = asked.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
@@ -256,10 +260,10 @@ extension ClusterRequestHandler {
             to: "/metrics", at: now)
     }
 
-    /// Sends the leader history to the clients of the event stream.
+    /// Sends the history of leader changes to the clients of the event stream.
     ///
-    /// The event includes this machine's time, because a client's clock may differ. `changes` is
-    /// the array that `raftctl history --json` prints, and `time` is in milliseconds since 1970.
+    /// `changes` is the array that `raftctl history --json` prints. `time` is this machine's
+    /// current time in milliseconds since 1970. It is included because a client's clock may differ.
     mutating func publish(history changes: String, outages: String, time: UInt64, at now: Instant) {
         publishEvent(
             "history", #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages)}"#, at: now)

@@ -37,16 +37,16 @@ final class ClusterWebsite {
     private var scheduler: QueryScheduler
     private var lastLocalPeerSearch: Instant?
     private var nextMemberLookup = Instant.zero
-    /// The earliest time for the next search for a local peer that is missing from the cluster
-    /// file.
+    /// The earliest time at which to ask all peers again for the address of this machine's peer.
     ///
-    /// The search queries all peers.
+    /// That is necessary if the cluster file omits this machine's peer.
     private var nextDiscoveryQuery = Instant.zero
     private var nextFileReload = Instant.zero
 
-    /// The context from which the cluster file and the keys are reloaded.
+    /// The command's context, which says where to reload the cluster file and the keys from.
     ///
-    /// They are reloaded only while there are HTTP clients, and never if this is `nil`.
+    /// If it is `nil`, they are never reloaded. Otherwise they are reloaded only while there are
+    /// HTTP clients.
     var context: CommandContext?
 
     /// The result of the most recent state query, and the time at which it became available.
@@ -112,8 +112,9 @@ final class ClusterWebsite {
         handler.waitingRequests.contains { $0.path == "/ready" }
     }
 
-    /// Sends the requests that are due, and waits until a peer replies, one of the descriptors
-    /// becomes readable, or `limit` is reached.
+    /// Sends the requests that are due to the peers, and waits for a reply.
+    ///
+    /// The wait also ends at `limit`, or when one of `descriptors` becomes readable.
     func sendQueriesAndAwaitReply(until limit: Instant?, or descriptors: [CInt] = [])
         throws(SystemError)
     {
@@ -163,8 +164,9 @@ final class ClusterWebsite {
 
     // MARK: Answers
 
-    /// Answers this cluster's waiting HTTP requests from the peer queries that have finished, and
-    /// returns the query results.
+    /// Answers this cluster's waiting HTTP requests, as far as the peers' replies allow.
+    ///
+    /// - Returns: The cluster's state and metrics, if they are available.
     func answerHTTPRequests(_ server: inout HTTPServer, at now: Instant) -> QueryResults {
         withServer(&server) { answerWaitingRequests(at: now) }
     }
@@ -295,8 +297,9 @@ final class ClusterWebsite {
         return text
     }
 
-    /// Passes the result of the state query to the request handler and returns it, or returns `nil`
-    /// if there is no result yet.
+    /// Answers the requests for `/state` and `/ready` once the peers have reported their state.
+    ///
+    /// - Returns: The cluster's state, or `nil` if it is not available yet.
     private func answerStateRequests(at now: Instant) -> ClusterView? {
         guard let round = scheduler.queriesByKind[.state] else { return nil }
         guard round.isRepeated else {

@@ -15,18 +15,19 @@ struct HeadlineBuilder {
 
     var machines: MachineNames
 
-    /// When the service last stopped or the last leader was lost, according to the peers' leader
-    /// history.
+    /// When the current outage began, according to the leader changes that the peers remember.
     ///
-    /// It is `nil` if the history shows neither, or has not been queried yet.
+    /// This is when the service stopped, or else when the last leader was lost. It is `nil` if the
+    /// peers remember neither, or have not been asked yet.
     var reportedOutageStart: Instant?
 
     /// The last reported name of the service, which is kept even when no peer answers.
     ///
     /// It is `nil` if no peer has reported a service.
     private var serviceName: String?
-    /// When the service was last seen running, or when a leader was last seen if the cluster has no
-    /// service.
+    /// When the service was last seen running.
+    ///
+    /// In a cluster without a service, this is when a leader was last seen.
     private var lastSeen: Instant?
     /// When the first headline was built.
     ///

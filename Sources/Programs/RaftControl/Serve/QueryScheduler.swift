@@ -54,8 +54,9 @@ struct QueryScheduler {
         }
     }
 
-    /// Returns whether a new query of this kind has to be started, because none is in progress and
-    /// no result is fresh enough.
+    /// Returns whether a new query of this kind has to be started.
+    ///
+    /// None is needed while one is in progress, or while the last result is still fresh.
     func needsNewQuery(_ kind: QueryKind, at now: Instant) -> Bool {
         guard let round = queriesByKind[kind] else { return true }
         return !round.isRepeated && round.hasDeliveredResult
@@ -93,13 +94,14 @@ struct QueryScheduler {
         queriesByKind[kind]?.query = query
     }
 
-    /// Returns the query of the given kind if its result is ready, and marks that result as
-    /// delivered.
+    /// Returns the query of the given kind if its result is ready to use, and `nil` otherwise.
     ///
-    /// A result is ready when every peer has answered or is unreachable, when the query has timed
-    /// out, or when the caller passes `isKnown` because the missing replies cannot matter. A result
-    /// that was already delivered is returned again only while it is fresh. In all other cases the
-    /// method returns `nil`.
+    /// A result is ready once every peer has answered or is unreachable, or once the query has
+    /// timed out. The caller passes `isKnown` to get the result earlier, if the missing replies
+    /// cannot change it.
+    ///
+    /// The method marks the result as delivered. Later calls return the same result only while it
+    /// is fresh.
     mutating func deliverResult(of kind: QueryKind, isKnown: Bool = false, at now: Instant)
         -> PeerQuery?
     {

@@ -96,8 +96,9 @@ extension Command {
         return try run(&server, at: address, context)
     }
 
-    /// Identifies this machine's peer from `--here` or by searching, and records it in the
-    /// `ClusterClient`.
+    /// Determines which peer runs on this machine, and stores the answer in `client`.
+    ///
+    /// `--here` can name the peer. Otherwise it is recognized by this machine's addresses.
     private static func findLocalPeer(_ client: ClusterClient, _ context: CommandContext) throws {
         if let id = try context.peerID(from: .here, client) {
             client.designateLocalPeer(id)
@@ -126,8 +127,8 @@ extension Command {
 
     /// Returns the socket on which the server accepts HTTP connections.
     ///
-    /// This is the socket that systemd has passed in, or else a new one that is bound to the first
-    /// address of the host in `--listen`.
+    /// With socket activation, this is the socket from systemd. Otherwise a new socket is bound to
+    /// the `--listen` address. If that host name has several addresses, the first is used.
     private static func openListener(_ context: CommandContext) throws -> TCPListener {
         if let inherited = try TCPListener.inherited() { return inherited }
         let address = try listenAddress(context)

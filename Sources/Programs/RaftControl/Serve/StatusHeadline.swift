@@ -4,7 +4,8 @@ internal import Raft
 /// The summary at the top of the live page, which says where the service runs or why it is down,
 /// and what the operator should do.
 struct StatusHeadline: Equatable {
-    /// A result of the cluster's health check as the web page shows it, with a cause and a remedy.
+    /// A problem that `raftctl check` would report, as the web page shows it, with a cause and a
+    /// remedy.
     struct DisplayedFinding: Equatable {
         let cause: String
         let remedy: String
@@ -62,12 +63,12 @@ struct StatusHeadline: Equatable {
             + #""places":\#(statuses.dropLast())}"#
     }
 
-    /// Returns this headline with the previous headline's `since` time if the two are practically
-    /// the same.
+    /// Returns this headline, but keeps the `since` time of `last` if the new time differs only by
+    /// jitter.
     ///
-    /// That is the case if their texts are equal and their times differ by less than a second. Such
-    /// a small difference only reflects the delay of a peer's reply, and is not worth an update of
-    /// the page.
+    /// `since` is computed from a peer's reply, so it varies with the network delay. A difference
+    /// of less than a second is not worth an update of the page. It is ignored as long as both
+    /// headlines have the same text.
     func ignoringTimestampJitter(from last: StatusHeadline?) -> StatusHeadline {
         guard let since, let before = last?.since, last?.text == text else { return self }
         var headline = self

@@ -113,7 +113,9 @@ struct WebServer: ~Copyable {
         startPage?.discardResults(exceptFor: paths)
     }
 
-    /// The waiting requests that belong to no single cluster, which the start page answers.
+    /// The waiting HTTP requests that are not about one particular cluster.
+    ///
+    /// The start page answers them.
     private var startPageRequests: [(number: Int, request: Request)] {
         let hosts = hosts
         let sites = sites

@@ -26,13 +26,14 @@ struct ClusterFileEditor {
     /// The JSON key that lists the removed peers, so that their ids are not given to other
     /// machines.
     ///
-    /// Version 0.3.0 treats a key with a leading underscore as a comment, so it accepts and
-    /// preserves this key.
+    /// The leading underscore is for compatibility with `raftd` 0.3.0. That release treats such a
+    /// key as a comment, so it accepts and preserves the key.
     private static let formerPeersKey = "_former"
 
     /// The JSON key that stores a peer's original priority when `--prefer` changes it.
     ///
-    /// Version 0.3.0 treats this key as a comment, like `formerPeersKey`.
+    /// The leading underscore makes `raftd` 0.3.0 treat the key as a comment instead of rejecting
+    /// it.
     private static let originalPriorityKey = "_priority"
 
     init(_ text: String) { json = (try? JSONParser.parseValue(text.systemBytes)) ?? .null }
@@ -42,7 +43,7 @@ struct ClusterFileEditor {
         set { json["peers"] = .list(newValue) }
     }
 
-    /// The shortest election timeout that the cluster file sets, in milliseconds.
+    /// The lower bound of the election timeout in the cluster file, in milliseconds.
     private var timeout: UInt64 {
         json[Self.electionTimeoutKey]?.numbers?.first
             ?? UInt64(Timing().electionTimeout.lowerBound.milliseconds)
@@ -52,8 +53,9 @@ struct ClusterFileEditor {
 
     /// Applies the arguments of `init` or `update`, and returns the new text of the cluster file.
     ///
-    /// The result is `nil` if the arguments change nothing. `record` is this machine's membership
-    /// record. A new machine never gets an id that appears in it.
+    /// The result is `nil` if the arguments change nothing. `record` is the cluster membership that
+    /// this machine has saved. The peer ids in `record` are taken, so a new machine never gets one
+    /// of them.
     func text(applying arguments: ParsedArguments, _ record: MembershipRecord? = nil)
         throws(UsageError) -> String?
     {
@@ -124,10 +126,11 @@ struct ClusterFileEditor {
         json[Self.formerPeersKey] = removed.isEmpty ? nil : .list(removed)
     }
 
-    /// Returns one entry for each peer id that was ever used, from the current peers, the former
-    /// peers and the membership record.
+    /// Returns a JSON entry for every peer that the cluster has ever had.
     ///
-    /// A peer that was removed by editing the cluster file by hand appears only in the record.
+    /// The entries come from the cluster file's current and former peers, and from the saved
+    /// membership in `record`. If the operator has deleted a peer from the file by hand, only
+    /// `record` still has it.
     private func allKnownPeers(including record: MembershipRecord?) -> [JSONValue] {
         let recorded =
             record?.members.map { JSONValue(id: $0.id.number, address: $0.address) } ?? []

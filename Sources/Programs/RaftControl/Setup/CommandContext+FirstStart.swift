@@ -21,8 +21,9 @@ final class InterruptionMonitor {
 }
 
 extension CommandContext {
-    /// Waits until the service runs on this machine and has passed its health check, and throws an
-    /// error if it fails or the time runs out.
+    /// Waits until the service runs on this machine and has passed its health check.
+    ///
+    /// It throws an error if the service fails or the wait times out.
     func awaitService(
         _ service: ServiceDefinition, units: [UnitName], of id: NodeID,
         _ installation: Installation,

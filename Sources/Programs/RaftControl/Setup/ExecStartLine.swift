@@ -192,10 +192,11 @@ extension ArraySlice<UInt8> {
 }
 
 extension [UInt8] {
-    /// Returns this argument with systemd's `%%` or `$$` escapes reduced to a single character.
+    /// Returns this argument with every `%%` replaced by `%`, or every `$$` by `$`, as systemd
+    /// does.
     ///
-    /// `scalar` selects which of the two. The result is `nil` if the argument has a single `%` or
-    /// `$` that systemd would expand.
+    /// `scalar` is the character to unescape, `%` or `$`. The result is `nil` if that character
+    /// also occurs on its own where systemd would expand it, as in `%i`.
     fileprivate func unescapingDoubled(_ scalar: Unicode.Scalar) -> [UInt8]? {
         let sign = UInt8(ascii: scalar)
         var word: [UInt8] = []

@@ -8,13 +8,13 @@ extension Flag {
         "accept a new health check without trying it, for example one for the next version")
 }
 
-/// Decides whether a setup command runs a new health check as a trial before it changes anything.
+/// Decides whether a setup command should test a new health check before installing it.
 ///
-/// A check with a typo would stop a healthy service on one machine after another. However, a failed
-/// trial only proves that the check is wrong if the service runs on this machine and the check has
-/// everything that it needs. In all other cases the trial is skipped.
+/// A check with a typo would stop a healthy service on one machine after another, so it is run once
+/// as a trial. However, even a correct check fails if the service is not running here, or if the
+/// check needs something that this machine lacks. In those cases the trial is skipped.
 ///
-/// `Installation.healthCheckTrial` gathers the inputs, and `Installation.runHealthCheck` runs the
+/// `Installation.gatherTrialInputs` creates this value, and `Installation.runHealthCheck` runs the
 /// check.
 struct HealthCheckTrial {
     /// Whether to try the health check now.
@@ -27,15 +27,16 @@ struct HealthCheckTrial {
 
         /// The check is new, but is accepted without a trial.
         ///
-        /// The reason completes the sentence "The new health check is untried, because".
+        /// `reason` is shown to the operator, after the words "The new health check is untried,
+        /// because".
         case skip(reason: String)
     }
 
     /// The options of the service that is about to be installed.
     let service: ServiceOptions
 
-    /// The health checks that need no trial, because the installed service or the running peer
-    /// already uses them.
+    /// The health check commands that are already in use on this machine, and therefore need no
+    /// trial.
     var knownChecks: [String] = []
 
     /// Whether the operator has skipped the trial with `--untried-check`.
@@ -47,8 +48,10 @@ struct HealthCheckTrial {
     /// lengths.
     var presentAddresses: [String] = []
 
-    /// Whether the health check would run with the real `RAFT_` environment variables and could
-    /// reach a local peer through `raftctl`.
+    /// Whether a peer on this machine is already running the service.
+    ///
+    /// Some health checks depend on that peer, because they read its `RAFT_` environment variables
+    /// or call `raftctl`.
     var hasPeerEnvironment = false
 
     var decision: Decision {
@@ -74,11 +77,11 @@ struct HealthCheckTrial {
                 + "pass yet, as a check for the next version, add \(Flag.untriedCheck.name)")
     }
 
-    /// Returns the advice that `update` prints if it cannot test a new health check on this
+    /// Returns the advice that `raftctl update` prints if it cannot test a new health check on this
     /// machine.
     ///
-    /// The test is then left to `join` on the leader. The advice explains how to correct or revert
-    /// the check if it fails there.
+    /// The check is then tested later, when the operator runs `raftctl join` on the leader. The
+    /// advice explains how to correct the check, or go back to `oldCheck`, if that test fails.
     static func adviceForDeferredTrial(cluster: String, oldCheck: String?) -> String {
         let revert =
             oldCheck.map { "--check-command \($0.shellQuoted)" } ?? "--without check-command"

@@ -37,8 +37,8 @@ struct InitRequest {
 
     /// Rejects a `--timeout` that is too short for `init` to succeed.
     ///
-    /// Otherwise `init` would stop the running service and then fail. The usual cause is `--timeout
-    /// 120`, which means milliseconds, unlike `--grace 120`.
+    /// Otherwise `init` would stop the running service and then fail. The usual mistake is a
+    /// missing unit: `--timeout 120` means 120 ms, although `--grace 120` means 120 s.
     private func requireSufficientTimeout(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Duration.milliseconds(1)...Duration.seconds(86_400)
         guard let timeout = try arguments.duration(.timeout, in: range, unit: .milliseconds)
@@ -65,19 +65,19 @@ struct InitRequest {
     /// Returns a sentence that tells the operator when the service will move to the preferred
     /// machine.
     ///
-    /// The result is `nil` if no other machine is preferred, so that the service stays on this one.
+    /// The result is `nil` if `--prefer` is absent or names this machine, because the service then
+    /// stays here.
     func preferredMachineNotice(ownID own: NodeID) -> String? {
         file.peers.first { $0.priority > 1 && $0.id != own }.map {
             "The service moves to \($0.address.host) about 30 s after that machine has joined."
         }
     }
 
-    /// Returns an error message if a probe of the other machines suggests that the cluster already
-    /// exists.
+    /// Returns an error message if the cluster may already exist on one of the other machines.
     ///
-    /// The result is `nil` if every machine refused the probe (ICMP "port unreachable"), which
-    /// shows that no peer runs there. With `isForced`, machines that do not respond are accepted
-    /// too.
+    /// `others` holds the results of probing their peer ports. An ICMP "port unreachable" shows
+    /// that no peer runs on a machine, so the result is `nil` if every machine has sent one. With
+    /// `isForced`, a machine that does not respond at all is accepted too.
     static func existingClusterError(among others: [PeerView], isForced: Bool) -> String? {
         var silent: [String] = []
         for other in others {
@@ -98,8 +98,8 @@ struct InitRequest {
 
     /// A sentence that explains the effect of the election timeout to the operator.
     ///
-    /// It says how long a freeze the service survives without a restart, and how long a failover
-    /// takes after a power cut.
+    /// It gives two durations: how long the leader may freeze before the service is restarted, and
+    /// how long a failover takes after a power cut.
     var timingSummary: String {
         let pause =
             timing.survivableOutage > .zero

@@ -65,7 +65,8 @@ extension Installation {
     /// Returns the `ExecStart=` line of the peer's unit, after checking that `raftd` accepts its
     /// flags.
     ///
-    /// Without this check, a misspelt service flag would be taken for a machine-specific flag.
+    /// `raftctl` keeps every flag that it does not recognize when it rewrites the line. Without
+    /// this check, it would also keep a misspelt service flag.
     func validatedExecStartLine() throws -> ExecStartLine {
         let line = try execStartLine()
         let words = line.machineArguments.dropFirst().map { $0.text ?? $0.spelling }
@@ -133,10 +134,10 @@ extension Installation {
 }
 
 extension ValidatedSetup {
-    /// Throws an error if one of the service's systemd units is unsuitable for running under the
-    /// leader's lease.
+    /// Throws an error if one of the service's systemd units cannot be managed by the cluster, such
+    /// as a job that a timer starts.
     ///
-    /// The units in `old` are not checked, because the cluster already has them.
+    /// The units in `old` are not checked, because the cluster already manages them.
     func requireSuitableUnits(except old: [UnitName] = []) throws {
         for unit in units where !old.contains(unit) {
             guard

@@ -29,8 +29,8 @@ extension Installation {
 
     /// Reads the state of this machine's files, units and processes for one cluster.
     ///
-    /// `units` are the systemd units of its service. If it is `nil`, they are the units that
-    /// already have a gate drop-in of this cluster.
+    /// `units` lists the systemd units of the cluster's service. If `units` is `nil`, the method
+    /// inspects the units that the cluster already controls through a drop-in.
     func readMachineFacts(cluster: String, units: [UnitName]? = nil) throws -> MachineFacts {
         var facts = MachineFacts(installedState: installedState, cluster: cluster)
         facts.gatedUnits = leaseGatedUnits(of: cluster)
@@ -99,9 +99,10 @@ extension Installation {
 
     /// Returns the symbolic links that make systemd start a unit at boot.
     ///
-    /// A plan removes these links directly, because `systemctl disable` would remove too much: the
-    /// link to a linked unit file, the links of the units in `Also=`, and the unit's aliases. Other
-    /// units, drop-ins and invitations may refer to those aliases.
+    /// Setup commands delete these links themselves, because `systemctl disable` would remove too
+    /// much. It would also remove the link to a linked unit file, the links of the units in
+    /// `Also=`, and the unit's aliases. Other units, drop-ins and invitations may refer to those
+    /// aliases.
     private func bootLinks(of unit: String) throws -> [MachineFacts.BootLink] {
         try ["wants", "requires", "upholds"]
             .flatMap { FileUtilities.paths(matching: "/etc/systemd/system/*.\($0)") }

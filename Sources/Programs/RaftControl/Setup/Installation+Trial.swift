@@ -86,12 +86,11 @@ extension Installation {
         return failure
     }
 
-    /// A shell script that runs a command with the mounts, user, capabilities and environment of
-    /// the peer's process.
+    /// A shell script that runs a health check under the same conditions as `raftd` would.
     ///
-    /// If no suitable peer is running, the script takes them from the settings of the peer's
-    /// systemd unit. The command's output goes to a file, because a child of the command could keep
-    /// a pipe open.
+    /// The script copies the mounts, user, capabilities and environment of the running peer. If no
+    /// peer is running this service, it takes them from the settings of the peer's systemd unit.
+    /// The check's output goes to a file, because a child of the check could keep a pipe open.
     private static let trialScript = #"""
         peer=$1 unit=$2 limit=$3 user=$4 added=$5
         shift 5

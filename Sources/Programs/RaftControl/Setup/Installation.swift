@@ -125,8 +125,9 @@ final class Installation {
 
     /// Returns the id of this machine's peer.
     ///
-    /// If the data directory already belongs to a peer, that `owner` is the answer. Otherwise
-    /// exactly one peer in the cluster file must have an address of this machine.
+    /// If a peer has already used the data directory, `owner` is its id and is returned. Otherwise
+    /// the peer is found by address: exactly one peer in `file` must have an address of this
+    /// machine.
     func ownID(in file: ClusterConfiguration, owner: NodeID?) throws -> NodeID {
         if let owner { return owner }
         let own = try SocketAddress.ownAddresses()

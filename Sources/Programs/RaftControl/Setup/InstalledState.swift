@@ -55,10 +55,11 @@ struct InstalledState {
 
     var hasUnfinishedInit: Bool { note?.unfinishedCommand == .founding }
 
-    /// The cluster's current id, preceded by any earlier ids that it has had.
+    /// All ids that the cluster has had, ending with its current id.
     ///
-    /// They come from the membership record, or else from the invitation that the machine has
-    /// joined with. The list is empty if the machine belongs to no cluster yet.
+    /// They come from the saved membership record. Until there is such a record, they come from the
+    /// invitation that this machine has accepted. The list is empty if the machine belongs to no
+    /// cluster yet.
     var clusterIDs: [UInt64] {
         if let record { return record.ancestors + [record.clusterID] }
         guard hasDropIn, let note else { return [] }
@@ -87,8 +88,8 @@ struct InstalledState {
 
     /// Returns the reason why this machine must reject an invitation, or `nil` if it may accept it.
     ///
-    /// An invitation is rejected if it has another cluster id, or is older than what the machine
-    /// already has.
+    /// An invitation is rejected if it comes from a cluster with another id, or if it is older than
+    /// the configuration on this machine.
     func reasonToReject(_ invitation: Invitation) -> String? {
         if let own = clusterIDs.last, !invitation.clusterIDs.contains(own) {
             return
@@ -110,9 +111,9 @@ struct InstalledState {
 
     /// Returns the cluster's members according to the newest known membership record.
     ///
-    /// That is the saved record, unless a peer in `view` reports a newer one. A peer that has
-    /// missed its own removal still finds itself in its saved record, so the other peers may know
-    /// better.
+    /// The record on this machine's disk may be outdated. For example, a peer that was down during
+    /// its own removal still lists itself. A newer record that a peer reports in `view` therefore
+    /// takes precedence.
     func currentMembers(consulting view: ClusterView?) -> [NodeID] {
         if let report = view?.newestMembershipReport,
             let version = report.configuration?.membershipHeader?.version

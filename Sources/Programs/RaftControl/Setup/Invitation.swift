@@ -50,16 +50,18 @@ struct SharedClusterFiles: Equatable {
 /// `raftctl invite` prints an invitation as one line of JSON with a checksum, and `raftctl join`
 /// reads it on the other machine. It contains the cluster's secret key.
 struct Invitation: Equatable {
-    /// A pair of timestamps that orders the invitations of one cluster, so that `join` can reject
-    /// an outdated invitation.
+    /// A pair of timestamps by which `raftctl join` recognizes an outdated invitation.
     ///
-    /// The time of the change is compared first, so that a machine that has missed a change cannot
-    /// undo it. Suppose that peer 1 changes the files and invites peer 2 at 10:00, while peer 3 is
-    /// down with files from 9:00. An invitation that peer 3 prints at 11:00 was issued later, but
-    /// its files are older, so peer 2 rejects it.
+    /// Versions are ordered first by when the configuration changed, and only then by when the
+    /// invitation was issued. That keeps a machine with old files from reverting a change.
+    ///
+    /// Suppose that peer 1 changes the files and invites peer 2 at 10:00, while peer 3 is down with
+    /// files from 9:00. At 11:00, peer 3 prints an invitation too. That invitation was issued
+    /// later, but its files are older, so peer 2 rejects it.
     struct Version: Comparable {
-        /// When the current version of the shared files was first put into an invitation, in
-        /// milliseconds since 1970.
+        /// When the configuration last changed, in milliseconds since 1970.
+        ///
+        /// A change is dated by the first invitation that contains it.
         var changedAt: UInt64 = 0
 
         /// When `invite` printed the invitation, in milliseconds since 1970.
@@ -75,7 +77,7 @@ struct Invitation: Equatable {
 
     var files: SharedClusterFiles
 
-    /// The cluster's current id, preceded by any earlier ids that it has had.
+    /// All ids that the cluster has had, ending with its current id.
     ///
     /// The list is empty if the inviting machine knows no cluster id.
     var clusterIDs: [UInt64]
@@ -143,11 +145,11 @@ extension Invitation {
         guard json["sha256"]?.text == checksum else { throw damaged }
     }
 
-    /// Finds and parses the invitation's JSON object in text that may have other lines around it,
-    /// such as a login greeting.
+    /// Finds and parses the invitation's JSON object in `text`, or returns `nil` if there is none.
     ///
-    /// If the JSON was reformatted, the other lines must not contain braces. The result is `nil` if
-    /// no valid object is found.
+    /// The text may contain other lines too, such as a login greeting. The object is normally a
+    /// single line. If it was reformatted over several lines, it is found only if the surrounding
+    /// text has no braces.
     private static func extractJSONObject(from text: [UInt8]) -> JSONValue? {
         let open = UInt8(ascii: "{")
         let close = UInt8(ascii: "}")

@@ -16,10 +16,12 @@ struct JoinProgress {
     let ownID: NodeID
     let members: MembersStatus
 
-    /// How long `join` keeps polling while some machines do not have the new cluster file yet.
+    /// How long `raftctl join` waits for the membership change if some machines still have the old
+    /// cluster file.
     ///
-    /// It polls for longer if the leader reports a blocker. The blocker may just be a peer that the
-    /// leader has not heard from yet.
+    /// Such a change probably needs the operator, so the wait is short. It is longer if there are
+    /// `blockers`, because those may be temporary. For example, the leader may not have heard from
+    /// a peer yet.
     var gracePeriod: Duration { blockers.isEmpty ? .milliseconds(500) : .seconds(5) }
 
     /// The lines to print while the cluster's members still differ from the peers in the cluster
@@ -32,8 +34,10 @@ struct JoinProgress {
         return lines + invitationReminder
     }
 
-    /// The reasons why the membership change is waiting, apart from machines that have not been
-    /// invited yet.
+    /// The reasons why the membership change cannot finish yet.
+    ///
+    /// Machines that have not been invited yet do not count as a reason, because
+    /// `invitationReminder` covers them.
     private var blockers: [String] {
         let uninvited = members.uninvitedPeers(excluding: ownID)
         return members.reasonsForWaiting(ignoring: uninvited.new + uninvited.outdated)

@@ -1,10 +1,11 @@
 internal import RaftPOSIX
 
-/// Occupies the peer's UDP port while `raftctl init` runs, until the peer starts.
+/// Holds the peer's UDP port during `raftctl init`, so that two machines cannot create the same
+/// cluster at once.
 ///
-/// Without `--force`, `init` proceeds only if all other machines refuse datagrams to this port. A
-/// reserved port stays silent instead, so an `init` that runs on another machine at the same time
-/// does not create a second cluster.
+/// `init` first probes this port on the other machines. Without `--force`, it proceeds only if each
+/// of them replies with ICMP "port unreachable". A machine that holds the port sends no such reply,
+/// so a concurrent `init` on another machine stops.
 final class PortReservation {
     private var socket: UDPSocket?
 

@@ -29,10 +29,14 @@ struct Rollout {
     /// The new cluster file.
     let file: ClusterConfiguration
 
-    /// The peers that need a restart for a reason other than a change of the timing.
+    /// The peers that must restart even if the heartbeat interval and the election timeout stay the
+    /// same.
     var peersNeedingRestart: [NodeID] = []
 
-    /// Whether `update` was run with `--untried-check`, which every `join` then needs too.
+    /// Whether the operator has passed `--untried-check` to `update`, to accept a new health check
+    /// without testing it.
+    ///
+    /// The printed `join` commands then need that flag too.
     var isCheckWaived = false
 
     private var raftctl: String { "raftctl --cluster \(name)" }
@@ -44,8 +48,9 @@ struct Rollout {
 
     /// The members to pass to `raftctl recover --gone` if the cluster has lost its majority.
     ///
-    /// These members neither answer nor appear in the new cluster file. The list is empty if a
-    /// majority of the members answers, or if this machine's peer does not answer.
+    /// These are the members that do not answer and that the new cluster file omits. The list is
+    /// empty if a majority still answers. It is also empty if this machine's own peer does not
+    /// answer.
     var lostMembers: [NodeID] {
         guard view.members.count(where: answeringPeers.contains) < view.quorum,
             answeringPeers.contains(ownID)
@@ -53,9 +58,10 @@ struct Rollout {
         return view.members.filter { !(listedPeers + answeringPeers).contains($0) }
     }
 
-    /// The hosts of the other members that do not answer but remain in the cluster.
+    /// The hosts of the members that stay in the cluster but do not answer, excluding this machine.
     ///
-    /// The cluster cannot become ready without them, so the rollout then waits only for a leader.
+    /// The cluster cannot become ready while they are down. If there are any, the printed commands
+    /// therefore wait only for a leader, not for readiness.
     var silentHosts: [String] {
         view.members.filter {
             $0 != ownID && listedPeers.contains($0) && !answeringPeers.contains($0)
@@ -111,10 +117,11 @@ struct Rollout {
                 for: successors, around: ["\(restartCommand(for: leader)) && \(raftctl) wait"])
     }
 
-    /// Returns the peers that could lead briefly while the preferred leader restarts.
+    /// Returns the peers that must be drained (kept from leading) while `leader` restarts.
     ///
-    /// Such a peer would soon hand leadership back, which would restart the service twice. These
-    /// peers are therefore drained (kept from leading) during the leader's restart.
+    /// If `leader` is the preferred leader, any peer that took over would soon hand leadership
+    /// back. The service would then restart twice instead of once. For any other leader, the result
+    /// is empty.
     private func interimLeaders(duringRestartOf leader: NodeID) -> [NodeID] {
         guard file.isPreempting, mayLead(leader), let priority = file.peer(leader)?.priority else {
             return []
@@ -140,12 +147,13 @@ struct Rollout {
             + ids.map { "\(raftctl) undrain \(quotedHost($0))" }
     }
 
-    /// Returns the commands that restart the given peers after a change of the timing, in a cluster
-    /// of `count` members.
+    /// Returns the commands that restart the given peers after the election timeout or heartbeat
+    /// interval has changed.
     ///
-    /// Peers with different timings ignore each other. The leader therefore restarts exactly when
-    /// its restart completes a majority with the new timing. The other peers are drained meanwhile,
-    /// so that the leader does not hand over to a peer with the old timing.
+    /// Peers with different timings ignore each other, so the order matters. The leader restarts at
+    /// the point where it completes a majority with the new timing, out of `count` members. The
+    /// other peers are drained (kept from leading) meanwhile, so that the leader does not hand over
+    /// to a peer with the old timing.
     ///
     /// Suppose that peer 1 leads a cluster of five. Peers 2 and 3 restart first, while peers 1, 4
     /// and 5 are still a majority and keep the service running. Peer 1 restarts next and forms a

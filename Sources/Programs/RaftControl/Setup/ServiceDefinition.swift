@@ -137,10 +137,11 @@ struct ServiceDefinition: Equatable {
         priority == 0 ? try ServiceDefinition([]) : self
     }
 
-    /// A sentence that tells the operator which machines run the health check.
+    /// A sentence that tells the operator whether all machines run the health check, or only the
+    /// leader.
     ///
-    /// It is `nil` unless the service consists only of floating addresses and has a health check.
-    /// Only such a service can be checked on machines other than the leader.
+    /// That choice exists only for a service that consists of nothing but floating IP addresses.
+    /// The value is `nil` for any other service, or if there is no health check.
     var healthCheckScopeNotice: String? {
         guard let check = options.addressOnlyHealthCheck else { return nil }
         guard options.checkScope == .leader else {
@@ -174,11 +175,12 @@ struct ServiceDefinition: Equatable {
         return (lines + timeoutSettings).map { $0 + "\n" }.joined()
     }
 
-    /// The systemd settings that extend the timeouts of the peer's unit if the service's grace
-    /// period exceeds 10 s.
+    /// The systemd settings that give the peer's unit longer timeouts, for a service that is slow
+    /// to stop.
     ///
-    /// The unit normally allows 60 s for a stop: a grace period of 10 s, and 50 s for a cleanup and
-    /// for hooks that hang.
+    /// The unit normally allows 60 s for a stop: 10 s for the service's grace period, and 50 s for
+    /// the cleanup and for hooks that hang. The list is therefore empty unless the grace period
+    /// exceeds 10 s.
     private var timeoutSettings: [String] {
         guard options.plannedGrace > .seconds(10) else { return [] }
         let seconds = options.plannedGrace.components.seconds + 50
@@ -190,11 +192,11 @@ struct ServiceDefinition: Equatable {
 }
 
 extension UnitName {
-    /// The unit whose file declares this name in `Alias=`, or `nil` unless there is exactly one
-    /// such unit.
+    /// The systemd unit for which this name is an alias, according to the `Alias=` lines in the
+    /// unit files.
     ///
-    /// The unit files have to be searched, because systemd forgets an alias while its unit is
-    /// disabled.
+    /// It is `nil` unless exactly one unit declares the alias. The files have to be searched,
+    /// because systemd forgets an alias while its unit is disabled.
     fileprivate var unitDeclaringAlias: UnitName? {
         // A unit's name may have a backslash, and `\E` would end the literal part of the pattern.
         let name = description.replacing(text: #"\E"#, with: #"\E\\E\Q"#)
@@ -207,12 +209,12 @@ extension UnitName {
 extension ServiceOptions {
     fileprivate var runsProgram: Bool { !command.isEmpty || !units.isEmpty }
 
-    /// Returns the arguments that `init` adds for this service if the operator does not give
-    /// `flag`.
+    /// Returns the arguments that `init` adds for this service if the operator omits `flag`.
     ///
-    /// By default, a service that exits moves to another machine. If the service consists only of
-    /// floating addresses, every machine runs the health check, unless the check names one of those
-    /// addresses.
+    /// Two flags have such a default. `--on-exit resign` moves a service that exits to another
+    /// machine. `--check-on all` makes every machine run the health check. The latter applies only
+    /// to a service that consists of floating addresses alone, and only if the check mentions none
+    /// of them.
     fileprivate func defaultArguments(for flag: Flag) -> [String] {
         let hasService = runsProgram || !addresses.isEmpty
         if flag.name == Flag.onExit.name, hasService {

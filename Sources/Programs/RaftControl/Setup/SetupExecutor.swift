@@ -27,10 +27,10 @@ struct SetupExecutor {
     /// It is `nil` for the other commands.
     var reservation: PortReservation?
 
-    /// The state of the cluster as the peers have reported it, from which `leave --undo` learns who
-    /// the members are.
+    /// The cluster's state as the peers have reported it.
     ///
-    /// It is `nil` for commands other than `leave`, or if the peers could not be queried.
+    /// `leave --undo` reads the current members from it. It is `nil` for commands other than
+    /// `leave`, or if the peers could not be queried.
     var view: ClusterView?
 
     private var paths: SetupPaths { installation.paths }
@@ -170,11 +170,11 @@ struct SetupExecutor {
         )
     }
 
-    /// Creates a cluster of one in the data directory, by briefly running a peer that has no
-    /// service and listens only on the loopback interface.
+    /// Creates a cluster of one in the data directory, by briefly running `raftd`.
     ///
-    /// That peer gets a temporary cluster file. As a result, no file in `/etc/raft` ever allows a
-    /// bootstrap, no matter where `init` is interrupted.
+    /// That process runs no service and listens only on the loopback interface. It gets a temporary
+    /// cluster file that allows bootstrapping. The files in `/etc/raft` therefore never have to
+    /// allow it, and an interrupted `init` cannot leave such a file behind.
     private func bootstrap(with configuration: String, as id: NodeID, by raftd: String) throws {
         let file = "\(Installation.scratchDirectory)/founder"
         defer { try? FileUtilities.remove(file) }
@@ -210,7 +210,8 @@ struct SetupExecutor {
 }
 
 extension SetupStep {
-    /// Whether this step is part of turning the service back into a standalone systemd service.
+    /// Whether this step helps to run the service without the cluster again, as an ordinary systemd
+    /// service.
     ///
     /// The executor continues with the plan if such a step fails.
     fileprivate var restoresStandaloneService: Bool {

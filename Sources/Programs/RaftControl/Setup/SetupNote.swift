@@ -35,7 +35,8 @@ struct SetupNote: Equatable {
 
     /// The `raftd` arguments that define the service.
     ///
-    /// A witness needs them to issue invitations, because its own systemd unit does not have them.
+    /// Invitations include these arguments. A witness runs no service, so it cannot read them from
+    /// its own systemd unit and needs this copy.
     var serviceArguments: [String] = []
 
     /// The shell commands that restore this machine to its state before an unfinished `init`.
@@ -55,11 +56,11 @@ struct SetupNote: Equatable {
         }
     }
 
-    /// Returns the version for a new invitation, and records whether the given files have changed
-    /// since the last one.
+    /// Returns the version for a new invitation that contains `files`.
     ///
-    /// The version is never older than that of an accepted invitation, even if this machine's clock
-    /// is behind.
+    /// If the files have changed since the last invitation, this note records the time of the
+    /// change. The result is never older than an invitation that this machine has accepted, even if
+    /// this machine's clock is behind.
     mutating func issueInvitationVersion(for files: SharedClusterFiles, at now: UInt64)
         -> Invitation.Version
     {

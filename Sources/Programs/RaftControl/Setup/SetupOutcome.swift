@@ -26,8 +26,8 @@ struct SetupOutcome {
     /// started.
     var isServiceOutdated = false
 
-    /// Whether another drop-in overrides the `ExecStart=` line that `raftctl` writes, and runs a
-    /// different service.
+    /// Whether another systemd drop-in overrides the `ExecStart=` line from `raftctl`, so that the
+    /// peer would run a different service.
     var isOverridden = false
 
     /// The paths of the gate drop-ins for units that are no longer part of the service.

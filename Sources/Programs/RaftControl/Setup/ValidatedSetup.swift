@@ -24,8 +24,8 @@ struct ValidatedSetup {
 
     /// The drop-ins that keep each of the service's systemd units from starting without the lease.
     ///
-    /// A witness runs no service, but gets these drop-ins for any of the units that happen to be
-    /// installed on it.
+    /// A witness runs no service, but some of the units may be installed on it anyway. Those units
+    /// get a drop-in too.
     let gates: [GateDropIn]
     /// The current `ExecStart=` line of the peer's unit.
     ///

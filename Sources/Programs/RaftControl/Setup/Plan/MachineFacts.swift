@@ -59,7 +59,8 @@ struct MachineFacts {
 
     /// The cluster's name as given in the cluster file.
     ///
-    /// The gate drop-ins are named after it. It can differ from the NAME in `/etc/raft/NAME.json`.
+    /// It can differ from the NAME in `/etc/raft/NAME.json`. The drop-ins for the service's systemd
+    /// units are named after this value.
     var cluster: String
 
     /// The files that a plan may overwrite or remove, keyed by path.
@@ -67,7 +68,7 @@ struct MachineFacts {
     /// A file that does not exist has no entry.
     var files: [String: FileSnapshot] = [:]
 
-    /// The systemd units that already have one of this cluster's gates.
+    /// The systemd units that this cluster already controls through a gate.
     ///
     /// A gate is a drop-in that keeps a unit from starting unless this machine's peer holds the
     /// lease.
@@ -78,8 +79,9 @@ struct MachineFacts {
     /// name.
     var bootLinks: [String: [BootLink]] = [:]
 
-    /// The service's units that are running, and the running units that systemd would stop together
-    /// with them.
+    /// The running units that would stop if the service were stopped.
+    ///
+    /// These are the service's own systemd units and the units that depend on them.
     var runningUnits: [String] = []
 
     /// The service's floating addresses that are already assigned to this machine.
@@ -114,24 +116,25 @@ struct MachineFacts {
 
     var paths: SetupPaths { installedState.paths }
 
-    /// The path of a saved copy of the cluster file as it was when the peer started.
+    /// The path of a copy of the cluster file that the running peer was started with.
     ///
-    /// The copy is made when the cluster file is first replaced. Later commands compare with it to
-    /// find the changes that need a restart.
+    /// A setup command saves this copy when it first replaces the cluster file. Later commands
+    /// compare the new file with the copy, to find the changes that need a restart.
     var startingConfigurationPath: String { "\(Installation.scratchDirectory)/\(invocationID)" }
 
-    /// The path of a marker file that tells the running peer that it needs a restart because the
-    /// service's definition has changed.
+    /// The path of a marker file that tells the running peer that it needs a restart.
+    ///
+    /// A setup command creates the file when it changes the service's definition.
     var restartMarkPath: String { ServiceOptions.restartMarkerPath(of: invocationID) }
 
     func gateDropInPath(of unit: UnitName) -> String { UnitGate(unit, cluster: cluster).dropInPath }
 
     func allBootLinks(of units: [String]) -> [BootLink] { units.flatMap { bootLinks[$0] ?? [] } }
 
-    /// Returns the paths of the gate drop-ins for units that `setup` no longer includes in the
-    /// service.
+    /// Returns the paths of the gate drop-ins that become obsolete once `setup` is installed.
     ///
-    /// A gate keeps a unit from starting without the leader's lease.
+    /// A gate keeps a systemd unit from starting without the leader's lease. It is obsolete if its
+    /// unit is no longer part of the service.
     func obsoleteGateDropInPaths(after setup: ValidatedSetup) -> [String] {
         gatedUnits.filter { !setup.units.contains($0) }.map(gateDropInPath)
     }

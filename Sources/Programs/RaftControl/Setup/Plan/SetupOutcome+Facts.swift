@@ -9,11 +9,10 @@ internal import RaftWire
 // The outcome is computed before any change is made, so `--dry-run` reports exactly what a real run
 // does.
 extension SetupOutcome {
-    /// Creates an outcome by comparing the running peer with the files that are currently
-    /// installed.
+    /// Determines whether the running peer needs a restart to use the files that are installed now.
     ///
-    /// `view` supplies the peer's own report. Only that report reveals whether a manual edit needs
-    /// a restart.
+    /// `view` supplies the peer's own report of the settings that need a restart. If the operator
+    /// has edited the cluster file by hand, only that report reveals them.
     init(of id: NodeID, in file: ClusterConfiguration, on facts: MachineFacts, _ view: ClusterView?)
     {
         self.init(

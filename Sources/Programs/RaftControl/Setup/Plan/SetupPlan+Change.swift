@@ -27,8 +27,10 @@ extension SetupPlan {
             steps: installationSteps(for: setup, note, on: facts), setup.units, on: facts)
     }
 
-    /// Returns the plan for `raftctl update` without options, which only rewrites the given systemd
-    /// drop-ins.
+    /// Returns the plan that replaces outdated gate drop-ins with `gates`.
+    ///
+    /// A gate keeps a systemd unit from starting without the leader's lease. `raftctl update` uses
+    /// this plan when it is run without options.
     static func rewritingGateDropIns(_ gates: [ValidatedSetup.GateDropIn], on facts: MachineFacts)
         -> SetupPlan
     {
@@ -37,8 +39,10 @@ extension SetupPlan {
         return planWithFileRollback(steps: writes + [.reloadSystemd], gates.map(\.unit), on: facts)
     }
 
-    /// Returns the steps that `join` and `update` share, which write the files, enable the peer's
-    /// unit and reload a running peer.
+    /// Returns the steps that write the new files, enable the peer's unit, and reload the peer if
+    /// it is running.
+    ///
+    /// Both `raftctl join` and `update` use these steps.
     private static func installationSteps(
         for setup: ValidatedSetup, _ note: SetupNote, on facts: MachineFacts
     )
@@ -78,13 +82,16 @@ extension SetupPlan {
         return steps + [.reloadPeer]
     }
 
-    /// Returns a step that keeps the peer's systemd unit under its current user until the peer
+    /// Returns a step that keeps the `User=` of the peer's systemd unit unchanged until the peer
     /// stops.
     ///
-    /// The step writes a temporary drop-in. Without it, systemd would give the peer's directories
-    /// to the new user when it runs `ExecStop=`, and the peer could no longer shut a gate or save a
-    /// vote. The drop-in removes itself after the stop, and makes any start fail until then, so the
-    /// new service never starts as the old user.
+    /// A new service may need a different user than the running peer has. systemd would give the
+    /// peer's directories to the new user as soon as it runs `ExecStop=`. The stopping peer could
+    /// then no longer save a vote, or block the service's units from starting.
+    ///
+    /// The step therefore writes a temporary drop-in with the old user. The drop-in removes itself
+    /// after the stop. Until then it makes every start fail, so the new service never starts as the
+    /// old user.
     private static func stepToKeepUserUntilRestart(_ user: String, _ paths: SetupPaths) -> SetupStep
     {
         let text = """
@@ -100,8 +107,9 @@ extension SetupPlan {
     /// Returns a plan that runs `steps`, and restores the changed files in reverse order if a step
     /// fails.
     ///
-    /// The undo leaves the new gates of `units` in place and does not restore boot links, because
-    /// the service may be running on another machine. See `SetupPlan.UndoStrategy` for an example.
+    /// The rollback must not let the service start here, because it may be running on another
+    /// machine. So it keeps any new drop-ins that block `units` from starting, and does not enable
+    /// those units at boot again. See `SetupPlan.UndoStrategy` for an example.
     private static func planWithFileRollback(
         steps: [SetupStep], _ units: [UnitName], on facts: MachineFacts
     )
@@ -133,10 +141,10 @@ extension MachineFacts {
         overridingDropIn == nil ? setup.service : configuredService
     }
 
-    /// Returns the service's systemd units that must be stopped because this machine is a witness,
-    /// which only votes.
+    /// Returns the service's systemd units that must be stopped if this machine is a witness.
     ///
-    /// A witness's peer manages no units, so it would leave a copy of the service running.
+    /// A witness only votes, so its peer neither starts nor stops units. A copy of the service that
+    /// is already running here would otherwise keep running.
     func unitsToStopOnWitness(for setup: ValidatedSetup) -> [String] {
         guard !setup.service.needsRoot, peer?.service?.needsRoot != true else { return [] }
         return setup.units.map(\.description)

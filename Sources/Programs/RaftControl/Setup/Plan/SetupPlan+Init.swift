@@ -7,11 +7,13 @@ extension SetupPlan {
     enum DataDirectoryDisposal {
         /// Moves the data to a backup directory instead of deleting it.
         ///
-        /// The data comes from an earlier command, and may have been in use since.
+        /// This is for data that an earlier, interrupted `init` has left behind. A peer may have
+        /// used that data since.
         case setAside
 
-        /// Deletes the data of an `init` that has just failed, except for the given paths, which
-        /// existed before.
+        /// Deletes the data that the failed `init` has just created.
+        ///
+        /// The paths in `keeping` existed before `init`, and are not deleted.
         case delete(keeping: [String])
     }
 
@@ -90,7 +92,8 @@ extension SetupPlan {
 
     /// Returns the shell commands that would undo `init` on this machine.
     ///
-    /// They restore the current drop-ins, boot links, floating addresses and running units.
+    /// They are computed before `init` changes anything. They bring back the drop-ins, enabled
+    /// units, floating addresses and running units that `facts` records.
     private static func undoCommands(before setup: ValidatedSetup, on facts: MachineFacts)
         -> [String]
     {

@@ -13,8 +13,8 @@ extension SetupPlan {
     /// Returns the plan of `raftctl leave --undo`, which removes the cluster from this machine and
     /// starts `units` as ordinary systemd services.
     ///
-    /// `units` must be empty unless this peer is the last member, or the service would run on two
-    /// machines.
+    /// Only the cluster's last member may pass any `units`. Otherwise the service would run both
+    /// here and on the cluster's leader.
     static func leavingAndRestoringUnits(_ units: [UnitName], on facts: MachineFacts) -> SetupPlan {
         var steps = saveServiceSteps(on: facts)
         if !units.isEmpty {
@@ -35,7 +35,7 @@ extension SetupPlan {
     /// Returns the steps that stop and disable the peer and the service's units, and remove their
     /// drop-ins.
     ///
-    /// The units in `kept` lose their gates too, but are neither stopped nor disabled.
+    /// For the units in `kept`, the steps only remove the drop-ins.
     static func uninstallSteps(on facts: MachineFacts, keeping kept: [UnitName]) -> [SetupStep] {
         var steps: [SetupStep] = [.disablePeer]
         for unit in facts.gatedUnits {

@@ -49,10 +49,10 @@ struct SetupPlan: Equatable {
         /// The given steps restore the files that the plan has changed.
         case restoreFiles([SetupStep])
 
-        /// Returns the machine to its state before `init`, keeping only the given paths in the data
-        /// directory.
+        /// Returns the machine to its state before `init`.
         ///
-        /// The necessary steps depend on how far `init` got, so they are planned after the failure.
+        /// The data directory is deleted, except for the paths in `keepingData`. The steps of this
+        /// undo depend on how far `init` got, so they are planned only after the failure.
         case undoInit(keepingData: [String])
     }
 
@@ -94,7 +94,8 @@ extension SetupPlan {
         return steps + [.write(facts.paths.dropIn, text: dropIn)]
     }
 
-    /// Returns the steps that make systemd start the peer at boot, instead of the service's units.
+    /// Returns the steps that enable the peer's systemd unit, and keep the service's own units from
+    /// starting at boot.
     static func enablePeerSteps(for setup: ValidatedSetup, on facts: MachineFacts) -> [SetupStep] {
         let links = facts.allBootLinks(of: setup.units.map(\.description))
         return [.enablePeer] + links.map { .remove($0.path) } + [.reloadSystemd]

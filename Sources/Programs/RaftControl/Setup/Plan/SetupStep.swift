@@ -55,8 +55,9 @@ enum SetupStep: Equatable {
 
     // Control.
 
-    /// Frees the UDP port that `init` has reserved for the peer, and fails if `init` was
-    /// interrupted.
+    /// Frees the UDP port that `init` has reserved, so that the peer can bind it.
+    ///
+    /// The step then fails if a signal has interrupted `init`.
     case releasePort
     /// Waits until the service runs on this machine and has passed its health check.
     case awaitService(ServiceDefinition, units: [UnitName], id: NodeID)
