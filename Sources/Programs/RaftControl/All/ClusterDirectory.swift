@@ -20,8 +20,8 @@ struct ClusterDirectory {
     struct LoadedCluster: Sendable {
         /// The name under which the cluster appears in the output.
         ///
-        /// This is the cluster's name, or its file name if an earlier file uses the same cluster
-        /// name.
+        /// This is normally the cluster's name. If two files use the same cluster name, the second
+        /// cluster appears under its file name.
         let name: String
         let path: String
         let configuration: ClusterConfiguration
@@ -119,10 +119,10 @@ extension ClusterDirectory {
         }
     }
 
-    /// Prints the errors of unusable cluster files and the given errors on standard error, and
-    /// returns the exit status.
+    /// Prints all errors on standard error, and returns the command's exit status.
     ///
-    /// The status is 0 only if there are no errors and `isGood` is true.
+    /// The errors are those from loading the cluster files, followed by `commandErrors`. The status
+    /// is 0 only if there are no errors and `isGood` is true.
     func exitStatus(isGood: Bool = true, printingErrors commandErrors: [String] = []) -> ExitStatus
     {
         for problem in problems + commandErrors {

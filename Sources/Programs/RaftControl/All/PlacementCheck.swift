@@ -17,10 +17,10 @@ struct PlacementCheck {
         let entry: ClusterDirectory.LoadedCluster
         fileprivate let placedPeers: [PlacedPeer]
 
-        /// Determines the machine of each of the cluster's peers.
+        /// Works out which machine each of the cluster's peers runs on.
         ///
-        /// `resolved` holds each peer's IP address in the order of the cluster file. A peer whose
-        /// address is `nil` or missing is identified by its host name instead.
+        /// `resolved` lists the peers' IP addresses in the order of the cluster file. A machine is
+        /// identified by its IP address, or by its host name if the address is not known.
         init(_ entry: ClusterDirectory.LoadedCluster, resolved: [String?] = []) {
             let machines = MachineNames(entry.configuration)
             let peers = entry.configuration.peers
@@ -110,11 +110,12 @@ struct PlacementCheck {
         return found
     }
 
-    /// Checklist lines that warn if a machine's failure would move too many services to one other
-    /// machine.
+    /// The checklist lines about pile-ups, in which one machine fails and too many services move to
+    /// the same other machine.
     ///
-    /// There is one line per failing machine, which describes its worst avoidable pile-up. If no
-    /// cluster ranks its machines by priority, a single general warning replaces these lines.
+    /// Each machine whose failure would cause an avoidable pile-up gets one line, which describes
+    /// the largest one. If no cluster ranks its machines by priority, a single general warning
+    /// replaces these lines.
     private var pileUps: [Line] {
         var machines: [PlacedPeer] = []
         for placed in clusters.flatMap(\.placedPeers)
@@ -149,11 +150,12 @@ struct PlacementCheck {
         ]
     }
 
-    /// Returns the names of the services that may end up on the machine `target` if the machine
+    /// Returns the names of the services that may pile up on the machine `target` if the machine
     /// `failed` goes down.
     ///
-    /// The result is empty unless the pile-up is avoidable, which means that one of these services
-    /// could run on a machine with at least two fewer services.
+    /// The result is empty if the services could not be spread more evenly. They can be spread more
+    /// evenly if one of them could run on another machine that gets at least two services fewer
+    /// than `target`.
     private func servicesPilingUpAvoidably(on target: String, afterFailureOf failed: String)
         -> [String]
     {

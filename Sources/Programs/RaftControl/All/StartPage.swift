@@ -11,8 +11,8 @@ internal import RaftWire
 ///
 /// A response needs fresh data from every cluster. While requests are waiting, `WebServer` calls
 /// `neededQueries(forClusterAt:paths:)` to learn what to query, and passes the results to
-/// `record(_:forClusterAt:)`. Once every cluster has contributed, `response(for:at:)` returns the
-/// response.
+/// `storeQueryResults(_:forClusterAt:)`. Once every cluster has contributed, `response(for:at:)`
+/// returns the response.
 struct StartPage {
     private let clusters: [ClusterDirectory.LoadedCluster]
     /// The error messages about clusters that cannot be served, which the page lists.
@@ -129,8 +129,9 @@ extension StartPage {
 
     /// Returns the one-line status of a cluster for the start page.
     ///
-    /// The start page is static, so a fixed duration replaces the `{since}` and `{for}`
-    /// placeholders that a cluster's live page fills in.
+    /// A headline may end in a `{since}` or `{for}` placeholder, which a cluster's live page keeps
+    /// up to date. The start page is static, so the placeholder is replaced here by a fixed
+    /// duration.
     private func headline(of row: MultiClusterOverview.Row, at now: Instant) -> StatusHeadline {
         var watch = HeadlineBuilder(MachineNames(row.cluster.configuration))
         var headline = watch.headline(for: row.view, at: now)

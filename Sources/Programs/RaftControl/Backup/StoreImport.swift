@@ -41,13 +41,14 @@ struct StoreImport {
         return written
     }
 
-    /// Returns the lines whose values differ from the store's, in the order in which to write them.
+    /// Returns the backup's lines that are new or differ from the store, in the order in which to
+    /// write them.
     ///
     /// Lines that shrink a value come first, so that the store does not fill up halfway through the
     /// import.
     ///
-    /// - Throws: `StoreProblem` if the result would not fit in the store, or if a key has another
-    ///   value and `overwrites` is false.
+    /// - Throws: `StoreProblem` if the backup does not fit in the store, or if it would change an
+    ///   existing key although `overwrites` is false.
     private func linesToWrite(to store: any StoreAccess) throws -> [BackupLine] {
         let present = try store.listKeys(withPrefix: "", hasValues: true).elements
         let existing = Dictionary(uniqueKeysWithValues: present.map { ($0.key, $0) })
@@ -77,8 +78,9 @@ struct StoreImport {
 
     /// Divides the lines into batches that each fit in one store request.
     ///
-    /// Each line needs a condition and a change. Both contain the key, and both count towards the
-    /// request's limits.
+    /// In a request, a line becomes a write, and possibly a condition that the key does not exist
+    /// yet. Each line is therefore counted as two operations, and the size of its key is counted
+    /// twice.
     static func batches(of lines: [BackupLine]) -> [[BackupLine]] {
         var batches: [[BackupLine]] = []
         var room = 0

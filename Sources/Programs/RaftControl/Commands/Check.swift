@@ -100,11 +100,11 @@ extension CommandContext {
 }
 
 extension ClusterView {
-    /// Returns a finding if the round trips to the peers are too slow for this machine to renew a
-    /// leader's lease.
+    /// Returns a finding if the network is too slow for this machine to renew a leader's lease in
+    /// time.
     ///
-    /// If the peers run a service, the limit is tighter. The service is asked to stop some time
-    /// before the lease expires, so the lease must be renewed before then.
+    /// A renewal needs a round trip to the peers. If the peers run a service, there is less time
+    /// for it, because the service is already asked to stop some time before the lease expires.
     func slowRoundTripFindings(_ roundTrips: [Duration?], _ timing: Timing) -> [Finding] {
         var timing = timing
         if reports.contains(where: { $0.command != nil }) {

@@ -29,9 +29,10 @@ struct Drain {
     private let context: CommandContext
     private let client: ClusterClient
 
-    /// The peers that this `raftctl` command drained before it began the hand-over.
+    /// The peers that the caller has just drained itself, before it started the hand-over.
     ///
-    /// If the drain has to be undone, these peers are undrained too.
+    /// If the drain has to be undone, these peers are undrained too. Peers that an earlier `raftctl
+    /// drain` has drained stay drained.
     var drainedByThisCommand: [NodeID] = []
 
     private static let pollInterval = Duration.milliseconds(100)
@@ -42,11 +43,10 @@ struct Drain {
         self.client = client
     }
 
-    /// Drains a peer that is the leader, and returns a message that says where the service has
-    /// moved.
+    /// Drains the leader, and returns a message that says where the service has moved.
     ///
-    /// It counts as a success if the service is still starting on the new leader when the time runs
-    /// out.
+    /// If the time runs out while the service is still starting on the new leader, the drain counts
+    /// as a success.
     func handOver() throws -> String {
         let viewBefore = try waitUntilSuccessorIsReady {
             let view = try waitForRepliesFromPeersToDrain()
@@ -91,9 +91,9 @@ struct Drain {
     /// Waits until another peer could take over the service at once, and returns the last view of
     /// the cluster.
     ///
-    /// `examine` returns a fresh view, and the finding that blocks a hand-over, if any. Only a
-    /// standby or a state machine that is still warming up is worth waiting for. Any other blocker
-    /// is an error.
+    /// The `examine` closure queries the cluster. It returns the view, and whatever blocks a
+    /// hand-over. If the blocker is a standby instance or a state machine that is still warming up,
+    /// the wait continues. Any other blocker is thrown as an error.
     private func waitUntilSuccessorIsReady(_ examine: () throws -> (ClusterView, Finding?)) throws
         -> ClusterView
     {
@@ -235,10 +235,11 @@ struct Drain {
         try client.view(until: .now + .milliseconds(500)) { $0.isComplete }
     }
 
-    /// A context with a fresh deadline and a default timeout of 30 s, for steps that wait for the
-    /// service.
+    /// The context for the steps that wait for the service, with a default timeout of 30 s from
+    /// now.
     ///
-    /// Warming up a standby or passing a health check takes longer than a hand-over of leadership.
+    /// These steps need more time than a hand-over of leadership, because a standby instance may
+    /// have to warm up, or a health check may have to pass.
     private var serviceContext: CommandContext {
         context.withDefaultTimeout(.seconds(30)).withFreshDeadline
     }
@@ -258,7 +259,7 @@ extension Drain {
             + "\(raftctl) undrain \(ids[0]) && sleep 1 && \(raftctl) transfer --to \(ids[0])"
     }
 
-    /// Returns the reason why the service does not work without the drained peers.
+    /// Returns the reason why the service does not work on the other machines after the drain.
     private func serviceFailureReason(in view: ClusterView) -> String {
         view.reasonServiceMoveIsUnconfirmed(awayFrom: ids) ?? view.verdict.summaryWithCause
     }

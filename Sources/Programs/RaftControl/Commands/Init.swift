@@ -152,12 +152,14 @@ extension ValidatedSetup {
     /// Makes sure that no other machine already runs this cluster or has one of its floating
     /// addresses.
     ///
-    /// The other machines must reject a probe of the cluster's port, which shows that no peer runs
-    /// there. Unless `isForced` is true, a second probe starts at least 600 ms after the first.
+    /// The method probes the cluster's port on each other machine. The port must be closed, which
+    /// shows that no peer runs there. Unless `isForced` is true, it probes again at least 600 ms
+    /// after the first probe began.
     ///
-    /// Suppose that `init` starts on db1 while another `init` is already running on db2. The `init`
-    /// on db2 releases its port for a moment just before its peer binds it. A single probe from db1
-    /// at that moment would be rejected, and both machines would bootstrap a cluster.
+    /// The second probe guards against a race with an `init` that is already running on another
+    /// machine, say db2. That `init` releases its port for a moment, just before its peer binds the
+    /// port. A single probe at that moment would find the port closed, and both machines would
+    /// bootstrap a cluster.
     ///
     /// - Returns: A reservation that holds this machine's port until its peer starts.
     fileprivate func reservePortAndProbeOtherMachines(isForced: Bool) throws -> PortReservation {

@@ -64,8 +64,8 @@ extension Installation {
 
     /// Reads the definition of the service from this machine's `raftd` systemd unit.
     ///
-    /// A witness votes but never runs the service, so its unit defines none. On a witness, the
-    /// definition comes from the invitation that it joined with.
+    /// A witness votes but never runs the service, so its unit does not define one. A witness
+    /// instead uses the definition that it saved from its own invitation.
     private func readServiceDefinition(in file: ClusterConfiguration, _ traces: InstalledState)
         throws
         -> ServiceDefinition
@@ -93,6 +93,7 @@ extension Installation {
     /// Returns the service definition that was saved during setup.
     ///
     /// It is the fallback if this machine's `raftd` unit defines no service.
+    ///
     /// - Throws: `CommandError` if this machine has left the cluster, or is a witness that does not
     ///   know the service.
     private func savedServiceDefinition(in file: ClusterConfiguration, _ traces: InstalledState)

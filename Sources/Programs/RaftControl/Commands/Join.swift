@@ -84,8 +84,10 @@ extension CommandContext {
         return (outcome, plan)
     }
 
-    /// Runs the invitation's health check if it is new and this machine can test it, and throws if
-    /// it fails.
+    /// Tries out a new health check from an invitation, and throws if the check fails.
+    ///
+    /// Nothing is run if this machine already knows the check. The trial is also skipped if it
+    /// cannot work here, for example because the service does not run on this machine.
     private func verifyNewHealthCheck(
         of setup: ValidatedSetup, on machine: Installation, _ view: ClusterView?
     ) throws {

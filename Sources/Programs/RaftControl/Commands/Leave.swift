@@ -15,8 +15,8 @@ extension Flag {
 extension Command {
     /// The `raftctl leave` command, which stops and disables this machine's peer permanently.
     ///
-    /// With `--undo`, it also removes the cluster's files. On the last member, it then lets the
-    /// service's units run as ordinary systemd units again.
+    /// With `--undo`, it also removes the cluster's files. If this machine is the last member,
+    /// `--undo` also turns the service's units back into ordinary systemd units.
     static let leave = Command(
         syntax: CommandSyntax(
             "leave", "stop this machine's peer for good",
@@ -105,8 +105,9 @@ extension SetupExecutor {
 
     /// Runs `leave --undo`, which removes the cluster from this machine.
     ///
-    /// Only the last member enables and starts the service's units again. On any other machine,
-    /// that would run a second copy of the service.
+    /// If this machine is the last member, the service's units are enabled and started as ordinary
+    /// systemd units. Otherwise they stay stopped, because the remaining members still run the
+    /// service, and it must not run twice.
     fileprivate func leaveAndUndoSetup(_ cluster: String) throws -> ExitStatus {
         let installedState = installation.installedState
         let configured = installation.configuredService.flatMap {

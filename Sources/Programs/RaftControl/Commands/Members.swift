@@ -66,10 +66,10 @@ extension Command {
 }
 
 extension ClusterClient {
-    /// Fetches the membership status from the peers in the cluster file, and from any further
-    /// members that they report.
+    /// Queries the peers, and returns the status of the cluster's membership.
     ///
-    /// This takes up to three queries, each of which may last for `timeout`.
+    /// The replies may name members that are missing from the cluster file, and these members are
+    /// queried too. In all there are up to three queries, each of which may last for `timeout`.
     func membersStatus(within timeout: Duration) throws -> MembersStatus {
         var status = MembersStatus(configuration, try membersReports(until: .now + timeout))
         if let record = status.record, addMembers(from: record) {

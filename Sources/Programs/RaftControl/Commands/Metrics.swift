@@ -70,9 +70,9 @@ extension Command {
 extension ClusterConfiguration {
     /// Merges the metrics of the peers at the given indices into one text in the Prometheus format.
     ///
-    /// The text also says whether each peer has replied. With a full `view`, it includes the
-    /// cluster's health verdict and the outages that the peers report. A `partial` view covers only
-    /// this machine, so it contributes only the outages.
+    /// The text also says whether each peer has replied. If `fullView` is given, the text includes
+    /// the cluster's overall health and the outages that the peers report. `partialView` covers
+    /// only this machine's peers, so it adds only the outages.
     func metricsText(
         of targets: [PeerQuery.Target], at indices: [Int], fullView view: ClusterView? = nil,
         partialView partial: ClusterView? = nil

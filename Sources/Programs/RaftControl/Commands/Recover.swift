@@ -79,7 +79,10 @@ extension CommandContext {
         }
     }
 
-    /// Asks a surviving peer to start the recovery, unless the state of the peers rules that out.
+    /// Asks one of the `remaining` peers to continue the cluster without the members in `gone`.
+    ///
+    /// No request is sent if the cluster has a leader, if a member in `gone` still answers, or if a
+    /// remaining peer does not answer.
     ///
     /// - Returns: `nil` if the recovery has started. Otherwise the reason why it has not, such as
     ///   the peer's refusal.

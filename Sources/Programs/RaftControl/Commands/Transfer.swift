@@ -75,11 +75,13 @@ extension CommandContext {
 
     /// Asks the leader to hand over, and waits for a leader in a later term.
     ///
-    /// A refusal counts only if the peer still leads in the same term. Suppose that peer 1 leads in
-    /// term 5 and accepts the request, but its reply is lost. By the time the request is
-    /// retransmitted, peer 2 leads in term 6, and peer 1 refuses because it is now a follower. The
-    /// transfer has succeeded, and passing the request on to peer 2 would move the leadership a
-    /// second time.
+    /// A refusal is an error only if the old leader still leads in the same term. Otherwise the
+    /// transfer may already have succeeded.
+    ///
+    /// Suppose that peer 1 leads in term 5 and accepts the request, but its reply is lost. By the
+    /// time the request is retransmitted, peer 2 leads in term 6. Peer 1 now refuses, because it is
+    /// a follower. Sending the request on to peer 2 would be wrong, because that would move the
+    /// leadership a second time.
     fileprivate func transferLeadership(
         from old: LeaderAndTerm, to target: NodeID?, _ client: ClusterClient
     ) throws

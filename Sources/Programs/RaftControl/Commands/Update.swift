@@ -90,12 +90,13 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Runs `raftctl update` without options, which rewrites outdated gate drop-ins and prints the
-    /// current settings.
+    /// Handles a `raftctl update` that has no options, by refreshing the systemd drop-ins and
+    /// printing the current settings.
     ///
-    /// A gate is the systemd drop-in that keeps a unit from starting unless this machine holds the
-    /// lease. `settingsLine` shows the current settings in the form of a `raftctl update` command
-    /// line.
+    /// Each unit of the service has a drop-in called its gate. The gate keeps the unit from
+    /// starting unless this machine holds the leader's lease. Only outdated gates are rewritten.
+    ///
+    /// `settingsLine` shows the current settings in the form of a `raftctl update` command line.
     fileprivate func rewriteOutdatedGateDropIns(
         on installation: Installation, _ view: ClusterView, _ settingsLine: String
     ) throws -> ExitStatus {
@@ -122,8 +123,10 @@ extension CommandContext {
         return try printSetupResult(outcome, [settingsLine] + preview)
     }
 
-    /// Runs a new health check once if this machine can test it, and returns the lines to print
-    /// about the result.
+    /// Tries out a new health check, and returns the lines to print about the result.
+    ///
+    /// The trial is skipped if it cannot work here, for example because the service does not run on
+    /// this machine.
     ///
     /// - Throws: `CommandError` if the health check runs and fails.
     private func tryNewHealthCheck(
@@ -266,7 +269,8 @@ extension CommandContext {
 extension ValidatedSetup {
     /// Throws if a new floating address is already in use, on this machine or on another one.
     ///
-    /// The cluster's own addresses are exempt, including any that the peers report. A peer keeps a
+    /// Addresses that the cluster itself uses are not checked. These are the addresses in `old`,
+    /// and those that the peers report in `view`. The two can differ, because a peer keeps a
     /// removed address until it is restarted.
     fileprivate func checkAddressesAreFree(except old: ServiceDefinition, _ view: ClusterView)
         throws
@@ -339,8 +343,8 @@ extension ParsedArguments {
 
     /// Throws if `--without` names an unknown setting, or one that the same command line also sets.
     ///
-    /// The exception is `--witness`. That flag only adds to the current witnesses, so it may be
-    /// combined with `--without witness`.
+    /// Only witnesses may be both removed and set. `--witness` adds to the current witnesses, so
+    /// replacing them takes `--without witness` as well.
     func validateRemovedSettings() throws(UsageError) {
         for name in removedSettingNames where name != "witness" {
             let flag = (ClusterFileEditor.flags + ServiceOptions.flags).first {

@@ -16,7 +16,9 @@ extension Flag {
 extension Command {
     /// The `raftctl vouch` command, which allows a peer to vote again.
     ///
-    /// By running it, the operator guarantees that the peer has not forgotten an earlier vote.
+    /// A peer refuses to vote if it may have forgotten an earlier vote, for example because its
+    /// disk is empty. With this command, the operator guarantees that the peer has forgotten
+    /// nothing.
     static let vouch = Command(
         syntax: CommandSyntax(
             "vouch", "confirm that a peer has forgotten no vote, so that it may vote",

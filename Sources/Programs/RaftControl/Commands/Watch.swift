@@ -69,11 +69,11 @@ struct ClusterWatch {
         }
     }
 
-    /// Returns the timestamp to print for a leader change, which is normally the election time that
-    /// the new leader remembers.
+    /// Returns the timestamp to print for a leader change.
     ///
-    /// If that election happened before the previously printed change, the leader was merely
-    /// unreachable for a while, and the current time is used instead.
+    /// Normally this is the time of the election, as the new leader reports it. However, a leader
+    /// that was only unreachable for a while reappears without a new election. Its election time is
+    /// then older than the last printed change, so the current time is used instead.
     private mutating func timestamp(for change: LeaderChangeNotice) throws -> String {
         var electionTime: Instant?
         if let leader = change.leader, let index = client.index(of: leader) {

@@ -44,8 +44,9 @@ struct CommandContext {
         deadline = .now + timeout
     }
 
-    /// Returns a copy of this context with the given timeout counted from now, unless the user has
-    /// given `--timeout`.
+    /// Returns a copy of this context that times out `defaultTimeout` from now.
+    ///
+    /// If the user has given `--timeout`, the copy is unchanged.
     func withDefaultTimeout(_ defaultTimeout: Duration) -> CommandContext {
         var context = self
         if !arguments.has(.timeout) {
@@ -55,11 +56,12 @@ struct CommandContext {
         return context
     }
 
-    /// Returns a copy of this context whose default timeout allows for `count` election timeouts.
+    /// Returns a copy of this context with a longer default timeout if the cluster's elections are
+    /// slower than usual.
     ///
-    /// A command's default timeout is chosen for the default timing. If the cluster's election
-    /// timeout is longer, the default grows by `count` times the difference. An explicit
-    /// `--timeout` is not changed.
+    /// `count` is the number of election timeouts that the command may have to wait for. For
+    /// example, if `count` is 2 and the cluster's election timeout is 1 s longer than the standard
+    /// one, the command gets 2 s more. An explicit `--timeout` is not changed.
     func extendingDefaultTimeout(forElectionTimeouts count: Int, of timing: Timing)
         -> CommandContext
     {
@@ -149,9 +151,11 @@ struct CommandContext {
 
     /// Returns the ids of the peers that run on this machine.
     ///
-    /// If the user has named a peer, the result is just that `id`. Otherwise it is every peer that
-    /// has one of this machine's addresses. If there is no such peer, the error tells the user to
-    /// name one with `syntax`, such as `--here ID`.
+    /// If the user has named a peer, `id` is that peer and is the only result. Otherwise a peer
+    /// counts as local if it has one of this machine's addresses.
+    ///
+    /// If no peer is local, the error tells the user to name one. `syntax` shows the user how, as
+    /// in `--here ID`.
     func localPeerIDs(
         _ client: ClusterClient, named id: NodeID?, suggesting syntax: String
     ) throws -> [NodeID] {
@@ -173,12 +177,12 @@ struct CommandContext {
         return ids
     }
 
-    /// Looks for peers on this machine that are missing from the cluster file, or are listed there
-    /// with another address.
+    /// Searches this machine for running peers that the cluster file omits or lists under another
+    /// address.
     ///
     /// Most commands search only if the cluster file lists no peer on this machine. `drain` and
-    /// `undrain` always search, because a user who drains is about to stop every peer on this
-    /// machine.
+    /// `undrain` always search. A user who drains is about to stop every peer on this machine, so
+    /// none may be overlooked.
     func searchForLocalPeersIfNeeded(_ client: ClusterClient) throws {
         let isDrain = arguments.command == "drain" || arguments.command == "undrain"
         if try isDrain || client.localPeerIndices().isEmpty {
@@ -193,10 +197,11 @@ struct CommandContext {
         addingTimeoutAndScriptPath(to: view).verdict.description
     }
 
-    /// Returns a copy of the view that knows the command's timeout and the path of
-    /// `run-cluster.sh`, for use in diagnostics.
+    /// Returns a copy of the view with two details that make error messages more helpful.
     ///
-    /// The path is added only if that script started the cluster.
+    /// One is the command's timeout, so that a message can say how long the command waited. The
+    /// other is the path of `run-cluster.sh`, so that a message can suggest running it. The path is
+    /// added only if that script started the cluster.
     func addingTimeoutAndScriptPath(to view: ClusterView) -> ClusterView {
         var view = view
         view.replyTimeout = timeout

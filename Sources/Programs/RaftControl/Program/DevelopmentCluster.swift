@@ -27,9 +27,10 @@ struct DevelopmentCluster {
     /// Finds the development cluster that is running in the current checkout, or returns `nil` if
     /// there is none.
     ///
-    /// The search goes up from the working directory, and ends at the nearest `cluster.json`. In a
-    /// parent directory, `.run` must belong to the current user, because anybody can create
-    /// `/tmp/.run`.
+    /// The search looks for the `.run` directory of `run-cluster.sh`. It goes up from the working
+    /// directory, and stops at the first directory that has a `cluster.json`. Above the working
+    /// directory, a `.run` is trusted only if it belongs to the current user, because anybody can
+    /// create `/tmp/.run`.
     static func find() -> DevelopmentCluster? {
         let depth = FileUtilities.realPath(".").split(separator: "/").count
         for level in 0...depth {
@@ -96,8 +97,9 @@ struct DevelopmentCluster {
 
     /// Returns whether the peers have loaded the current contents of the checkout's `cluster.json`.
     ///
-    /// If the file has been edited, this queries the peers, because only they know whether somebody
-    /// has sent them SIGHUP since.
+    /// `appliedPath` is the configuration that `run-cluster.sh` last applied. If `cluster.json` has
+    /// been edited since then, somebody may have reloaded the peers with SIGHUP. Only the peers
+    /// know that, so they are queried.
     private func peersUseClusterFileInCheckout(appliedPath: String) -> Bool {
         guard
             FileUtilities.realPath("\(runDirectory)/cluster.json")

@@ -17,9 +17,9 @@ internal import RaftWire
 /// going well. Instead, the deadline stays about 2 s ahead for as long as peer 1 reports that its
 /// service is stopping.
 ///
-/// Only the longest stop and the longest start count, because a failing service starts over and
-/// over. With a timeout of 60 s and a service that fails after 4 s of every start, the wait ends
-/// after about 66 s at the latest, instead of lasting forever.
+/// A failing service restarts over and over, which must not extend the deadline forever. So only
+/// the longest stop and the longest start are added to the timeout. With a timeout of 60 s and a
+/// service that always fails 4 s into its start, the wait ends after about 66 s at the latest.
 struct ExtendableDeadline {
     /// The time at which the command gives up, including all extensions so far.
     private(set) var deadline: Instant
@@ -27,10 +27,10 @@ struct ExtendableDeadline {
     /// The states of the service during which the deadline is extended.
     private let extendingStates: [CommandReport.State]
 
-    /// The longest stop and the longest start of the service that have been seen so far, on any
-    /// machine.
+    /// The longest time that the service has been seen to spend stopping, and the longest time
+    /// starting.
     ///
-    /// The deadline is extended by at most their sum plus `margin`.
+    /// The deadline is extended by at most the sum of the two, plus `margin`.
     private var longestDurations: [CommandReport.State: Duration] = [:]
 
     /// The progress messages that have been printed, so that none is printed twice.
@@ -38,8 +38,8 @@ struct ExtendableDeadline {
 
     /// The extra time that a command waits beyond the duration of the service's stop or start.
     ///
-    /// It lets even a command with a very short timeout notice that the stop or start is still in
-    /// progress.
+    /// Without it, a very short timeout could expire before the next report shows that the service
+    /// is still stopping or starting.
     private static let margin = Duration.seconds(2)
 
     /// Starts with the context's deadline, which is extended while the service is in one of the

@@ -52,8 +52,8 @@ package enum Raftctl {
 
     /// Returns the text to print on standard error when a command fails.
     ///
-    /// The arguments are inspected as plain strings, because the error may be that they cannot be
-    /// parsed.
+    /// A store command with `--json` prints its error as JSON. That case is detected from the raw
+    /// `arguments`, because parsing them may be what has failed.
     static func errorMessage(for error: any Error, _ arguments: [String]) -> String {
         let words = arguments.prefix { $0 != "--" }
         let name = words.first { word in commands.contains { $0.syntax.name == word } }
@@ -84,10 +84,10 @@ package enum Raftctl {
         }
     }
 
-    /// Checks for flags that take one value but were given two different ones.
+    /// Complains if a single-valued flag was given twice with different values.
     ///
-    /// With `--all`, this is a usage error. Otherwise it is only a warning, because scripts may
-    /// rely on the last value winning.
+    /// Normally this only prints a warning, because scripts may rely on the last value winning.
+    /// With `--all`, it throws a usage error.
     private static func checkRepeatedFlags(_ arguments: ParsedArguments) throws(UsageError) {
         // With `--json`, programs parse the standard error of the store commands, so it must not
         // contain warnings.

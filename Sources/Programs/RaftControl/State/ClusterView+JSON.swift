@@ -6,11 +6,11 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension ClusterView {
-    /// The output of `raftctl state --json`, which is an array with an object for each peer in the
-    /// order of the cluster file.
+    /// The output of `raftctl state --json`, which is an array with one object per peer.
     ///
-    /// If a peer's `cluster.json` differs from that of most peers, or from this machine's, a field
-    /// names the part that differs.
+    /// The peers are in the order of the cluster file. The field `differsFromMost` appears if a
+    /// peer's `cluster.json` differs from that of most peers, and `differsFromHere` if it differs
+    /// from this machine's. Each field names the group of settings that differs.
     var json: String {
         let digests = reports.compactMap(\.configuration)
         let common = (
@@ -179,10 +179,11 @@ extension ConfigurationDigest {
         case layout
     }
 
-    /// Returns the first group of settings whose digest differs between this cluster file and
-    /// another one.
+    /// Compares two cluster files by their digests, and returns the first group of settings that
+    /// differs.
     ///
-    /// The result is `nil` if all digests that are known in `other` are equal.
+    /// A digest that is `nil` in `other` is not compared. The result is `nil` if no difference is
+    /// found.
     func firstDifferingPart(from other: PartDigests) -> ClusterFilePart? {
         if let other = other.safety, other != safety { return .safety }
         if let other = other.layout, other != layout { return .layout }

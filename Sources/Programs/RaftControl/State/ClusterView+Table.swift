@@ -9,9 +9,9 @@ extension ClusterView {
     /// Returns the lines that `raftctl state` prints: a table of the peers, followed by the
     /// cluster's health verdict.
     ///
-    /// To fit into 80 columns if possible, the table omits empty columns, and an election cause
-    /// that all peers share appears only once, below the table. If `width` is given, no line is
-    /// wider than that.
+    /// The table tries to fit into 80 characters, so it omits empty columns. If all peers report
+    /// the same cause for the last election, that cause is printed once below the table instead of
+    /// in a column. If `width` is given, no line is wider than that.
     func tableLines(_ paint: TextPainter, width: Int? = nil) -> [String] {
         // The last column shows the election causes, and is only needed if they differ between
         // peers.
@@ -36,10 +36,11 @@ extension ClusterView {
 
     private var electionCauses: Set<String> { Set(reports.compactMap(\.cause)) }
 
-    /// A phrase that explains the last change of leader.
+    /// A phrase that says why the leader was elected, or why there is no leader.
     ///
-    /// It is `nil` unless all peers that report a cause agree on it, and that cause explains the
-    /// current situation.
+    /// It is `nil` if the peers report different causes. It is also `nil` if the reported cause
+    /// does not explain why there is no leader now, for example because it dates from an earlier
+    /// election.
     private var sharedCauseDescription: String? {
         guard electionCauses.count == 1, let cause = electionCauses.first else { return nil }
         guard agreement.agreedLeader == nil else {
@@ -114,9 +115,9 @@ extension PeerView {
 }
 
 extension Verdict {
-    /// Returns a peer's text for the `COMMAND` column.
+    /// Returns the state of a peer's service as text for the `COMMAND` column of `raftctl state`.
     ///
-    /// It omits details that are already explained below the table.
+    /// It omits the details of a failure if a finding below the table already gives them.
     fileprivate func commandColumnText(of peer: StateReport) -> String {
         guard var command = peer.command else { return "-" }
         let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)

@@ -49,7 +49,8 @@ struct MembersStatus {
 
     /// The ids of the current members.
     ///
-    /// If the peers answer but have no membership record, the cluster file defines the members.
+    /// They normally come from the membership record. If peers answer but none has a record, they
+    /// come from the cluster file.
     private var members: [NodeID] { record?.ids ?? (reports.isEmpty ? [] : desiredMembers) }
 
     /// Whether the cluster file alone defines the members, because none of the answering peers has
@@ -72,21 +73,22 @@ struct MembersStatus {
         report.digest.hasSameIDs(as: file.digest)
     }
 
-    /// Whether the members have never changed, which means that the cluster may have just been
-    /// created.
+    /// Whether the cluster may have just been created, because its members have never changed.
     var mayBeNew: Bool { record?.version.number == 1 }
 
     /// The reasons why the membership is not settled yet, as phrases for the operator.
     ///
-    /// The membership is settled once the committed members match the cluster file and each member
-    /// still has its recorded disk. In addition, no peer may be hearing from another cluster with
-    /// the same name.
+    /// The membership is settled once all of the following are true:
+    ///
+    /// - The committed members match the cluster file.
+    /// - No member's disk has been replaced since it was recorded.
+    /// - No peer receives messages from another cluster with the same name.
     var waitingFor: [String] { reasonsForWaiting(ignoring: []) }
 
-    /// Returns the other machines that have not accepted their invitation yet.
+    /// Returns the peers on other machines that still need an invitation from `raftctl invite`.
     ///
-    /// These are the new peers that do not answer, and the outdated peers whose cluster file lists
-    /// different ids.
+    /// The `new` peers are not voting members yet, and do not answer. The `outdated` peers answer,
+    /// but their cluster file lists different peer ids than this machine's.
     func uninvitedPeers(excluding own: NodeID) -> (new: [NodeID], outdated: [NodeID]) {
         guard let record, report(of: own).map(listsSamePeerIDs) == true else { return ([], []) }
         let new = desiredMembers.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
@@ -95,8 +97,8 @@ struct MembersStatus {
 
     /// Returns the reasons why the membership is not settled yet.
     ///
-    /// Unlike `waitingFor`, it omits reasons that are normal while the given peers await their
-    /// invitation.
+    /// The peers in `uninvited` have not run `raftctl join` yet. Delays that are to be expected
+    /// until they do are left out.
     func reasonsForWaiting(ignoring uninvited: [NodeID]) -> [String] {
         // A peer with a new disk reports its old disk as a foreign peer. While there is a leader,
         // that does not hold up the recovery, so such a report is ignored.
@@ -114,8 +116,8 @@ struct MembersStatus {
             + misplaced
     }
 
-    /// Returns the reasons why the membership change itself is incomplete, or an empty list if it
-    /// is complete.
+    /// Returns the reasons why the membership change is incomplete, or an empty list if it is
+    /// complete.
     private func reasonsChangeIsIncomplete(ignoring uninvited: [NodeID]) -> [String] {
         guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
         guard let record else {
@@ -160,11 +162,13 @@ struct MembersStatus {
             + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
     }
 
-    /// The words that end the leader's message about a new peer that is still catching up with the
-    /// log.
+    /// The end of the text that the leader reports while a new peer is catching up with the log.
     static let catchingUpSuffix = "is getting the log"
 
-    /// Returns whether the leader's reason for waiting is a normal step of every membership change.
+    /// Returns whether `reason` describes a normal step of a membership change, rather than a
+    /// problem.
+    ///
+    /// `reason` is the leader's explanation of why the change has not finished.
     private static func isNormalMembershipChangeStep(_ reason: String) -> Bool {
         let steps = [
             catchingUpSuffix, "has not answered for 2 s yet",
@@ -173,11 +177,12 @@ struct MembersStatus {
         return steps.contains(where: reason.hasSuffix)
     }
 
-    /// Returns whether the leader's reason for waiting will go away by itself, or once the
-    /// `uninvited` peers have been invited.
+    /// Returns whether a delay of the membership change is to be expected while the `uninvited`
+    /// peers have not joined.
     ///
-    /// The leader reports its reason only as text. Any text that is not recognized here counts as a
-    /// real problem.
+    /// `reason` is the leader's explanation of the delay. It is expected if it is a normal step of
+    /// the change, or if it says that an uninvited peer is silent or has an old cluster file. The
+    /// leader sends only text, so any unrecognized text counts as a real problem.
     private func isExpectedReasonToWait(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool
     {
         guard !uninvited.isEmpty else { return false }
@@ -188,8 +193,10 @@ struct MembersStatus {
             }
     }
 
-    /// Whether the caller should fetch the peers' state reports into `states`, because they could
-    /// change the result of `waitingFor`.
+    /// Whether the caller should also query the peers' state, and store the replies in `states`.
+    ///
+    /// The state helps to explain a stalled membership change if no majority answers, or if a
+    /// member's disk has been replaced.
     var needsStates: Bool {
         guard record != nil else { return false }
         return !hasMajority || reports.contains(where: hasReplacedDisk)
@@ -214,9 +221,10 @@ struct MembersStatus {
 
     /// Whether the peers' reports show that the cluster has a leader.
     ///
-    /// A report that gives a reason for waiting counts as evidence, because normally only a leader
-    /// gives one. The exception is a peer that has refused to reload its cluster file, which gives
-    /// a reason even as a follower.
+    /// A peer may name a leader that it still hears from. There is also indirect evidence: normally
+    /// only the leader reports why a membership change is waiting, so such a report implies a
+    /// leader. It does not count if its sender has refused to reload the cluster file, because even
+    /// a follower reports that.
     private var isLeaderHeard: Bool {
         reports.contains { $0.waitingFor != nil && !hasRefusedReload($0) }
             || states.contains { $0.leader.map($0.silentMembers.contains) == false }
@@ -226,10 +234,11 @@ struct MembersStatus {
         states.contains { $0.id == report.id && $0.reloadError != nil }
     }
 
-    /// Returns a message asking the operator to stop the old instance of a replaced member.
+    /// Returns a message that asks the operator to stop the old instance of a replaced member.
     ///
-    /// That instance still runs on the old disk, although a peer with a new disk answers under the
-    /// same id. The result is `nil` if no peer hears from the old instance.
+    /// After a member is replaced, two processes may run under the same `id`: one with the old
+    /// disk, and one with the new disk. The new one gets its vote once the old one is stopped. The
+    /// result is `nil` if no peer hears from the old instance.
     private func adviceToStopReplacedPeer(for id: NodeID) -> String? {
         states.flatMap(\.moved).first { $0.id == id }.map {
             "the old disk of \(machineName(id)) still runs at \($0.address); stop it, and the new one gets "

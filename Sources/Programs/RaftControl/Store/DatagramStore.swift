@@ -15,10 +15,11 @@ final class DatagramStore: StoreAccess {
     /// The only term in which changes may take effect, or `nil` to allow any term.
     private let term: Term?
 
-    /// Whether writes are refused, because the caller is a standby instance of the service and has
-    /// given no fencing term.
+    /// Whether writes are refused.
     ///
-    /// Without a term, nothing would stop a standby from writing while another peer leads.
+    /// They are refused if the caller is a standby instance of the service, unless it passes
+    /// `--term` or `--unfenced`. A standby has no term to fence its writes, so it could otherwise
+    /// write while another peer leads.
     var isReadOnly = false
 
     /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.

@@ -72,8 +72,8 @@ struct SocketStore: StoreAccess {
 
     /// Sends a request, and retries it for as long as the leader responds that it is busy.
     ///
-    /// The retries stop shortly before the deadline. A change that is sent too late would time out,
-    /// and its outcome would be unknown.
+    /// The retries stop shortly before the deadline. A last-moment write could time out, and the
+    /// user would not know whether it took effect.
     private func sendWithRetries(
         _ method: Request.Method, _ target: String, _ body: [UInt8] = []
     ) throws -> ReceivedResponse {

@@ -34,12 +34,13 @@ extension CommandContext {
     /// The default of 5 s is long enough for a new leader to take over.
     var storeTimeout: Duration { arguments.has(.timeout) ? timeout : .seconds(5) }
 
-    /// Returns a `SocketStore` or a `DatagramStore`, depending on the arguments and the
-    /// environment.
+    /// Opens the store, either through the local `raftd`'s Unix socket or through datagrams to the
+    /// peers.
     ///
-    /// Inside the service, requests go to the socket in `RAFT_SOCKET`, unless the user has named a
-    /// cluster or chosen the fencing with `--term` or `--unfenced`. Otherwise they go to the peers
-    /// as datagrams. `longest` caps the timeout of each request.
+    /// The socket is used inside the service, where `RAFT_SOCKET` is set. Even there, datagrams are
+    /// used if the user names a cluster, or passes `--term` or `--unfenced`.
+    ///
+    /// `longest` caps the timeout of each request.
     func openStore(
         in environment: Environment = .inherited, waitingAtMost longest: Duration? = nil
     ) throws -> any StoreAccess {
@@ -67,10 +68,11 @@ extension CommandContext {
         return store
     }
 
-    /// Returns the only term in which changes may take effect, or `nil` if they may take effect in
-    /// any term.
+    /// Returns the term that fences writes to the store, or `nil` if they may take effect in any
+    /// term.
     ///
-    /// The term comes from `--term`, or from `RAFT_TERM` if the caller was started by this cluster.
+    /// A fenced write takes effect only in that term. The term comes from `--term`. Without that
+    /// flag, it comes from `RAFT_TERM`, provided that `RAFT_CLUSTER` names this cluster.
     private func fencingTerm(
         for configuration: ClusterConfiguration, _ environment: Environment
     ) throws -> Term? {
@@ -119,8 +121,9 @@ extension CommandContext {
 }
 
 extension Environment {
-    /// Whether the service has pointed `RAFT_CONFIG` at a different cluster than the one behind
-    /// `RAFT_SOCKET`.
+    /// Whether the service has changed `RAFT_CONFIG` to name another cluster file.
+    ///
+    /// If so, the socket in `RAFT_SOCKET` may belong to the wrong cluster, and is not used.
     fileprivate var namesOtherConfiguration: Bool {
         guard let named = self["RAFT_CONFIG"], let passed = self["RAFT_SOCKET_CONFIG"] else {
             return false

@@ -27,9 +27,8 @@ struct Table {
 
     /// Renders the table as lines without trailing spaces, beginning with the column titles.
     ///
-    /// If the table is wider than `width`, the cells of the column that crosses the edge are
-    /// wrapped. Columns that still do not fit continue in a second table below, which repeats the
-    /// first column.
+    /// If the table is wider than `width`, the first column that does not fit has its text wrapped.
+    /// The columns to its right move to a second table below, which repeats the leftmost column.
     func lines(_ paint: TextPainter, width: Int? = nil) -> [String] {
         let all = [columns.map { Cell($0.title, .faint) }] + rows
         var widths = columns.indices.map { column in
@@ -129,12 +128,13 @@ struct TerminalStatusArea {
     /// Whether the area currently shows any lines.
     var isInUse: Bool { !shown.isEmpty }
 
-    /// Returns the terminal output that redraws the status area with `lines`, after printing
-    /// `others` as ordinary lines above it.
+    /// Returns the text and escape sequences that redraw the status area so that it shows `lines`.
     ///
-    /// The result is empty if nothing would change. A line of the area that is wider than the
-    /// terminal is cut off. If it wrapped, the next update would move the cursor up by too few
-    /// lines.
+    /// The lines in `others` are printed above the area as ordinary output. The result is empty if
+    /// nothing would change.
+    ///
+    /// Long lines in the area are cut off instead of wrapped. A wrapped line would take an extra
+    /// row, and the next redraw would not move the cursor up far enough.
     mutating func update(_ lines: [String], above others: [String] = []) -> String {
         guard lines != shown || !others.isEmpty else { return "" }
         let back = shown.isEmpty ? "" : "\u{1B}[\(shown.count)A"

@@ -18,8 +18,7 @@ struct LeaderChangeDetector {
     /// short time.
     private static let leaderLossDelay = Duration.milliseconds(50)
 
-    /// The notice of a new leader mentions the preceding leaderless time only if it is at least
-    /// this long.
+    /// The shortest time without a leader that is mentioned when a new leader is reported.
     ///
     /// A shorter gap may be an artefact of polling.
     private static let shortestReportedGap = Duration.milliseconds(10)
@@ -29,9 +28,9 @@ struct LeaderChangeDetector {
 
     /// The most recent leader that a majority agreed on, or `nil` if none has been seen yet.
     private var lastLeader: LeaderAndTerm?
-    /// The time since which there has been no agreed leader, and whether that has been reported.
+    /// When the cluster lost its leader, and whether the loss has been reported.
     ///
-    /// It is `nil` while there is a leader.
+    /// It is `nil` while the peers agree on a leader.
     private var leaderLoss: (at: Instant, isReported: Bool)?
 
     /// Creates a detector that gives the peers `initialTimeout` to name their first leader.
