@@ -70,8 +70,8 @@ extension UDPSocket {
     /// - Parameters:
     ///   - datagrams: The payloads to send.
     ///   - destination: The address to send them to.
-    ///   - hasSegments: Whether datagrams of equal length may pass through the kernel as one
-    ///     message (`UDP_SEGMENT`).
+    ///   - hasSegments: Whether to use segmentation offload (`UDP_SEGMENT`), which passes
+    ///     datagrams of equal length through the kernel as one message.
     /// - Returns: The number of datagrams that the kernel accepted.
     package borrowing func send(
         _ datagrams: [[UInt8]], to destination: SocketAddress, hasSegments: Bool
