@@ -160,25 +160,25 @@ private final class DiskJobRunner: @unchecked Sendable {
         switch job {
         case .save(let change):
             let size = storage.logCapacity
-            let answer = save(change)
+            let result = save(change)
             // Space runs out only if the log grows or another program writes. Inspections catch the
             // latter.
             let events = collectEvents(
                 measuringSpace: reportedSpace != nil || storage.logCapacity != size)
-            return DiskThread.JobReport(result: answer, events: events, isInspection: false)
+            return DiskThread.JobReport(result: result, events: events, isInspection: false)
         case .saveMemory(let memory):
             return DiskThread.JobReport(result: save(memory), events: [], isInspection: false)
         case .saveRecord(let record, let setsLogAside):
-            let answer = save(record: record, settingLogAside: setsLogAside)
-            return DiskThread.JobReport(result: answer, events: [], isInspection: false)
+            let result = save(record: record, settingLogAside: setsLogAside)
+            return DiskThread.JobReport(result: result, events: [], isInspection: false)
         case .inspect:
             if blockedChange == nil { storage.checkAndRestoreFiles() }
             if .now >= lastWrite + Self.probeInterval {
                 storage.probeDisk()
                 lastWrite = .now
             }
-            let answer = blockedChange.take().flatMap { save($0) }
-            return DiskThread.JobReport(result: answer, events: collectEvents(), isInspection: true)
+            let result = blockedChange.take().flatMap { save($0) }
+            return DiskThread.JobReport(result: result, events: collectEvents(), isInspection: true)
         }
     }
 

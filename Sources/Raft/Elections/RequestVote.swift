@@ -1,5 +1,6 @@
 // The box "RequestVote RPC" in Figure 2 of the Raft paper. `RulesForServers.swift` continues with
-// the rest of the election. Calls that go beyond the paper lead into the folder `Extensions`.
+// the rest of the election. `dispatch` calls `handleRequestVote` when a request arrives. Most calls
+// that go beyond the paper lead into `Extensions`, and the rest into `Lease`, `Node` or `Recovery`.
 
 /// The RequestVote RPC, which is "invoked by candidates to gather votes (§5.2)" (Figure 2).
 public struct RequestVote: Hashable, Sendable {
@@ -79,8 +80,9 @@ public struct RequestVote: Hashable, Sendable {
 extension RaftNode {
     /// Grants or refuses a candidate's request for this peer's vote.
     ///
-    /// Any higher term has been adopted before this call. The reply is held back until the term and
-    /// the vote are on the disk (`Output` shows what would go wrong otherwise).
+    /// `dispatch` has already adopted any higher term, unless this peer protects a live leader and
+    /// therefore refuses. The reply is held back until the term and the vote are on the disk
+    /// (`Output` shows what would go wrong otherwise).
     mutating func handleRequestVote(_ request: RequestVote, from peer: NodeID, _ step: inout Step) {
         let refusal = voteRefusal(of: request, at: step.now)
         if let refusal {
@@ -101,6 +103,8 @@ extension RaftNode {
         guard request.term >= durable.term else { return .staleTerm(durable.term) }
         if let refusal = refusalToProtectLeader(from: request, at: now) { return refusal }
         // "2. If votedFor is null or candidateId, ..."
+        // `hasAlreadyGranted` covers "or candidateId". After a restart or a membership change, that
+        // id may belong to a new disk, so even the same id can be refused (`isVoteRepeatable`).
         if hasAlreadyGranted(request) { return nil }
         if let vote = durable.vote { return .alreadyVoted(for: vote) }
         return refusalDueToLogOrVotingRights(of: request)
@@ -125,8 +129,10 @@ extension RaftNode {
         // "... grant vote (§5.2, §5.4)"
         step.observe(.voteGranted(candidate, durable.term))
         durable.cast(voteFor: candidate)
+        // If the reply is lost, the candidate asks again and may get the same vote.
         isVoteRepeatable = true
         role.follower?.resetElectionTimer(timing, &step)
+        // Do not start a competing election when the former leader confirms that it stepped down.
         role.follower?.formerLeaders.unheard = nil
     }
 }

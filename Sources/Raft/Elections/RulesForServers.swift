@@ -1,13 +1,14 @@
 // The election rules from the box "Rules for Servers" in Figure 2 of the Raft paper, in the paper's
 // order. Read `RequestVote.swift` first. The rules for leaders are in the folder `Replication`.
+// Messages reach these rules through `dispatch`, and expired timers through `handleTimers`. When a
+// candidate's own vote has reached the disk, `handleVoteSaved` continues the election.
 
 // MARK: - All Servers
 
 extension RaftNode {
     /// Adopts the term of an incoming message if it is higher than this peer's own term.
     mutating func adoptHigherTerm(_ message: Message, from peer: NodeID, _ step: inout Step) {
-        // "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert
-        // to follower (§5.1)"
+        // "If RPC request or response contains term T > currentTerm: ..."
         let term = message.term
         guard term > durable.term else { return }
         let deposed = leaderDeposed(by: message, from: peer, at: step.now)
@@ -16,6 +17,7 @@ extension RaftNode {
                 .leadershipLost(durable.term, leader.stepDownReason(causedBy: peer, in: term)))
         }
         step.observe(.termAdvanced(term, by: peer))
+        // "... set currentTerm = T, convert to follower (§5.1)"
         advance(to: term)
         becomeFollower(&step)
         if case .requestVote(let request) = message {
@@ -28,8 +30,10 @@ extension RaftNode {
     ///
     /// If the peer already is a follower, its election timer keeps running.
     mutating func becomeFollower(_ step: inout Step) {
+        // This deadline is a placeholder, because both branches below replace the timer.
         var follower = Follower(electionDeadline: step.now)
         if let timer = role.follower?.timer {
+            // Leaving out `yieldedUntil` ends any wait for another candidate to go first.
             follower.timer = ElectionTimer(deadline: timer.deadline, slot: timer.slot)
         } else {
             follower.resetElectionTimer(timing, &step)
@@ -77,6 +81,7 @@ extension RaftNode {
         durable.cast(voteFor: id)
         step.observe(.electionStarted(durable.term, cause))
         // "Reset election timer"
+        // Unlike in the paper, this timeout is fixed. The random delay is in `loseElection`.
         role = .candidate(
             makeCandidateWithNewTimer(
                 from: follower, cause: cause, transfer: transfer, at: step.now))
@@ -118,6 +123,7 @@ extension RaftNode {
     /// Ends the election if this candidate has won it or can no longer win it.
     ///
     /// A candidate that has a majority still waits until its own vote is on its disk.
+    /// `handleVoteSaved` then sets `hasSavedVote`, and calls this method again.
     mutating func checkElectionResult(_ step: inout Step) {
         guard let candidate = role.candidate else { return }
         // "If votes received from majority of servers: become leader"
@@ -140,6 +146,7 @@ extension RaftNode {
             role.candidate?.electionDeadline = step.now + timing.electionTimeout.upperBound
         } else {
             // "If election timeout elapses: start new election"
+            // Unlike in the paper, the candidate first becomes a follower and runs a new pre-vote.
             loseElection(&step)
             // If a voter refused, another candidate may have the missing votes, so let it go first.
             if candidate.campaign.refused.isEmpty { startPreVote(&step) }
@@ -153,6 +160,7 @@ extension RaftNode {
         let backoff = electionBackoff(for: candidate, at: step.now)
         failedElections += 1
         becomeFollower(&step)
+        // The slot is a time at which the election timer expires early.
         role.follower?.timer.slot = step.now + step.randomDuration(from: backoff)
     }
 }
@@ -164,6 +172,7 @@ extension Campaign {
     /// full cluster" (§5.2). It has lost as soon as too few voters remain for a majority.
     func result(in membership: Membership) -> VoteResult {
         if membership.isQuorum(where: granted.contains) { return .won }
+        // Expect no vote from a former leader that seems to have failed and has not replied.
         let suspect = silentSuspectedLeader
         return membership.isQuorum { !refused.contains($0) && $0 != suspect } ? .pending : .lost
     }

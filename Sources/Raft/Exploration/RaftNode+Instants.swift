@@ -82,8 +82,8 @@ extension Roster {
 }
 
 extension Instant {
-    fileprivate mutating func applyMapping(for use: InstantPurpose, _ mapping: InstantMapping) {
-        self = mapping(use, self)
+    fileprivate mutating func applyMapping(for purpose: InstantPurpose, _ mapping: InstantMapping) {
+        self = mapping(purpose, self)
     }
 }
 
@@ -157,10 +157,10 @@ extension FailureDetector {
         case .trusting(let until): self = .trusting(until: mapping(.deadline, until))
         case .probing(let sent, let next):
             self = .probing(sent: sent, next: mapping(.deadline, next))
-        case .connectionRefused(let votesFrom, let standsFrom):
+        case .connectionRefused(let votesFrom, let campaignsFrom):
             self = .connectionRefused(
                 votesFrom: mapping(.deadline, votesFrom),
-                campaignsFrom: mapping(.deadline, standsFrom)
+                campaignsFrom: mapping(.deadline, campaignsFrom)
             )
         }
     }

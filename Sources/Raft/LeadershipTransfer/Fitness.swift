@@ -24,11 +24,11 @@ package struct Fitness: Hashable, Sendable {
     ///
     /// The raw values appear in datagrams.
     package enum Reason: String, Hashable, Sendable {
-        /// The service failed the last time that it ran.
+        /// The service failed, or failed its health check, the last time that it ran on this peer.
         case run
         /// The service could not be started.
         case start
-        /// The health check that runs on every peer is failing on this peer.
+        /// The health check that runs on every peer (`--check-on all`) is failing on this peer.
         case check
         /// The previous run of the service cannot be stopped, so no new run can start.
         case stuck
@@ -72,9 +72,10 @@ package struct Fitness: Hashable, Sendable {
     package var readiness: Readiness
     package var failure: Failure?
 
-    /// Whether the service has recently failed on this peer.
+    /// Whether a leader must not hand over to this peer merely because of its higher priority.
     ///
-    /// While this is true, the peer's higher priority is no reason for a leader to hand over to it.
+    /// This is set if the service has recently failed on this peer or is expected not to start. It
+    /// is also set while the peer's machine is booting or its disk is full.
     package var hasFailedLately = false
 
     package init(_ readiness: Readiness = .cold, failure: Failure? = nil) {

@@ -67,9 +67,9 @@ extension RaftNode {
     package func successorsIfLeaderDies(at now: Instant) -> [NodeID] {
         let current = successors(at: now)
         guard current.isEmpty, let leader = role.leader else { return current }
-        let heard = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(
+        let contactTimes = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(
             \.lastAnsweredSendTime)
-        return heard.lazy.map(successors(at:)).first { !$0.isEmpty } ?? []
+        return contactTimes.lazy.map(successors(at:)).first { !$0.isEmpty } ?? []
     }
 
     /// Returns whether `target` can take over, and is fast enough to receive the whole log during a
@@ -87,8 +87,8 @@ extension RaftNode {
             let isSaving = follower.lagTracker?.lastGrowthTime.map {
                 referenceTime < $0 + timing.transferTimeout
             }
-            let setsPace = isSaving == true && follower.match >= commitIndex
-            return follower.keepsUp(at: referenceTime, timing) || setsPace
+            let isCurrentAndSaving = isSaving == true && follower.match >= commitIndex
+            return follower.keepsUp(at: referenceTime, timing) || isCurrentAndSaving
         }
     }
 

@@ -59,8 +59,8 @@ extension RaftNode {
     /// The reservation is cleared if this peer is not a drained leader. It is also cleared if this
     /// peer was elected only for its log, because such a leader does not run the service.
     mutating func reserveNextTermIfDrained() {
-        let serves = isDrained && role.leader?.isCaretaker == false && durable.term < .last
-        reservedTerm = serves ? durable.term.next : nil
+        let mayReserve = isDrained && role.leader?.isCaretaker == false && durable.term < .last
+        reservedTerm = mayReserve ? durable.term.next : nil
     }
 
     /// Returns the follower that this leader should hand over to, and the reason.

@@ -181,10 +181,10 @@ package struct MembershipRecord: Hashable, Sendable {
         let old = ids
         let new = nextIDs
         let kept = old.filter { self[$0]?.status != .replacing }
-        var halves = [
+        var voterSets = [
             Membership.VoterSet(kept, quorum: requiresUnanimity ? old.count : old.count / 2 + 1)
         ]
-        if phase == .joint { halves.append(Membership.VoterSet(new, quorum: new.count / 2 + 1)) }
-        return Membership(voterSets: halves, vacancies: vacancies, priorities: priorities)
+        if phase == .joint { voterSets.append(Membership.VoterSet(new, quorum: new.count / 2 + 1)) }
+        return Membership(voterSets: voterSets, vacancies: vacancies, priorities: priorities)
     }
 }

@@ -67,8 +67,10 @@ public struct AppendEntries: Hashable, Sendable {
         /// Whether the follower would lead if the leader handed over to it.
         public let isWilling: Bool
 
-        /// Whether the service failed recently on the follower, in which case the follower should
-        /// not be preferred as the leader.
+        /// Whether the leader must not hand over to the follower merely because of its priority.
+        ///
+        /// The usual reason is that the service failed recently on the follower. A follower also
+        /// sets this if it expects the service not to start, is booting, or has a full disk.
         public var hasFailedLately: Bool {
             get { fitness.hasFailedLately }
             set { fitness.hasFailedLately = newValue }

@@ -36,6 +36,8 @@ public enum Message: Hashable, Sendable {
         case leaderRequest
         /// A reply, which may be sent only after all of the sender's state has been saved (Figure
         /// 2, "before responding to RPCs").
+        ///
+        /// The exception is a granted pre-vote, which promises nothing and may be sent at once.
         case reply
     }
 

@@ -56,7 +56,8 @@ public struct DurableChange: Hashable, Sendable {
 
     package init(isPaused: Bool) { self.isPaused = isPaused }
 
-    /// Whether this change affects anything other than the snapshot and the log.
+    /// Whether this change affects the file `state`, which holds everything that a change can save
+    /// except the snapshot and the log.
     package var changesStateRecord: Bool {
         state != nil || isDrained != nil || promiseDuration != nil || isPaused != nil
     }
@@ -188,10 +189,10 @@ extension DurableChange {
     /// The stand-in records only the first log index that the changes rewrite.
     static func placeholder(for changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
         let start = changes.compactMap(\.firstRewrittenIndex).min()
-        var outline = DurableChange(
+        var placeholder = DurableChange(
             state: nil, log: start.map { LogChange(start: $0, entries: []) })
-        outline.number = number
-        return outline
+        placeholder.number = number
+        return placeholder
     }
 }
 

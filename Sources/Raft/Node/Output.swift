@@ -2,13 +2,15 @@
 /// observations to log.
 ///
 /// Figure 2 requires that persistent state is "updated on stable storage before responding to
-/// RPCs". This type enforces the rule: the only way to get the replies is
-/// ``release(afterSavingWith:)``, which saves the state first.
+/// RPCs". The only way to get the replies is therefore ``release(afterSavingWith:)``, which first
+/// passes the state to the caller for saving. `raftd` merely queues the change at that point, and
+/// its `GroupCommit` holds the replies back until the change is on the disk.
 ///
 /// Suppose that peer 2 votes for peer 1 in term 5, sends its reply, and crashes before the vote
 /// reaches the disk. After its restart, peer 2 does not remember the vote, and votes for peer 3 in
 /// the same term. Peers 1 and 3 now each have two of three votes, so term 5 has two leaders. If the
-/// vote is saved first, a crash can only lose the reply, and peer 1 asks again.
+/// vote is saved first, a crash can at worst cost peer 1 this vote, and peer 2 can never give a
+/// second one to peer 3.
 public struct Output: Hashable, Sendable {
     var durableChange: DurableChange?
     var promises = Promises()

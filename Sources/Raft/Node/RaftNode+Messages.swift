@@ -47,7 +47,7 @@ extension RaftNode {
     ///
     /// The rule has two exceptions. It does not apply to a pre-vote request or to a granted
     /// pre-vote, because that election has not started yet. It also does not apply to a vote
-    /// request that this peer disregards because its leader is alive.
+    /// request that this peer is going to refuse because its leader is alive.
     private func mustAdoptTerm(of message: Message, _ now: Instant) -> Bool {
         guard case .requestVote(let request) = message else { return !message.grantsPreVote }
         return !request.isPreVote && !protectsLeader(from: request, at: now)

@@ -58,7 +58,8 @@ struct Step {
 
     /// Adds a reply to the output.
     ///
-    /// The reply is sent only after the step's state has been saved.
+    /// The reply is sent only after the step's state has been saved. The exception is a granted
+    /// pre-vote, which promises nothing, so the server sends it at once.
     mutating func sendReply(_ reply: Message, to peer: NodeID) {
         output.promises.replies.append(Envelope(to: peer, sequence: sequence, message: reply))
     }

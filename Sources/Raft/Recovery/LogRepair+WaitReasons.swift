@@ -28,10 +28,10 @@ extension LogRepair {
     private func waitReasons(for node: RaftNode, under record: MembershipRecord) -> [NodeID:
         WaitReason]
     {
-        let replies = validReplies(for: node)
+        let usableReplies = validReplies(for: node)
         // It is enough that one member has every entry committed up to the damaged peer's term.
         guard
-            !replies.values.contains(where: {
+            !usableReplies.values.contains(where: {
                 $0.message.hasAllCommittedEntries(upTo: node.durable.term)
             })
         else { return [:] }
@@ -45,7 +45,7 @@ extension LogRepair {
         for member in record.members where member.isVoting && member.id != node.id {
             if member.status == .replacing || node.membership.vacancies.contains(member.id) {
                 waits[member.id] = .replaced
-            } else if let reply = replies[member.id] {
+            } else if let reply = usableReplies[member.id] {
                 let isChanging =
                     mayHaveLastCopy || reply.membershipHeader?.version != record.version
                 let isWhole = reply.message.hasWholeLog == true
@@ -69,13 +69,15 @@ extension LogRepair {
     private func waitReasonsWithoutRecord(for node: RaftNode, _ memory: ClusterMemory) -> [NodeID:
         WaitReason]
     {
-        let replies = validReplies(for: node).mapValues(\.message)
+        let usableReplies = validReplies(for: node).mapValues(\.message)
         // A leader of this peer's term or a later term has every entry that this peer helped to
         // commit.
-        let hasLeader = replies.values.contains { $0.isLeader && $0.term >= node.durable.term }
+        let hasLeader = usableReplies.values.contains {
+            $0.isLeader && $0.term >= node.durable.term
+        }
         var waits: [NodeID: WaitReason] = [:]
         for peer in node.others {
-            waits[peer] = waitReason(for: replies[peer], hasLeader: hasLeader)
+            waits[peer] = waitReason(for: usableReplies[peer], hasLeader: hasLeader)
         }
         guard waits.isEmpty else { return waits }
         let hasSamePeers = memory.members.isEmpty || memory.members == node.membership.members
@@ -83,7 +85,7 @@ extension LogRepair {
         // to remember it.
         let isRemembered =
             memory.lastReplies.isEmpty || node.durable.votingRights == nil
-            || replies.values.contains { $0.rememberedTerm != nil }
+            || usableReplies.values.contains { $0.rememberedTerm != nil }
         for peer in node.others {
             if !isRemembered {
                 waits[peer] = .unacquainted

@@ -74,12 +74,12 @@ extension RaftNode {
     mutating func handleLeasePromiseTimers(_ step: inout Step) {
         guard let promise = earlierPromise else { return }
         guard step.now < promise.end else { return endWaitForEarlierLeasePromise(&step) }
-        guard let query = promise.timingProbes, step.now >= query.requests.nextSendTime else {
+        guard let probing = promise.timingProbes, step.now >= probing.requests.nextSendTime else {
             return
         }
         earlierPromise?.timingProbes?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
-        for peer in query.missing { sendProbe(peer, &step) }
+        for peer in probing.missing { sendProbe(peer, &step) }
     }
 
     /// Records that `peer` has replied to a probe, which proves that it uses the same timing as
@@ -89,11 +89,11 @@ extension RaftNode {
     /// may exist, and does not vote. Once all other peers have replied, none of them can be such a
     /// leader, so the wait ends. Replies to probes from before the restart do not count.
     mutating func recordPeerWithSameTiming(_ peer: NodeID, _ step: inout Step) {
-        guard let query = earlierPromise?.timingProbes, let sendTime = step.requestSendTime,
-            sendTime >= query.requests.firstSendTime
+        guard let probing = earlierPromise?.timingProbes, let sendTime = step.requestSendTime,
+            sendTime >= probing.requests.firstSendTime
         else { return }
         earlierPromise?.timingProbes?.missing.removeAll { $0 == peer }
-        if query.missing == [peer] { endWaitForEarlierLeasePromise(&step) }
+        if probing.missing == [peer] { endWaitForEarlierLeasePromise(&step) }
     }
 
     /// Stops waiting for a lease from before the restart, if that lease was only assumed to exist.

@@ -16,7 +16,8 @@ extension RaftNode {
     /// to vote for a minimum election timeout. The probes can end that wait early, and they stop
     /// when the wait is over.
     mutating func probeAfterRestart(_ step: inout Step) {
-        guard let query = role.follower?.postRestartProbing, step.now >= query.requests.nextSendTime
+        guard let probing = role.follower?.postRestartProbing,
+            step.now >= probing.requests.nextSendTime
         else {
             return
         }
@@ -26,7 +27,7 @@ extension RaftNode {
         }
         role.follower?.postRestartProbing?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
-        for peer in query.missing { sendProbe(peer, &step) }
+        for peer in probing.missing { sendProbe(peer, &step) }
         endRestartWaitIfLeaderless(&step)
     }
 
@@ -35,8 +36,8 @@ extension RaftNode {
     mutating func handlePostRestartProbeReply(
         from peer: NodeID, isLeaderless: Bool, sentAt: Instant, _ step: inout Step
     ) {
-        guard let follower = role.follower, let query = follower.postRestartProbing,
-            sentAt >= query.requests.firstSendTime
+        guard let follower = role.follower, let probing = follower.postRestartProbing,
+            sentAt >= probing.requests.firstSendTime
         else { return }
         updateFollowerRoundTrip(max(follower.roundTrip ?? .zero, step.now - sentAt))
         if isLeaderless { role.follower?.postRestartProbing?.missing.removeAll { $0 == peer } }

@@ -6,7 +6,7 @@ extension RaftNode {
     /// induction, the follower's log then matches the leader's log up to the last new entry.
     ///
     /// Suppose that peer 1 leads term 4, and that peer 2 has an uncommitted entry left over from
-    /// term 2. The table shows the term of each entry:
+    /// term 2. Peer 2 knows that entries 1 and 2 are committed. The table shows each entry's term:
     ///
     /// ```
     /// index    1  2  3  4

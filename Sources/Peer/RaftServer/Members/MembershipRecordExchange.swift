@@ -59,20 +59,20 @@ extension RaftServer {
     ///
     /// - Throws: `DropReason.stranger` if the sender is a duplicate.
     mutating func recordPeerDiskAndConfiguration(
-        _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
+        _ peer: NodeID, with peerDigest: ConfigurationDigest?, at source: SocketAddress,
         _ step: inout ServerStep
     ) throws(DropReason) {
         guard node.disk != nil else { return }
-        switch membersPolicy.updateContact(peer, with: file, at: source, node, step.now) {
+        switch membersPolicy.updateContact(peer, with: peerDigest, at: source, node, step.now) {
         case .sameDisk: break
         case .otherDisk:
             recordExchange.transfers[peer] = .init()
-            stepNode(.diskObserved(peer, disk: file?.membershipHeader?.disk), &step)
+            stepNode(.diskObserved(peer, disk: peerDigest?.membershipHeader?.disk), &step)
         case .duplicate:
-            if file?.membershipHeader != nil { offerRecord(to: peer, at: source, &step) }
+            if peerDigest?.membershipHeader != nil { offerRecord(to: peer, at: source, &step) }
             throw .stranger
         }
-        if file?.membershipHeader != nil { createSingleMemberRecordIfNeeded(&step) }
+        if peerDigest?.membershipHeader != nil { createSingleMemberRecordIfNeeded(&step) }
     }
 
     /// Creates the first membership record of a single-peer cluster that was upgraded from an

@@ -23,8 +23,8 @@ extension RaftServer {
     ) {
         let hasPassedSession = [.stranger, .otherConfiguration].contains(reason)
         let isWrongPeerOrKey = [.misaddressed, .unauthenticated].contains(reason)
-        let isAcceptableReplay = node.isEmpty && [.challenged, .replayed].contains(reason)
-        let mayRevealForeignPeer = hasPassedSession || isWrongPeerOrKey || isAcceptableReplay
+        let isReplayWorthInspecting = node.isEmpty && [.challenged, .replayed].contains(reason)
+        let mayRevealForeignPeer = hasPassedSession || isWrongPeerOrKey || isReplayWorthInspecting
         guard mayRevealForeignPeer, node.disk != nil, node.isEmpty || node.hasRecord,
             recordExchange.rateLimiter.spend(at: step.now),
             let (from, to, header) = (try? codec.decode(datagram.bytes))?.memberOrigin
@@ -120,10 +120,10 @@ extension Datagram {
     /// The sender, the receiver and the sender's membership header.
     ///
     /// The value is `nil` unless the datagram comes from a peer that has a cluster id.
-    fileprivate var memberOrigin: (from: NodeID, to: NodeID, standing: MembershipHeader)? {
+    fileprivate var memberOrigin: (from: NodeID, to: NodeID, header: MembershipHeader)? {
         switch self {
-        case .peer(let from, let to, _, _, let file?), .record(_, let from, let to, let file):
-            file.membershipHeader.flatMap { $0.clusterID == nil ? nil : (from, to, $0) }
+        case .peer(let from, let to, _, _, let digest?), .record(_, let from, let to, let digest):
+            digest.membershipHeader.flatMap { $0.clusterID == nil ? nil : (from, to, $0) }
         case .peer, .query, .reply: nil
         }
     }

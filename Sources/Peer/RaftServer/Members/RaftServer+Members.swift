@@ -62,8 +62,10 @@ extension RaftServer {
 
     /// Reconfigures the Raft node to match the membership policy.
     mutating func syncNodeWithPolicy(_ step: inout ServerStep) {
-        for order in membersPolicy.reconfigurations(for: node, settings.file, at: step.now) {
-            stepNode(order, &step)
+        for reconfiguration in membersPolicy.reconfigurations(
+            for: node, settings.file, at: step.now)
+        {
+            stepNode(reconfiguration, &step)
         }
     }
 
@@ -118,9 +120,9 @@ extension RaftServer {
 
     /// Applies a reconfiguration to the Raft node, and updates the rest of the server if the
     /// membership record has changed as a result.
-    mutating func reconfigure(_ order: Reconfiguration, _ step: inout ServerStep) {
+    mutating func reconfigure(_ reconfiguration: Reconfiguration, _ step: inout ServerStep) {
         let old = node.record
-        stepNode(order, &step)
+        stepNode(reconfiguration, &step)
         guard let record = node.record, record != old else { return }
         membersPolicy.handleRecordChange(of: node, after: old)
         if record.clusterID != old?.clusterID {

@@ -95,11 +95,11 @@ extension RaftServer {
     /// A reload is put on hold if it assigns a member's address to a different peer id. During the
     /// wait, probes show whether that member is still running.
     mutating func finishReloadAfterProbing(_ step: inout ServerStep) {
-        guard let held = reloadState.awaitingProbes, let file = held.change.file,
-            step.now >= held.until
+        guard let pending = reloadState.awaitingProbes, let file = pending.change.file,
+            step.now >= pending.until
         else { return }
         reloadState.awaitingProbes = nil
-        applyReloadedFile(file, of: held.change, &step)
+        applyReloadedFile(file, of: pending.change, &step)
     }
 
     private mutating func applyReloadedFile(

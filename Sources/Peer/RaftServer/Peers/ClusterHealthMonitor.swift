@@ -97,14 +97,14 @@ struct ClusterHealthMonitor: Hashable, Sendable {
             leaderlessPeriod = nil
             return
         }
-        let state =
+        let period =
             leaderlessPeriod
             ?? LeaderlessPeriod(
                 since: step.now, nextReminderTime: step.now + Self.leaderlessReminderInterval)
-        leaderlessPeriod = state
-        guard step.now >= state.nextReminderTime else { return }
+        leaderlessPeriod = period
+        guard step.now >= period.nextReminderTime else { return }
         leaderlessPeriod?.nextReminderTime = step.now + Self.leaderlessReminderInterval
         let answering = peers.peersHeard(since: step.now - silenceTimeout).count + 1
-        step.log(.leaderless(node, for: step.now - state.since, answering: answering))
+        step.log(.leaderless(node, for: step.now - period.since, answering: answering))
     }
 }

@@ -26,7 +26,9 @@ enum SenderProof: Hashable, Sendable {
     /// The client that signed the datagram, if the datagram is known not to be a replay.
     ///
     /// Only such a signature authorizes a change. The value is `nil` for every other proof.
-    var freshClient: QuerySender? { if case .freshClient(let asker) = self { asker } else { nil } }
+    var freshClient: QuerySender? {
+        if case .freshClient(let sender) = self { sender } else { nil }
+    }
 }
 
 /// Signs outgoing datagrams, and logs problems with the keys of other peers.
@@ -184,9 +186,9 @@ struct PeerAuthentication: Hashable, Sendable {
     /// Returns the periodic reminder of how many unsigned datagrams were accepted, or `nil` if it
     /// is not due.
     mutating func takeUnsignedTrafficReminder(at now: Instant) -> LogLine? {
-        guard let due = reminder, now >= due.due else { return nil }
+        guard let pending = reminder, now >= pending.due else { return nil }
         reminder = UnsignedTrafficReminder(due: now + Self.logInterval, count: 0)
-        return .unsignedDatagramsReminder(due.count)
+        return .unsignedDatagramsReminder(pending.count)
     }
 }
 

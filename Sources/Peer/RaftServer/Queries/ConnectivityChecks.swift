@@ -78,11 +78,11 @@ struct ConnectivityChecks: Hashable, Sendable {
         unheard: [NodeID], untried: [NodeID]
     ) {
         let threshold = silenceThreshold(node) * 2
-        let trials = checks.filter {
+        let currentChecks = checks.filter {
             now < $0.lastRequestTime + Self.resultLifetime
                 && peers.isSilent($0.peer, for: threshold, at: now)
         }
-        var unheard = Set(trials.filter { now >= $0.end }.map(\.peer))
+        var unheard = Set(currentChecks.filter { now >= $0.end }.map(\.peer))
         // A follower keeps naming its leader until it learns of another one, and a removed peer
         // never does. So report a silent leader even without a check.
         if let leader = node.leader, leader != node.id,
@@ -90,6 +90,8 @@ struct ConnectivityChecks: Hashable, Sendable {
         {
             unheard.insert(leader)
         }
-        return (unheard.sorted(), trials.map(\.peer).filter { !unheard.contains($0) }.sorted())
+        return (
+            unheard.sorted(), currentChecks.map(\.peer).filter { !unheard.contains($0) }.sorted()
+        )
     }
 }

@@ -20,7 +20,7 @@ struct Counters: Hashable, Sendable {
     }
 
     mutating func countObservation(_ observation: Observation) {
-        if let outcome = observation.electionStage { elections[outcome, default: 0] += 1 }
+        if let stage = observation.electionStage { elections[stage, default: 0] += 1 }
         switch observation {
         case .leadershipWon(_, _, _, let cause): countLeaderChange(cause)
         case .following(_, _, let cause): countLeaderChange(cause)

@@ -176,16 +176,16 @@ struct LeaderChangeHistory: Hashable, Sendable {
     ) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
-        var gaps = changes[index].change.downtimes
+        var downtimes = changes[index].change.downtimes
         var from = max(.zero, end - changes[index].time)
-        if let last = gaps.last {
+        if let last = downtimes.last {
             guard let start = last.until else { return }
             if cause == last.cause, from - start < ServiceDowntime.minimumUptime {
-                from = gaps.removeLast().from
+                from = downtimes.removeLast().from
             }
         }
         changes[index].change.downtimes =
-            gaps.suffix(Self.downtimeCapacity - 1) + [.init(cause, from: from)]
+            downtimes.suffix(Self.downtimeCapacity - 1) + [.init(cause, from: from)]
     }
 
     /// Returns the leader changes that follow the change with the given number, each with its

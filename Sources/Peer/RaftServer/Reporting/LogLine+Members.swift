@@ -9,7 +9,7 @@ extension LogLine {
             case .changeBlocked(let reason): .membershipChangeWaiting(reason)
             case .awaitsCluster: .waitingToJoinCluster
             case .awaitsManualRecovery: .waitingForManualRecovery
-            case .foreignPeerHeard(let stranger): .foreignPeerDetected(stranger)
+            case .foreignPeerHeard(let peer): .foreignPeerDetected(peer)
             case .otherCluster(let peer, let yields): .clusterIDMismatch(peer, yields: yields)
             }
     }

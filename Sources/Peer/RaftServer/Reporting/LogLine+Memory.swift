@@ -6,12 +6,12 @@ extension LogLine {
     ///
     /// The file lists different members from those that the peer last knew.
     static func clusterFileMayBeOutdated(
-        _ known: [NodeID], _ node: RaftNode, _ uncertainty: MembershipMismatch
+        _ known: [NodeID], _ node: RaftNode, _ mismatch: MembershipMismatch
     ) -> LogLine {
         let configured = node.membership.members.commaSeparated
         let vouching = "\"raftctl vouch \(node.id) --current-file\""
         let remedy =
-            switch uncertainty {
+            switch mismatch {
             case .resolvedByAllReplies: "when all of them have answered, or after \(vouching)"
             case .resolvedByLeader: "or after \(vouching)"
             }

@@ -133,8 +133,12 @@ package struct EventLoop<Composition: Server>: Sendable {
                 server.peer.beginWrite(at: now)
                 return .save(change)
             }
-            hasTicked = !hasTicked && now >= server.deadline
-            guard hasTicked else { return nil }
+            if hasTicked || now < server.deadline {
+                // The iteration is over, and the next one may tick again.
+                hasTicked = false
+                return nil
+            }
+            hasTicked = true
             add(.tick)
         }
         defer { inputs = [] }

@@ -31,8 +31,8 @@ package enum WorkState: Hashable, Sendable {
 ///    peer 2 wins term 8 and starts its service.
 ///
 /// A leader that hands over gives up the rest of its lease. If peer 1 transferred the leadership
-/// right away, peer 2 would start its service within milliseconds, and the two services would
-/// overlap for almost 2 s.
+/// right away, peer 2 would start its service within milliseconds, and both services would run
+/// until the one on peer 1 exited or was killed.
 enum Lifecycle: Hashable, Sendable {
     case running
     /// The peer hands over to the given peer as soon as its work has ended.
@@ -88,9 +88,9 @@ extension RaftServer {
         step.log(authentication.startupLogLines)
         step.log(.removalNotice(for: node))
         if node.abstains(because: .outdatedClusterFile),
-            let uncertainty = settings.memory.mismatch(with: node.membership)
+            let mismatch = settings.memory.mismatch(with: node.membership)
         {
-            step.log(.clusterFileMayBeOutdated(settings.memory.members, node, uncertainty))
+            step.log(.clusterFileMayBeOutdated(settings.memory.members, node, mismatch))
         }
         if node.abstains(because: .earlierPromise) {
             step.log(.notVotingUntilPromiseExpires(settings.promiseDuration))
@@ -187,15 +187,17 @@ extension RaftServer {
 
     /// Hands over to the fittest follower after this peer's work has failed.
     ///
-    /// This peer ranks last, because its failure is the most recent. The peers therefore take turns
-    /// if the work fails everywhere.
+    /// This peer ranks below the healthy peers, and below those whose work failed in an earlier
+    /// term. The peers therefore take turns if the work fails everywhere.
     private mutating func completeResignation(_ step: inout ServerStep) {
         let successor = node.fittestSuccessor(at: step.now) { $1.rank < fitness.rank }
-        guard successor != nil || !node.awaitsFirstReplies(at: step.now) else { return }
+        // A follower that has not replied yet may be fitter, so decide in a later step.
+        if successor == nil, node.awaitsFirstReplies(at: step.now) { return }
         lifecycle = .running
+        // Some follower could take over, but none is fitter and keeps up, so keep leading.
+        if successor == nil, canHandOver(at: step.now) { return }
         // If no follower could take over at all, request the transfer anyway, so that the node logs
         // why it is impossible.
-        guard successor != nil || !canHandOver(at: step.now) else { return }
         stepNode(.transferRequested(to: successor), &step)
     }
 }

@@ -120,12 +120,12 @@ struct PendingClientRequests: Hashable, Sendable {
     /// Suppose that leader 1 is cut off from the others while `x` is 1, with a lease that lasts
     /// until 300 ms. Peer 2 is elected at 200 ms, and commits `x = 2` at 210 ms. If peer 2
     /// acknowledged that write at once, the client could read from peer 1 at 250 ms and get 1,
-    /// although its own write had succeeded. So peer 2 holds the response until 300 ms, when peer 1
-    /// has stopped answering reads.
+    /// although its own write had succeeded. So peer 2 holds the response until shortly after 300
+    /// ms, which allows for clock drift. By then, peer 1 has stopped answering reads.
     ///
     /// If this peer no longer leads the term of the requests, all commands end as `unknown`, and
     /// all reads are refused.
-    mutating func takeResponses(of node: RaftNode, _ replica: ApplyState?, at now: Instant)
+    mutating func takeResponses(of node: RaftNode, _ applyState: ApplyState?, at now: Instant)
         -> [ClientResponse]
     {
         lastCheckTime = now
@@ -143,7 +143,7 @@ struct PendingClientRequests: Hashable, Sendable {
         guard now >= leaseFreeFrom, mayHaveResponse else { return [] }
         let done = commands.prefix { $0.applied != nil }
         let readable = reads.prefix {
-            replica?.canServeRead(after: $0.committed) != false
+            applyState?.canServeRead(after: $0.committed) != false
                 && node.mayRead(askedAt: $0.requestTime, at: now)
         }
         commands.removeFirst(done.count)

@@ -89,8 +89,8 @@ extension RaftServer {
     ) throws(DropReason) -> SenderProof {
         switch authentication.authenticator?.receive(query: datagram.bytes, at: now - .zero) {
         case .unsigned, nil: return .missing
-        case .signed(let asker): return .client(asker)
-        case .fresh(let asker): return .freshClient(asker)
+        case .signed(let sender): return .client(sender)
+        case .fresh(let sender): return .freshClient(sender)
         case .dropped(let reason): throw DropReason(reason)
         }
     }

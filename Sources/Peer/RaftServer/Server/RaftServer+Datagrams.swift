@@ -33,7 +33,8 @@ extension RaftServer {
 
     /// Authenticates, decodes and dispatches a datagram, or throws the reason for dropping it.
     ///
-    /// The cheap checks come first, and the signature is verified before the message is decoded.
+    /// The cheap checks come first, and the signature is normally verified before the message is
+    /// decoded. `identifyPeerBehindNAT` decodes first, to learn whose signature to check.
     private mutating func processDatagram(
         _ datagram: IncomingDatagram, _ step: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
@@ -119,26 +120,28 @@ extension RaftServer {
     /// Checks that a datagram is addressed to this peer, and really comes from the peer that it
     /// names as its sender.
     private mutating func verifySender(
-        _ from: NodeID, to: NodeID, in datagram: IncomingDatagram, of sender: NodeID?,
+        _ claimedID: NodeID, to: NodeID, in datagram: IncomingDatagram, of identifiedPeer: NodeID?,
         _ proof: SenderProof
     ) throws(DropReason) {
         guard to == node.id else { throw .misaddressed }
-        guard sender == from, proof == .signed || peers.isConfigured(datagram.source) else {
+        guard identifiedPeer == claimedID, proof == .signed || peers.isConfigured(datagram.source)
+        else {
             throw .stranger
         }
-        authentication.recordSenderProof(proof, of: from)
+        authentication.recordSenderProof(proof, of: claimedID)
         guard proof.isSufficientForPeer else { throw .unauthenticated }
     }
 
     /// Records that a peer is alive, along with its source address, disk id and configuration.
     private mutating func recordContact(
-        _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
+        _ peer: NodeID, with peerDigest: ConfigurationDigest?, at source: SocketAddress,
         _ step: inout ServerStep
     ) throws(DropReason) {
-        try recordPeerDiskAndConfiguration(peer, with: file, at: source, &step)
-        let isMember = node.record?.hasVoter(peer, disk: file?.membershipHeader?.disk) ?? true
+        try recordPeerDiskAndConfiguration(peer, with: peerDigest, at: source, &step)
+        let isMember = node.record?.hasVoter(peer, disk: peerDigest?.membershipHeader?.disk) ?? true
         peers.recordContact(
-            peer, with: file?.membershipHeader?.disk, from: source, isMember: isMember, at: step.now
+            peer, with: peerDigest?.membershipHeader?.disk, from: source, isMember: isMember,
+            at: step.now
         )
         connectivityChecks.markReachable(peer)
         if !mismatches.isEmpty { mismatches.clusters.remove(peer) }
@@ -224,8 +227,8 @@ extension RaftServer {
         mismatches.clusters.insert(peer)
         // Anybody can forge such a datagram, so the name is logged only if it differs from this
         // cluster's name just in letter case.
-        let isSameWord = name.lowercased() == settings.cluster.lowercased()
-        step.log(.clusterNameMismatch(peer, isSameWord ? name : nil, than: settings.cluster))
+        let differsOnlyInCase = name.lowercased() == settings.cluster.lowercased()
+        step.log(.clusterNameMismatch(peer, differsOnlyInCase ? name : nil, than: settings.cluster))
     }
 
     /// Handles an ICMP error saying that no process is listening at `endpoint`.

@@ -88,7 +88,7 @@ extension ApplyState {
     {
         guard var queue else { return [] }
         defer { self.queue = queue }
-        var machine = DetachedStateMachine()
+        var stateMachine = DetachedStateMachine()
         var queued: [AppliedCommand] = []
         func add(_ job: StateMachineJob?) { if let job { step.stateMachineJobs.append(job) } }
         var restoredBytes = 0
@@ -102,7 +102,7 @@ extension ApplyState {
             backlog.removeFirst()
             queue.waitingBytes -= entry.bytes
             step.appliedBytes += entry.bytes
-            if let command = cursor.apply(entry, to: &machine) {
+            if let command = cursor.apply(entry, to: &stateMachine) {
                 queued.append(command)
                 add(.apply(command.command, at: command.position))
             }

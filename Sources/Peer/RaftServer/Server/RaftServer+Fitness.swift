@@ -78,7 +78,11 @@ extension RaftServer {
         case .check:
             // A peer whose service is cold runs its health check only while it leads. So it gets
             // another try each time its backoff has ended.
-            return fittest("the check fails") { $0.readiness == .ready || $0 == Fitness() }
+            return fittest("the check fails") { follower in
+                // The default fitness is cold, has no failure, and does not forbid preemption.
+                let isColdWithoutFailure = follower == Fitness()
+                return follower.readiness == .ready || isColdWithoutFailure
+            }
         case .stuck: return fittest("the last run does not end") { _ in true }
         case .start where workState == .ended && fitness.failure?.term == node.durable.term:
             return fittest("the service cannot start") { $0.reason != .start }

@@ -123,9 +123,9 @@ extension RaftServer {
     }
 
     package mutating func reply(
-        _ report: StoreReply, to client: ReplyRecipient, _ step: inout ServerStep
+        _ storeReply: StoreReply, to client: ReplyRecipient, _ step: inout ServerStep
     ) {
-        enqueueReply(encode(.store(report), for: client), to: client, &step)
+        enqueueReply(encode(.store(storeReply), for: client), to: client, &step)
     }
 
     /// Queues a reply to a client, and signs it if the query was signed.
@@ -161,10 +161,10 @@ extension RaftServer {
         var changed = self
         var changedStep = step
         let refusal = isAllowed ? change(&changed, &changedStep) : ControlReply.notLocalReason
-        let report = ControlReply(
+        let controlReply = ControlReply(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal)
-        guard let bytes = encode(reply(report), for: client) else { return nil }
+        guard let bytes = encode(reply(controlReply), for: client) else { return nil }
         self = changed
         step = changedStep
         return bytes

@@ -23,11 +23,11 @@ extension RaftServer {
             next += 1
             guard next < requests.count, first.appendEntriesOfSameBurst(in: requests[next]) != nil,
                 let sent,
-                let frame = AppendEntriesBurstCodec(of: sent.bytes)
+                let burstCodec = AppendEntriesBurstCodec(of: sent.bytes)
             else { continue }
             while next < requests.count, case let envelope = requests[next],
                 let request = first.appendEntriesOfSameBurst(in: envelope),
-                let bytes = frame.datagram(
+                let bytes = burstCodec.datagram(
                     with: request.entries, after: request.previous, limit: maximumMessageBytes)
             {
                 counters.countSentMessage(envelope.message)

@@ -161,20 +161,20 @@ extension RaftServer {
     /// Installs the state machine that was decoded from a snapshot, unless a newer snapshot has
     /// arrived in the meantime.
     ///
-    /// `last` is the snapshot's last entry. If the snapshot was unreadable, `machine` is `nil`, and
+    /// `last` is the snapshot's last entry. If the snapshot was unreadable, `restored` is `nil`, and
     /// the server continues without a state machine.
     mutating func finishRestoringSnapshot(
-        _ last: LogPosition, with machine: Machine?, _ step: inout ServerStep
+        _ last: LogPosition, with restored: Machine?, _ step: inout ServerStep
     ) {
         guard let snapshot = applyState?.pendingSnapshot, snapshot.last == last else { return }
         step.output.actions.installed = snapshot
         step.output.actions.applied = []
-        guard let machine else {
+        guard let restored else {
             applyState = nil
             stateMachines = []
             return step.log(.snapshotUnreadable)
         }
-        stateMachines = [machine]
+        stateMachines = [restored]
         applyState?.cursor = ApplyCursor(after: last)
         applyState?.pendingSnapshot = nil
     }

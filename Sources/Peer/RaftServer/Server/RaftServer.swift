@@ -21,8 +21,8 @@ package import RaftWire
 ///    (`admitMessage`).
 /// 3. `deliver` calls `stepNode`, where the Raft node grants the vote. The node returns a
 ///    `DurableChange` with the term and the vote, and a reply.
-/// 4. `stepNode` adds the change to the step with `ServerStep.save`. `send` encodes and signs the
-///    reply, and `enqueue` puts it among the step's actions.
+/// 4. `runNodeStep` adds the change to the step with `ServerStep.save`. `send` encodes and signs
+///    the reply, and `enqueue` puts it among the step's actions.
 /// 5. The event loop gives the step's output to `GroupCommit`, which holds the actions back because
 ///    the vote is not saved yet. The loop then tells the host to save the change (`Effect.save`).
 /// 6. When the vote is on the disk, the host calls ``EventLoop/endWrite(_:at:)``. `GroupCommit`
@@ -143,13 +143,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             settings.memory, restoring: durable, others: peers.ids, at: now)
         electionTimeoutSaver = ElectionTimeoutSaver(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
-        for order in membersPolicy.reconfigurations(for: node, settings.file, at: now) {
-            _ = node.reconfigure(order, at: now, using: &generator)
+        for reconfiguration in membersPolicy.reconfigurations(for: node, settings.file, at: now) {
+            _ = node.reconfigure(reconfiguration, at: now, using: &generator)
         }
         node.restoreEarlierLeasePromise(savedTimeout: settings.promiseDuration, at: now)
-        if settings.record == nil, let uncertainty = settings.memory.mismatch(with: node.membership)
-        {
-            node.suspendVoting(for: uncertainty, at: now)
+        if settings.record == nil, let mismatch = settings.memory.mismatch(with: node.membership) {
+            node.suspendVoting(for: mismatch, at: now)
         }
     }
 
@@ -300,9 +299,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     }
 
     /// Passes a reconfiguration to the Raft node, and processes the node's output.
-    mutating func stepNode(_ order: Reconfiguration, _ step: inout ServerStep) {
+    mutating func stepNode(_ reconfiguration: Reconfiguration, _ step: inout ServerStep) {
         let wasWaiting = node.awaitsRecordSave
-        stepNode(for: nil, &step) { $0.reconfigure(order, at: $1, using: &$2) }
+        stepNode(for: nil, &step) { $0.reconfigure(reconfiguration, at: $1, using: &$2) }
         // This peer has just joined a cluster in which it has promised nothing yet, so what it
         // remembers about other peers no longer applies.
         guard wasWaiting, !node.awaitsRecordSave else { return }

@@ -5,7 +5,8 @@ extension RaftNode {
     ///
     /// All followers notice a dead leader at nearly the same moment, and would split the vote if
     /// they all started at once. Each follower therefore gets its own slot. For example, if peer 1
-    /// of three equal peers dies, peer 2 starts after about 2 ms and peer 3 after about 12 ms.
+    /// of three equal peers dies, peer 2 starts about 2 ms after it notices the failure, and peer 3
+    /// about 12 ms after it does.
     func electionSlot(after leader: NodeID?, _ step: inout Step) -> Instant {
         let rank = membership.electionRank(of: id, after: leader)
         return step.now + Timing.electionSlotInterval * rank

@@ -1,12 +1,10 @@
 // In the paper, every server may vote and lead. Here a peer may lack the right or the ability.
 extension RaftNode {
-    /// Whether this peer is able to run the service, and has not been told to avoid leading
-    /// (drained).
+    /// Whether this peer is not a witness, has a working network, and has not been told to avoid
+    /// leading (drained).
     var wantsToLead: Bool { !isDrained && isEligibleToLead }
 
-    /// Whether this peer could run the service as the leader.
-    ///
-    /// That rules out a witness, which has priority 0, and a peer whose network is down.
+    /// Whether this peer has a working network and is not a witness (a peer with priority 0).
     var isEligibleToLead: Bool { fitness.reason != .network && membership.priority(of: id) > 0 }
 
     /// Whether this peer is allowed to become a candidate in the next term.

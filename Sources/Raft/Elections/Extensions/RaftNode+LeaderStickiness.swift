@@ -5,8 +5,9 @@ extension RaftNode {
     /// A server that has recently heard from a leader "does not update its term or grant its vote"
     /// (dissertation §4.2.3). Suppose that peer 1 leads term 4, and only the link between peers 1
     /// and 3 fails. Without this rule, peer 3 would time out and win term 5 with the vote of peer
-    /// 2. Peer 1 would then hear no leader and win term 6 in the same way, and so on forever. With
-    /// the rule, peer 2 refuses, and peer 1 keeps leading.
+    /// 2. Peer 1 would then hear no leader and win term 6 in the same way. The two would keep
+    /// deposing each other for as long as their logs stayed equal. With the rule, peer 2 refuses,
+    /// and peer 1 keeps leading.
     ///
     /// Two candidates are exempt. One is the successor that the leader has asked to take over. The
     /// other is the leader itself, which has evidently stepped down if it campaigns in a later

@@ -8,6 +8,8 @@ extension RaftNode {
     /// every timeout, and reach a term above 100. When the network heals, that term would force the
     /// healthy peer 1 to step down. With a pre-vote, peer 3 never gets a majority, stays in term 4,
     /// and simply resumes following peer 1.
+    ///
+    /// A peer that is not willing to lead asks nobody, and only restarts its election timer.
     mutating func startPreVote(_ step: inout Step) {
         guard let follower = role.follower else {
             preconditionFailure("only a follower asks for pre-votes")
@@ -35,13 +37,13 @@ extension RaftNode {
     /// and can then withdraw their grant.
     mutating func sendPreVoteRequests(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote else { return }
-        let mayGrantsChange = follower.failureDetector.isInGracePeriod(at: step.now)
+        let grantsMayChange = follower.failureDetector.isInGracePeriod(at: step.now)
         role.follower?.preVote?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
         request.fitness = advertisedFitness
-        for peer in others where mayGrantsChange || !campaign.granted.contains(peer) {
+        for peer in others where grantsMayChange || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }
         startElectionIfPreVoteWon(&step)
@@ -50,6 +52,9 @@ extension RaftNode {
     /// Tells a candidate whether this peer would vote for it in the requested term.
     ///
     /// Answering a pre-vote changes neither this peer's term nor its vote (dissertation §9.6).
+    ///
+    /// If this peer would run the service better than the candidate, it may send no reply and start
+    /// its own pre-vote instead.
     mutating func handlePreVote(_ request: RequestVote, from peer: NodeID, _ step: inout Step) {
         let refusal = preVoteRefusal(of: request, at: step.now)
         if let refusal {
