@@ -161,8 +161,8 @@ extension RaftServer {
     /// Installs the state machine that was decoded from a snapshot, unless a newer snapshot has
     /// arrived in the meantime.
     ///
-    /// `last` is the snapshot's last entry. If the snapshot was unreadable, `restored` is `nil`, and
-    /// the server continues without a state machine.
+    /// `last` is the snapshot's last entry. If the snapshot was unreadable, `restored` is `nil`,
+    /// and the server continues without a state machine.
     mutating func finishRestoringSnapshot(
         _ last: LogPosition, with restored: Machine?, _ step: inout ServerStep
     ) {
