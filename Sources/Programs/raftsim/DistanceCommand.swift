@@ -30,7 +30,9 @@ enum DistanceCommand {
         examples: ["raftsim distance --peers 5 --trial kill --round-trip 20,50"])
 
     /// Prints a line of measurements for each combination of trial, cluster size and round-trip
-    /// time, and returns whether every run ended with a leader.
+    /// time.
+    ///
+    /// The result is whether every run ended with a leader.
     static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
         let sizes = try arguments.parseList(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
         let trials = try arguments.parseList(trial, LeadershipTrial.init(rawValue:))
@@ -56,8 +58,9 @@ enum DistanceCommand {
         return allSucceeded
     }
 
-    /// Parses a time in milliseconds and returns it in microseconds, or returns `nil` unless it is
-    /// positive and at most 10 s.
+    /// Parses a time in milliseconds, and returns it in microseconds.
+    ///
+    /// The result is `nil` unless the time is positive and at most 10 s.
     private static func parseMicroseconds(_ word: String) -> Int64? {
         guard let duration = Duration(parsing: word, defaultUnit: .milliseconds), duration > .zero,
             duration <= .seconds(10)
@@ -98,8 +101,9 @@ extension ParsedArguments {
         return values
     }
 
-    /// Parses a flag whose value is in milliseconds and returns it in microseconds, or returns zero
-    /// if the flag is absent.
+    /// Parses a flag whose value is in milliseconds, and returns it in microseconds.
+    ///
+    /// The result is zero if the flag is absent.
     fileprivate func microseconds(_ flag: Flag, upTo limit: Duration) throws(UsageError) -> Int64 {
         Int64(
             try (duration(flag, in: .zero...limit, unit: .milliseconds) ?? .zero) / .microseconds(1)

@@ -2,8 +2,9 @@ import Raft
 import RaftCommandLine
 import RaftSimulation
 
-/// The flags of a `raftsim` invocation without a subcommand, which determine the simulation that
-/// each seed runs.
+/// The command-line options of `raftsim` when it is run without a subcommand.
+///
+/// They determine which simulation runs for each seed.
 struct Options {
     /// The cluster sizes, which successive seeds cycle through.
     let sizes: ClosedRange<Int>
@@ -69,8 +70,9 @@ extension ParsedArguments {
         try number(flag, in: range).map { Int($0) }
     }
 
-    /// Parses a flag that gives a duration of simulated or real time and returns it in seconds, or
-    /// returns `nil` if the flag is absent.
+    /// Parses a flag whose value is a duration, and returns it in seconds.
+    ///
+    /// The result is `nil` if the flag is absent.
     func seconds(_ flag: Flag) throws(UsageError) -> Double? {
         let allowed = Duration.microseconds(1)...Duration.seconds(1_000_000)
         return try duration(flag, in: allowed, unit: .seconds).map { $0 / .seconds(1) }
@@ -135,7 +137,7 @@ extension Options {
         return simulation
     }
 
-    /// Returns the selected kind of simulation for a seed, before the other options adjust it.
+    /// Returns the basic simulation for a seed, before options such as `--with` adjust it.
     private func baseSimulation(peers: Int, seed: UInt64) -> Simulation {
         if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
         if hasDefects { return Simulation(defectsAmong: peers, seed: seed) }

@@ -2,9 +2,9 @@
 ///
 /// The raw value is the name that appears in summaries and traces.
 enum MembershipChangeKind: String, Hashable, Sendable, CaseIterable {
-    /// Peer ids are added and removed.
+    /// Peer ids are added to and removed from the cluster file.
     ///
-    /// The new peers may be a majority, and the operator may return to the previous cluster file.
+    /// The added peers may form a majority. Sometimes the operator reverts the change.
     case ids
     /// A member's disk is replaced by an empty disk.
     case disk
@@ -14,7 +14,8 @@ enum MembershipChangeKind: String, Hashable, Sendable, CaseIterable {
     case machine
     /// A member moves to another address and keeps its disk.
     case move
-    /// The cluster grows with a cluster file that also changes the keys or the timing.
+    /// The cluster grows, and the new cluster file also changes the authentication keys or the
+    /// timing settings.
     case settings
     /// A majority of the members is lost, and the survivors recover the cluster without them.
     ///
@@ -25,20 +26,22 @@ enum MembershipChangeKind: String, Hashable, Sendable, CaseIterable {
     /// New machines take over the ids of a majority, or of all members, while the old machines keep
     /// running.
     case majority
-    /// The cluster shrinks to one surviving member, which is then lost too.
+    /// All members but one are lost, and the survivor continues alone.
     ///
-    /// A member that was down until then comes back and continues alone.
+    /// Then the survivor is lost too, and one of the other members comes back and continues alone.
     case halves
     /// A member discards its damaged log, and the other members are then down for a while.
     case damage
-    /// The cluster file temporarily lists only a drained peer, which is a peer that has been asked
-    /// not to lead.
+    /// The cluster file temporarily lists only one peer, which has been drained (asked not to
+    /// lead).
     case drained
     /// The cluster file is temporarily wrong, and gives each peer the id of its neighbour.
     case renumbering
 
-    /// The relative frequency with which this kind of change is chosen, and the minimum number of
-    /// members that it needs.
+    /// The rule for choosing this kind of change at random.
+    ///
+    /// `weight` is its relative frequency, and `members` is the smallest cluster size that it
+    /// needs.
     var selectionRule: (weight: Int, members: Int) {
         switch self {
         case .ids: (10, 1)

@@ -27,10 +27,11 @@ extension MembershipChangeOperator {
         }
     }
 
-    /// Rolls out a cluster file with different peer ids, and checks that the service is not
-    /// restarted needlessly.
+    /// Rolls out a cluster file with different peer ids, and checks that this does not restart the
+    /// service.
     ///
-    /// If no fault is injected, a leader that remains a member must keep its service running.
+    /// The check applies only if no fault is injected and the leader remains a member. If faults
+    /// are injected, the change is sometimes reverted afterwards.
     mutating func changeMemberIDs(to file: SimulatedClusterFile) {
         let old = targetFile
         let leader = leader
@@ -132,11 +133,11 @@ extension MembershipChangeOperator {
         runUntilChangeEnds()
     }
 
-    /// Returns a copy of the target cluster file in which new machines take over the ids of the
-    /// given machines.
+    /// Returns a cluster file that replaces the given machines with new ones, under the same peer
+    /// ids.
     ///
-    /// If the file lists host names, this method usually points the existing names at the new
-    /// machines instead of changing the file.
+    /// The result is based on `targetFile`. If that file lists host names, it usually stays
+    /// unchanged, and this method points the names at the new machines instead.
     mutating func makeFile(replacing machines: [Int]) -> SimulatedClusterFile {
         var file = targetFile
         let movesNames = file.usesNames && !generator.oneIn(4)
@@ -180,8 +181,8 @@ extension MembershipChangeOperator {
     /// Replaces a majority of the members with new machines while the old machines are still
     /// running.
     ///
-    /// Afterwards, the operator either completes the change, or powers off the new machines that
-    /// have no membership record and returns to the old cluster file.
+    /// Sometimes the operator abandons this change. It then powers off each new machine that has no
+    /// membership record yet, and returns to the old cluster file.
     private mutating func replaceMajority() {
         let old = targetFile
         let names = cluster.network.addresses.names

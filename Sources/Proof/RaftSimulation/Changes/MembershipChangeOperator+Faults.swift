@@ -10,8 +10,9 @@ extension MembershipChangeOperator {
         [.loss, .delay, .duplication, .reordering, .slowDisk, .cut, .partition, .transfer]
         + machineFaults
 
-    /// The faults that affect a single machine, which are injected in the same way as in runs
-    /// without membership changes.
+    /// The kinds of faults that affect a single machine.
+    ///
+    /// `SimulatedOperator` injects them, just as it does in runs without membership changes.
     private static let machineFaults: [FaultKind] = [
         .drift, .pause, .crash, .tornStep, .guardCrash, .signal,
     ]
@@ -20,8 +21,8 @@ extension MembershipChangeOperator {
 
     /// Runs the cluster until the current membership change is complete and its faults have ended.
     ///
-    /// If the change injects faults, this method first schedules up to two of them at random times.
-    /// It stops waiting for the change after 3.5 s, and for the faults after 8 s.
+    /// If faults are enabled for this change, this method first schedules up to two faults at
+    /// random times. It waits at most 3.5 s for the change, and at most 8 s for the faults.
     mutating func runUntilChangeEnds() {
         if injectsFaults {
             cluster.isFaulty = true
@@ -39,8 +40,10 @@ extension MembershipChangeOperator {
         }
     }
 
-    /// Decides at random whether to inject a fault, or to restore a cut link, at a critical moment
-    /// of a membership change.
+    /// Decides at random whether to disturb a membership change at a moment when it is vulnerable.
+    ///
+    /// One such moment is when a machine has adopted a membership record but has not saved it yet.
+    /// This method may then inject a fault, or restore a link that was cut.
     mutating func handleFaultOpportunity(_ opportunity: FaultOpportunity) {
         switch opportunity {
         case .candidacy(let index):
@@ -80,11 +83,11 @@ extension MembershipChangeOperator {
         }
     }
 
-    /// Injects a network partition around a machine, and later replaces it with a different
-    /// partition.
+    /// Cuts a machine off from part of the cluster, and later replaces that partition with a
+    /// different one.
     ///
-    /// In between, the machine often suffers a further fault. Usually, the first partition lets the
-    /// machine reach only the members that are joining.
+    /// During the first partition, the machine can usually reach only the members that are joining.
+    /// It often suffers another fault before the second partition begins.
     private mutating func injectShiftingPartition(around index: Int) {
         let record = cluster.currentMembershipRecord(at: index)
         let newcomers = involvedMachines.filter { other in

@@ -31,8 +31,9 @@ extension MembershipChangeOperator {
         cluster.reportViolation("the members do not settle on \(targetFile)")
     }
 
-    /// Ends the faults on a machine, and gives it the target cluster file unless another machine
-    /// has taken over its id.
+    /// Ends the faults on a machine, and gives it the target cluster file.
+    ///
+    /// A machine that has been replaced under the same peer id keeps its old file.
     private mutating func heal(_ index: Int, isMember: Bool, undraining isUndraining: Bool) {
         cluster.peers[index].crashPoint = nil
         cluster.resume(index)
@@ -76,10 +77,11 @@ extension MembershipChangeOperator {
         if hasLostMajority(of: ancestry[0]) { requestRecovery() }
     }
 
-    /// Returns whether too few machines are running to form a quorum.
+    /// Returns whether a cluster has too few running voters to form a quorum.
     ///
-    /// The quorum is taken from the newest membership record that a running machine has saved. Only
-    /// records of the cluster at `clusterIndex` in `SimulationChecker.clusters` are considered.
+    /// A run can contain several clusters, and `clusterIndex` selects one from
+    /// `SimulationChecker.clusters`. Its voters are read from the newest membership record on any
+    /// of its running machines.
     private func hasLostMajority(of clusterIndex: Int) -> Bool {
         let running = involvedMachines.filter { cluster.peers[$0].isRunning }
         let record = running.filter { cluster.checker.clusterIndex(ofMachine: $0) == clusterIndex }
@@ -92,12 +94,11 @@ extension MembershipChangeOperator {
         }
     }
 
-    /// Simulates `raftctl recover` on a random member, so that the cluster continues without its
-    /// lost voters.
+    /// Simulates `raftctl recover`, so that the cluster continues without its lost voters.
     ///
-    /// A voter is declared lost if the target cluster file no longer lists it. If no running
-    /// machine counts as a member in its own membership record, the command runs on a removed peer
-    /// instead.
+    /// A voter is declared lost if the target cluster file no longer lists it. The command runs on
+    /// a random member that is a voter according to its own membership record. If no such member is
+    /// running, it runs on a peer that considers itself removed.
     mutating func requestRecovery() {
         let peers = cluster.peers
         let candidates = members.filter { peers[$0].isRunning && peers[$0].disk.record != nil }

@@ -8,7 +8,7 @@ extension MembershipChangeOperator {
     /// Takes a majority of the members down, recovers the cluster without them, and then brings
     /// them back.
     ///
-    /// The returning machines must yield to the recovered cluster.
+    /// The returning machines must not keep running the service in the old cluster.
     mutating func loseMajorityAndRecover() {
         let all = shuffled(members)
         let lost = Array(all.prefix((all.count + 1) / 2 + generator.number(below: all.count / 2)))
@@ -42,9 +42,11 @@ extension MembershipChangeOperator {
         involvedMachines += lost
     }
 
-    /// Checks that machines returning after a recovery stop leading the old cluster.
+    /// Checks that lost machines do not keep the old cluster running when they return after a
+    /// recovery.
     ///
-    /// They must stop within 3 s of reaching a current member.
+    /// The check covers each machine in `lost` whose cluster file lists a current member. After 3
+    /// s, none of them may still be serving as the old cluster's leader.
     private mutating func verifyLostMachinesYield(_ lost: [Int]) {
         let members = members
         let checker = cluster.checker

@@ -7,10 +7,10 @@ internal import RaftWire
 // form. Each chain confronts an old disk, an old election or an old leader with a new membership
 // record. The victims and the delays are random.
 extension MembershipChangeOperator {
-    /// Decides at random whether the current membership change gets a scripted chain of faults
-    /// instead of independent faults.
+    /// Decides at random whether the current membership change gets a scripted sequence of faults.
     ///
-    /// If the result is `true`, independent faults are switched off for the rest of the change.
+    /// If the result is `true`, the usual random faults are switched off for the rest of the
+    /// change.
     mutating func decideToUseScriptedFaults() -> Bool {
         guard injectsFaults, isEnabled(.partition), members.count > 2, generator.oneIn(3) else {
             return false
@@ -116,9 +116,9 @@ extension MembershipChangeOperator {
     /// Runs the cluster until one of `machines` creates or adopts a membership record in the given
     /// phase.
     ///
-    /// Only records with a version number above `number` count. The run stops before that machine
-    /// has sent any datagram about the record. The result is `false` if no such record appears
-    /// within 4 s.
+    /// The record's version number must be above `number`. This method returns before the machine
+    /// has sent the record to anyone, so that the caller can cut links first. The result is `false`
+    /// if no such record appears within 4 s.
     private mutating func awaitMembershipRecord(
         _ phase: MembershipRecord.Phase, after number: UInt64 = 0, among machines: [Int]
     ) -> Bool {

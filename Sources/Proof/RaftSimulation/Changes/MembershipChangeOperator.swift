@@ -37,7 +37,10 @@ struct MembershipChangeOperator: Sendable {
     /// Whether random faults are injected during the current membership change.
     var injectsFaults = false
 
-    /// The number of faults that may still be injected at critical moments of the current change.
+    /// The number of targeted faults that the current membership change may still get.
+    ///
+    /// A targeted fault strikes at a vulnerable moment, such as just before a machine saves a new
+    /// membership record.
     var remainingTargetedFaults = 0
 
     /// The earliest time at which the current faults may be healed.
@@ -145,11 +148,12 @@ struct MembershipChangeOperator: Sendable {
         return false
     }
 
-    /// Runs the next event or scheduled action, or moves the time forward to `end` if none is due
-    /// by then.
+    /// Runs the next event or scheduled action, or advances the time to `end` if nothing is due by
+    /// then.
     ///
-    /// First, this method injects any faults that the previous event has triggered. Only then does
-    /// it send that event's datagrams, so that the faults affect them.
+    /// The datagrams of the previous event are still held back when this method begins. It first
+    /// injects any faults that the previous event has triggered, and then sends those datagrams.
+    /// That way, the faults affect them.
     mutating func runNextEvent(dueBy end: TrueTime) {
         while let opportunity = cluster.faultOpportunities.popLast() {
             if injectsFaults { handleFaultOpportunity(opportunity) }
@@ -202,10 +206,10 @@ struct MembershipChangeOperator: Sendable {
         if hasNoViolations { cluster.statistics.changes[kind] += 1 }
     }
 
-    /// Makes this the target cluster file, and delivers it to each machine after a random delay.
+    /// Makes `file` the target cluster file, and delivers it to each machine after a random delay.
     ///
-    /// The file goes to the members and to the removed machines. A machine that is being replaced
-    /// under the same id keeps its old file.
+    /// Machines that the file removes get it too. A machine that is being replaced under the same
+    /// peer id keeps its old file.
     mutating func rollOut(_ file: SimulatedClusterFile) {
         let leavers = involvedMachines.filter { !file.lists(cluster.peers[$0].id) }
         setTargetFile(file)
@@ -215,7 +219,7 @@ struct MembershipChangeOperator: Sendable {
         }
     }
 
-    /// Makes this the target cluster file, and creates any listed machines that do not exist yet.
+    /// Makes `file` the target cluster file, and creates any listed machines that do not exist yet.
     mutating func setTargetFile(_ file: SimulatedClusterFile) {
         for (id, host) in targetFile.hosts where file.hosts[id] == nil { formerHosts[id] = host }
         cluster.file = file

@@ -16,15 +16,17 @@ struct SimulatedClient: Sendable {
         let key: StoreKey
         var effect = KeyOperation.Effect.none
 
-        /// The state that the key must have for the change to take effect.
+        /// The revision and value that the key must have for a conditional write or deletion to
+        /// succeed.
         ///
-        /// This is `nil` if the change is unconditional.
+        /// This is `nil` if the operation is unconditional.
         var expected: KeyState?
 
-        /// The index of the service whose keys this operation uses.
+        /// The index of the set of keys that this operation uses.
         ///
-        /// A new service, with its own keys, begins after each recovery that may have lost entries
-        /// (see `TrackedCluster`).
+        /// A recovery may lose committed writes, so the clients switch to fresh keys after such a
+        /// recovery. The checker calls each period between these recoveries a *service* (see
+        /// `TrackedCluster`).
         var service = 0
 
         /// The time at which the client started the operation.
@@ -44,9 +46,9 @@ struct SimulatedClient: Sendable {
     /// uses the local socket.
     let isService: Bool
 
-    /// The leader and term on whose behalf this client acts as the leader's service.
+    /// The leader that started this client as its service, together with that leader's term.
     ///
-    /// This is `nil` if the client is not a service, or is waiting to be started by a leader.
+    /// This is `nil` if the client does not act as the service, or if no leader has started it yet.
     var leadership: LeaderIndexAndTerm?
 
     /// The operation in progress, or `nil` if the client is idle.
@@ -63,8 +65,9 @@ struct SimulatedClient: Sendable {
     /// The time at which the client next checks `exchange` for retries and timeouts.
     var wakeTime = TrueTime.never
 
-    /// The indices of the machines in the client's cluster file, in the order in which `exchange`
-    /// numbers the peers.
+    /// The machine index of each peer in the client's cluster file.
+    ///
+    /// `exchange` identifies a peer by its position in this array.
     var machines: [Int] = []
 
     /// The position in `machines` of the peer that the client believes to be the leader, or `nil`
@@ -75,17 +78,18 @@ struct SimulatedClient: Sendable {
     /// writes.
     var lastSeen: [StoreKey: KeyState] = [:]
 
-    /// Returns the keys that the clients of a service use, which are few so that the clients
-    /// contend for them.
+    /// Returns the keys on which the clients operate.
     ///
-    /// A recovery that may lose entries begins a new service (see `TrackedCluster`). Each service
-    /// has its own keys, because nobody knows which values survived the recovery.
+    /// There are only three, so that the clients contend for them. After a recovery that may have
+    /// lost writes, nobody knows which values survived. Such a recovery therefore begins a new
+    /// `service` with fresh keys (see `TrackedCluster`).
     static func keys(of service: Int) -> [StoreKey] {
         ["a", "b/1", "cursor"].compactMap { StoreKey(service == 0 ? $0 : "\($0)-\(service)") }
     }
 
-    /// Returns a random operation, in which any written value begins with `number` so that it is
-    /// unique.
+    /// Returns a random read, write or deletion.
+    ///
+    /// A written value begins with `number`, which makes it unique.
     func randomOperation(_ number: Int, in service: Int, using generator: inout SeededGenerator)
         -> Operation
     {

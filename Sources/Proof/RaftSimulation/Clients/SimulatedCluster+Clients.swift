@@ -22,7 +22,7 @@ extension SimulatedCluster {
 
     /// Starts a random operation for a client.
     ///
-    /// Once faults are no longer injected, the client stops unless `runsClientsWithoutFaults` is
+    /// The client stops when the run's fault phase is over, unless `runsClientsWithoutFaults` is
     /// set.
     private mutating func startRandomOperation(of client: Int) {
         guard isFaulty || runsClientsWithoutFaults else { return }
@@ -38,11 +38,11 @@ extension SimulatedCluster {
         startOperation(operation, of: client)
     }
 
-    /// Makes a client start the given operation, over the leader's socket or by datagram.
+    /// Makes a client start an operation, either over the leader's local socket or by datagram.
     ///
-    /// If a client that acts as the service finds its leader's socket gone, it makes one last
-    /// attempt through `raftctl` with that leader's term as the fencing token. It then waits to be
-    /// started by a leader again.
+    /// A client that acts as the service uses the socket, which disappears when the leadership
+    /// ends. If the socket is gone, the client sends this one operation by datagram, with the old
+    /// leader's term as the fencing token. It then waits until a leader starts it again.
     mutating func startOperation(_ operation: SimulatedClient.Operation, of client: Int) {
         statistics[.operations] += 1
         clients[client].operation = operation
@@ -77,9 +77,11 @@ extension SimulatedCluster {
     /// Ends a client's current operation, passes the outcome to the checker, and schedules the next
     /// operation.
     ///
-    /// `index` is the machine that replied, or `nil` if none did. If that machine belongs to a
-    /// different service than the key (see `TrackedCluster`), its reply says nothing about the key,
-    /// and the outcome counts as unknown.
+    /// `index` is the machine that replied, or `nil` if none did.
+    ///
+    /// After a recovery that may have lost writes, the old and the new cluster use different keys
+    /// (see `TrackedCluster`). If the reply comes from a cluster that does not own the key, the
+    /// outcome counts as unknown.
     mutating func finishOperation(
         _ outcome: StoreChecker.OperationOutcome, of client: Int, by index: Int? = nil
     ) {

@@ -11,8 +11,8 @@ internal import RaftSafetyChecker
 extension SimulatedCluster {
     /// The time for which a simulated `raftctl` waits for a response from the store.
     ///
-    /// The timeout is short in runs with membership changes, where the retries would otherwise take
-    /// a third of the processor time.
+    /// Runs with membership changes use a short timeout. Otherwise, the retries would take a third
+    /// of their processor time.
     private var storeClientTimeout: Duration {
         .milliseconds(settings.changesMachines ? 100 : 2_000)
     }
@@ -22,10 +22,10 @@ extension SimulatedCluster {
     /// The other clients use the ports that follow it.
     private static let firstClientPort = 50_000
 
-    /// Starts sending a client's current operation to the peers by datagram, sometimes to the wrong
-    /// peer first.
+    /// Starts sending a client's current operation to the peers by datagram.
     ///
-    /// If `term` is not `nil`, a change carries that term as its fencing token.
+    /// Sometimes the client tries a random peer first instead of the leader. A write or deletion
+    /// carries `term`, if given, as its fencing token.
     mutating func startDatagramExchange(of client: Int, in term: Term?) {
         guard let operation = clients[client].operation else { return }
         let machines = machines(of: file)
@@ -45,10 +45,10 @@ extension SimulatedCluster {
         advanceDatagramExchange(of: client)
     }
 
-    /// Sends the requests that are due in a client's exchange, and then finishes the operation or
-    /// schedules the client's next wake-up.
+    /// Sends any requests that are due for a client's current operation.
     ///
-    /// `replier` is the machine whose reply has just arrived, if any.
+    /// If the operation has a result, this method finishes it. Otherwise, it schedules the client's
+    /// next retry or timeout. `replier` is the machine whose reply has just arrived, if any.
     private mutating func advanceDatagramExchange(of client: Int, after replier: Int? = nil) {
         let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
         for request in requests {
@@ -140,8 +140,9 @@ extension SimulatedCluster {
         }
     }
 
-    /// Sends a peer's datagram to the store client to which it is addressed, and returns `false` if
-    /// it is not addressed to a store client.
+    /// Forwards a peer's datagram to a store client, if it is addressed to one.
+    ///
+    /// The result is `false` if the datagram has another destination.
     mutating func routeToStoreClient(_ datagram: OutgoingDatagram, from index: Int) -> Bool {
         let client = Int(datagram.destination.port) - Self.firstClientPort
         guard datagram.destination.isLoopback, clients.indices.contains(client)
@@ -173,8 +174,9 @@ extension Instant {
 }
 
 extension SimulatedClient.Operation {
-    /// Returns the request that `raftctl` would make for this operation, with `term` as the fencing
-    /// token of a change.
+    /// Returns the request that `raftctl` would make for this operation.
+    ///
+    /// A write or deletion carries `term` as its fencing token.
     fileprivate func raftctlOperation(in term: Term?) -> StoreExchange.Operation {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch effect {

@@ -10,8 +10,8 @@ internal import RaftStore
 extension SimulatedCluster {
     /// Delivers a query to a peer immediately, as if a client had sent it.
     ///
-    /// If the cluster uses keys, a client on the peer's own machine signs the query, and sends it
-    /// again if the peer replies with a challenge.
+    /// If the cluster uses authentication and `client` is the local address, the query is signed.
+    /// If the peer replies with an authentication challenge, the query is sent once more.
     mutating func sendQuery(
         _ query: Query, to index: Int, from client: SocketAddress = SimulatedAddresses.local
     ) {
@@ -63,8 +63,9 @@ extension SimulatedCluster {
         runEventLoop(at: index)
     }
 
-    /// Makes a leader append an entry to its log, with a command that suits the state machine of
-    /// this run.
+    /// Makes a leader append an entry to its log.
+    ///
+    /// The entry is a store write if the run has store clients, and a plain command otherwise.
     mutating func appendEntry(at index: Int) {
         guard !clients.isEmpty, let key = StoreKey("unread") else { return propose(at: index) }
         let value = nextProposalPrefix()
@@ -72,16 +73,17 @@ extension SimulatedCluster {
         handle(.command(request.encoded, ticket: lastProposalTicket), at: index)
     }
 
-    /// Assigns the next proposal number, and returns it as the four-byte prefix by which the
-    /// checker identifies a command.
+    /// Assigns the next proposal number, and returns it as four bytes.
+    ///
+    /// A command begins with these bytes, so that the checker can identify it.
     mutating func nextProposalPrefix() -> [UInt8] {
         lastProposalNumber += 1
         return (0..<4).map { UInt8(truncatingIfNeeded: lastProposalNumber >> ($0 * 8)) }
     }
 
-    /// The ticket by which a peer identifies the simulation's most recent proposal or read.
+    /// The request id, or ticket, of the simulation's most recent proposal or read.
     ///
-    /// Bit 62 is set so that it never equals the ticket of a store client's request.
+    /// Bit 62 is set so that it never collides with the ticket of a store client's request.
     var lastProposalTicket: UInt64 { lastProposalNumber | 1 << 62 }
 
     /// Returns padding for a command, which is usually empty but sometimes has a random length or

@@ -9,8 +9,10 @@ internal import RaftStoreHTTP
 // Store clients that act as the service. As in `raftd`, they send HTTP requests to a local socket
 // that exists only as long as the peer leads a particular term.
 extension SimulatedCluster {
-    /// Sends a client's current operation to the local socket of a leader, and returns `false` if
-    /// the socket for that term no longer exists.
+    /// Sends a client's current operation to a leader's local socket.
+    ///
+    /// The socket exists only while the peer leads the given term. The result is `false` if it is
+    /// gone.
     mutating func sendOverSocket(from client: Int, to leadership: LeaderIndexAndTerm) -> Bool {
         guard peers[leadership.peer].storeService?.term == leadership.term,
             let operation = clients[client].operation
@@ -137,9 +139,9 @@ extension SimulatedClient.Operation {
 }
 
 extension ReceivedResponse {
-    /// The outcome that this HTTP response reports to a store client.
+    /// The outcome of the store operation, according to this HTTP response.
     ///
-    /// This is `nil` if the store never uses the response's status code.
+    /// This is `nil` if the status code is not one that the store sends.
     fileprivate var outcome: StoreChecker.OperationOutcome? {
         let revision = tag.flatMap { UInt64($0) }.map { LogIndex($0) }
         return switch status {

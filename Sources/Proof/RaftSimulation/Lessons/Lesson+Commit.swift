@@ -21,8 +21,8 @@ extension Lesson {
 
     /// Returns a run with three writes.
     ///
-    /// The first write reaches all peers, the second misses one follower, and the third initially
-    /// reaches no follower.
+    /// The first write reaches all peers. The second misses one follower. The third reaches no
+    /// follower at first.
     private static func runWithThreeWrites() -> ScriptedCluster {
         var cluster = ScriptedCluster(peers: 3, seed: nil) { settings in
             settings.latency = 2_000...2_000

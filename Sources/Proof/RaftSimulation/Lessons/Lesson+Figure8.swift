@@ -79,8 +79,9 @@ extension Lesson {
         return lesson
     }
 
-    /// Returns a run that follows Figure 8 of the Raft paper up to part (c), where the entry of
-    /// term 1 is on three peers and peer 1 leads term 3.
+    /// Returns a run that follows Figure 8 of the Raft paper up to part (c).
+    ///
+    /// At that point, the entry of term 1 is on three peers, and peer 1 leads term 3.
     private static func runFigure8UpToPartC() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 5, hasService: false)
         cluster.run(for: .milliseconds(50))
@@ -105,8 +106,9 @@ extension Lesson {
         return cluster
     }
 
-    /// Returns a run that follows Figure 8 of the Raft paper to part (d), where peer 5 leads again
-    /// and overwrites the entry of term 1.
+    /// Returns a run that follows Figure 8 of the Raft paper to part (d).
+    ///
+    /// There, peer 5 leads again and overwrites the entry of term 1.
     private static func runWithOverwrittenEntry() -> ScriptedCluster {
         var cluster = runFigure8UpToPartC()
         cluster.kill(1)
@@ -117,8 +119,9 @@ extension Lesson {
         return cluster
     }
 
-    /// Returns a run that follows Figure 8 of the Raft paper to part (e), where the leader commits
-    /// an entry of its own term and thereby also the older entry.
+    /// Returns a run that follows Figure 8 of the Raft paper to part (e).
+    ///
+    /// There, the leader commits an entry of its own term, which also commits the older entry.
     private static func runWithCommittedEntry() -> ScriptedCluster {
         var cluster = runFigure8UpToPartC()
         cluster.propose(at: 1)

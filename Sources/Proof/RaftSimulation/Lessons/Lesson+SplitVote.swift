@@ -97,8 +97,10 @@ extension Lesson {
 private struct SplitVoteScenario {
     private let cluster: ScriptedCluster
 
-    /// The first seed with which two followers' election timers expire less than a millisecond
-    /// apart.
+    /// The seed of the run.
+    ///
+    /// It is the lowest seed that makes two followers' election timers expire less than a
+    /// millisecond apart.
     let seed: UInt64
 
     /// The id of the follower whose election timer expires first.
@@ -143,8 +145,9 @@ private struct SplitVoteScenario {
             for: candidate, by: [candidate, voters[side]], against: [opponent, voters[1 - side]])
     }
 
-    /// Kills the leader and returns the resulting run, in which a lost pre-vote request and two
-    /// late vote requests split the vote.
+    /// Powers off the leader, and returns the run in which the next election ends in a split vote.
+    ///
+    /// To force the split, one pre-vote request is dropped and two vote requests are delayed.
     func runWithSplitVote() -> ScriptedCluster {
         var cluster = cluster
         cluster.powerOff(1)

@@ -146,9 +146,10 @@ private struct TwoElectionsScenario {
     /// timers.
     static let start = TrueTime(microseconds: 40_000)
 
-    /// The scenario with the first seed whose election timers are far enough apart.
+    /// The scenario for the lowest suitable seed.
     ///
-    /// About one seed in thirty qualifies.
+    /// A seed is suitable if one timer expires well before the others in both elections. About one
+    /// seed in thirty qualifies.
     static var first: TwoElectionsScenario {
         guard let run = (1...5_000).lazy.compactMap({ TwoElectionsScenario(seed: $0) }).first else {
             preconditionFailure("no seed has two clear elections")

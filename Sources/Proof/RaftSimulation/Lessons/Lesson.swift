@@ -48,7 +48,8 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// The raw values appear in the page's JSON.
     enum HideableTopic: String, Sendable { case roles, timers, terms }
 
-    /// The stretch of time before a passage's moment that the page shows.
+    /// How much of the run the page shows, leading up to the moment that a passage of the narration
+    /// describes.
     enum TimeWindow: Sendable {
         /// The page shows everything since the previous passage, but compresses the idle periods.
         case sinceLastStep
@@ -71,8 +72,9 @@ package struct Lesson: Sendable, CustomStringConvertible {
         /// The index of the last event that has happened by the passage's moment.
         let event: Int
 
-        /// The moment that the passage describes, which is the time of `event` or a later time
-        /// before the next event.
+        /// The moment that the passage describes.
+        ///
+        /// It is at or after the time of `event`, and before the next event.
         let time: TrueTime
 
         /// The sentence that the page displays.
@@ -177,8 +179,9 @@ package struct Lesson: Sendable, CustomStringConvertible {
 }
 
 extension ScriptedCluster {
-    /// Creates a new cluster for a lesson, which has the default timing of `raftd` and runs a
-    /// service unless `hasService` is false.
+    /// Creates a cluster for a lesson, with the default timing of `raftd`.
+    ///
+    /// The cluster runs a service unless `hasService` is false.
     init(
         lessonOf peers: Int, newcomers: Int = 0, hasService: Bool = true, isProbing: Bool = true,
         seed: UInt64? = nil

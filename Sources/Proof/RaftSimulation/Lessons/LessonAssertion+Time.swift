@@ -68,8 +68,8 @@ extension LessonAssertion {
         }
     }
 
-    /// Asserts that a peer's last lease lasts exactly this many milliseconds, counted from the
-    /// sending of a heartbeat.
+    /// Asserts that a peer's last lease ends exactly `duration` milliseconds after the peer sent a
+    /// heartbeat.
     static func lease(of peer: Int, lasts duration: Int64) -> LessonAssertion {
         timingAssertion("the lease of peer \(peer) lasts for \(duration) ms from a heartbeat") {
             scene in

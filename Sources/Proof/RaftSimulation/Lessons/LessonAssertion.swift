@@ -7,10 +7,11 @@ struct LessonAssertion: Sendable {
     /// A description of the assertion in a fixed wording, which names every peer and term involved.
     let text: String
 
-    /// Evaluates the assertion at one moment of a run, and returns `nil` if it does not hold.
+    /// Evaluates the assertion at one moment of a run.
     ///
-    /// Otherwise, the result is the time of the evidence, which is at or before that moment. The
-    /// lesson's page must keep that time visible.
+    /// If the assertion holds, the result is the time of the evidence for it, such as the time at
+    /// which a peer logged a message. The lesson's page keeps that time in view. If the assertion
+    /// does not hold, the result is `nil`.
     let check: @Sendable (LessonScene) -> TrueTime?
 
     /// Asserts that all the given assertions hold.
@@ -129,7 +130,9 @@ struct LessonAssertion: Sendable {
         }
     }
 
-    /// Asserts that `receiver` has missed exactly the last `count` probes from `sender`.
+    /// Asserts that the last `count` probes from `sender` were never read by `receiver`.
+    ///
+    /// Any probe just before those must have been read, so the count is exact.
     static func unansweredProbes(_ count: Int, from sender: Int, to receiver: Int)
         -> LessonAssertion
     {
@@ -145,7 +148,7 @@ struct LessonAssertion: Sendable {
 
     /// Asserts that a peer's last saved membership record lists these ids.
     ///
-    /// The ids are written as in the trace.
+    /// `ids` has the format of the trace, such as `1, 2, 3`.
     static func members(of peer: Int, _ ids: String) -> LessonAssertion {
         let saving = "saves the members: "
         return LessonAssertion(text: "peer \(peer) \(saving)\(ids)") { scene in

@@ -17,7 +17,10 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case cut
     /// A link is cut in one direction only.
     case oneWayCut = "one-way-cut"
-    /// The peers are split into groups, or are connected only in a chain or through a single peer.
+    /// The network is partitioned.
+    ///
+    /// The peers are split into groups, or linked only in a chain, or linked only through a single
+    /// peer.
     case partition
     /// A link holds back all datagrams for a while, and then delivers them at once.
     case clog
@@ -67,9 +70,9 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case adversary
     /// The service's health check fails, is slow, hangs, or cannot be started.
     case check
-    /// The peers have different priorities.
+    /// The peers have different priorities for becoming the leader.
     ///
-    /// The statistics count this fault each time that a leader yields to a peer of higher priority.
+    /// The statistics count one such fault whenever a leader yields to a peer of higher priority.
     case priority
     /// A peer is asked to reload its cluster file and key file, which might have changed.
     case reload
@@ -77,10 +80,10 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     ///
     /// Only runs that enable this fault have a hook.
     case hook
-    /// An operator drains a peer, which asks it not to lead, or undoes that.
+    /// An operator drains a peer (asks it not to lead), or undrains it.
     ///
     /// If the service is a systemd unit or a floating address, the operator may instead pause or
-    /// resume the service's supervision.
+    /// resume the supervision of the service.
     case drain
     /// A machine restarts with an old `cluster.json` that has fewer peers or a different timing.
     case staleConfiguration = "stale-configuration"
@@ -91,10 +94,11 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     /// A disk temporarily has no room for log entries, or has room for entries but not for a
     /// snapshot.
     case fullDisk = "full-disk"
-    /// A rolling restart gives all machines different timing settings, such as the election
-    /// timeout.
+    /// A rolling restart changes the timing settings, such as the election timeout, on all
+    /// machines.
     ///
-    /// Some of the machines behave as if they had run an earlier release before.
+    /// Some machines also lose the saved copy of their previous election timeout, as if they had
+    /// been running an earlier release.
     case timingChange = "timing-change"
 
     package var description: String { rawValue }

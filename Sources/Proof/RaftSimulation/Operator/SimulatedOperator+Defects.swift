@@ -11,7 +11,7 @@ enum ServiceDefect: Hashable {
 // The tests of `raftsim --defects`. If the service works on only one peer that may lead, and a
 // majority can communicate, the service must end up on that peer.
 extension SimulatedOperator {
-    /// The time limit for one failed attempt to run the service on a defective machine, in
+    /// The longest time that the cluster may spend trying the service on one defective machine, in
     /// microseconds.
     ///
     /// It includes the backoff before the attempt.
@@ -47,11 +47,11 @@ extension SimulatedOperator {
         if !hasCheck { cluster.scheduleCommandEnd(of: index, after: 1_000) }
     }
 
-    /// Checks that the service moves to the only machine on which it works, and then stays there
-    /// for 45 s.
+    /// Checks that the service moves to the machine `working`, and then stays there for 45 s.
     ///
-    /// The service may leave only because `preempt` gives a peer of higher priority another try,
-    /// and must then come back.
+    /// The service fails on every other machine. There is one exception to staying: with the
+    /// `preempt` setting, a peer of higher priority may take over and try again. The service must
+    /// then return to `working`.
     mutating func verifyService(staysAt working: Int) {
         awaitService(at: working)
         guard cluster.run(within: 45_000_000, until: { !$0.hasWorkingService(working) }) else {
@@ -64,11 +64,11 @@ extension SimulatedOperator {
         awaitService(at: working)
     }
 
-    /// Waits for the service to reach the only machine on which it works.
+    /// Waits for the service to reach `working`, the only machine on which it can run.
     ///
-    /// It is a violation if that takes too long or needs too many elections. Each machine may get
-    /// one attempt. If the health check runs on all machines, the time for three failed checks and
-    /// a single election must be enough.
+    /// The cluster may try each machine once. Needing more time or more elections than that is a
+    /// violation. The limit is stricter if the health check runs on all machines. The cluster then
+    /// gets only one election, and the time for three failed health checks.
     private mutating func awaitService(at working: Int) {
         let tries = settings.checksMachines ? 1 : peers.count
         let won = cluster.statistics[.won]

@@ -14,15 +14,15 @@ extension SimulatedOperator {
         case deaf = "hear nothing"
         /// The peers can receive but not send.
         case mute = "are heard by nobody"
-        /// The peers run normally, but the links that were severed at the start of the run stay
-        /// severed.
+        /// The peers run normally, but some of their links have been cut since the start of the run
+        /// and stay cut.
         case severed = "have severed links"
     }
 
     /// The time for which a leader must keep its lease to count as stable, in microseconds.
     ///
-    /// Until `recoveryTimeLimit` has passed, datagrams that were sent before the healing may still
-    /// depose a leader.
+    /// The first leader after a network fault may not last, because delayed datagrams can still
+    /// depose it. That is tolerated until `recoveryTimeLimit` has passed.
     private static let stableLeaseDuration: Int64 = 3_000_000
 
     /// The time within which a healed majority must have a leader with a lease, in microseconds.
@@ -105,11 +105,10 @@ extension SimulatedOperator {
         }
     }
 
-    /// Waits until one leader has held its lease for `stableLeaseDuration`.
+    /// Waits for a stable leader, which is one that keeps its lease for `stableLeaseDuration`.
     ///
-    /// The result is the number of microseconds that passed before this stable period began. If no
-    /// such leader appears within `recoveryTimeLimit`, this method reports a violation and returns
-    /// `nil`.
+    /// The result is how long that leader took to appear, in microseconds. If none appears within
+    /// `recoveryTimeLimit`, this method reports a violation and returns `nil`.
     private mutating func awaitStableLeader(
         among healed: [Int], _ leader: (SimulatedCluster) -> LeaderIndexAndTerm?
     ) -> Int64? {
@@ -141,9 +140,11 @@ extension SimulatedOperator {
 
     /// Chooses which peers to heal, and what happens to the remaining peers.
     ///
-    /// The result is a majority of peers that are able to vote, or any majority in a new cluster.
-    /// If there is no such majority, all peers are healed, because a peer that has forgotten its
-    /// promises must hear from all other peers.
+    /// The healed peers are a majority in which every peer is able to vote. Before the first
+    /// election, any majority will do.
+    ///
+    /// A peer that has lost its disk cannot vote until it has heard from all other peers. If too
+    /// few peers can vote, all peers are therefore healed.
     private mutating func choosePeersToHeal() -> ([Int], UnhealedPeerState) {
         let isNew = cluster.statistics[.elections] == 0
         let voters = peers.indices.filter {
@@ -217,10 +218,11 @@ extension SimulatedOperator {
         }
     }
 
-    /// Unblocks a cluster of two peers by wiping the peer that waits for a lost log entry.
+    /// Wipes a peer's disk if that is the only way to unblock a cluster of two peers.
     ///
-    /// The other peer has lost that entry in a crash. Wiping is the remedy that the manual gives
-    /// under "Replace a disk".
+    /// A peer may have to receive a certain log entry before it can vote again. If the other peer
+    /// has lost that entry in a crash, the wait never ends. Wiping the waiting peer is the remedy
+    /// that the manual gives under "Replace a disk".
     private mutating func wipePeerAwaitingLostEntry() {
         guard peers.count == 2 else { return }
         for index in peers.indices where peers[1 - index].disk.hasRecovered {

@@ -20,7 +20,7 @@ enum Hiccup: String, CaseIterable {
 // The tests of `raftsim --hiccups`. The cluster must wait out a leader that is merely silent for a
 // moment, but must act at once when it has proof that the leader is gone.
 extension SimulatedOperator {
-    /// The index of the machine on which the service works, or `nil` if it works nowhere.
+    /// The index of the machine on which the service is up and running, or `nil` if there is none.
     var serviceHost: Int? { peers.indices.first(where: cluster.hasWorkingService) }
 
     /// Runs a new cluster without faults, and checks that its service starts.
@@ -128,10 +128,10 @@ extension SimulatedOperator {
         }
     }
 
-    /// Suspends a machine's daemon, its guard process and any running health check, which then
-    /// resume in random order.
+    /// Suspends a machine's daemon, its guard process and any running health check.
     ///
-    /// In half of the cases, the machine's datagrams are lost during that time.
+    /// They resume in random order. In half of the cases, the machine's datagrams are lost while it
+    /// is suspended.
     private mutating func suspendMachine(_ index: Int, for duration: Int64) {
         let durations = (0..<3).map { _ in max(0, duration - generator.number(in: 0...5_000)) }
         cluster.suspend(index, for: durations[0])
@@ -140,12 +140,14 @@ extension SimulatedOperator {
         if generator.oneIn(2) { applyFaultToLinks(of: index, \.cutUntil, until: now + duration) }
     }
 
-    /// Ends the current leadership, and checks that the service works on another machine within one
+    /// Ends the current leadership, and checks that the service runs on another machine within one
     /// second.
     ///
-    /// The trial is a crash, a transfer or a power loss. After a power loss, the limit also
-    /// includes the time for the lease to expire. The limit applies even if a monitor has just
-    /// asked for the lease, and the service needs up to half a second to exit.
+    /// `trial` is a crash, a transfer or a power loss. After a power loss, the cluster also gets
+    /// the time for the old lease to expire.
+    ///
+    /// Two complications must not break the limit. The old service takes up to half a second to
+    /// exit, and sometimes a monitoring client has just queried the lease.
     mutating func verifyServiceMoves(after trial: LeadershipTrial) {
         guard hasNoViolations, let old = serviceHost else { return }
         let exitDelay = generator.number(in: 0...500_000)

@@ -10,8 +10,8 @@ extension SimulatedOperator {
 
     /// Waits for every peer to catch up with the leader, and returns whether all did so in time.
     ///
-    /// This method first proposes a command, because a follower keeps any entries beyond the
-    /// leader's last entry until a new entry conflicts with them.
+    /// A follower may have stale entries beyond the end of the leader's log, and it drops them only
+    /// when a new entry conflicts with them. This method therefore proposes a command first.
     mutating func awaitLogConvergence() -> Bool {
         if let leader = cluster.leader { cluster.propose(at: leader) }
         let haveConverged = cluster.run(within: Self.logConvergenceTimeout) { cluster in

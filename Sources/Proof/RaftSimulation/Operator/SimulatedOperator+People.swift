@@ -30,9 +30,10 @@ extension SimulatedOperator {
 
     /// Simulates an operator doing maintenance on a machine.
     ///
-    /// The operator pauses or resumes the service's supervision, and later stops and starts its
-    /// systemd unit by hand. The peer may have lost its lease by then. This therefore also tests
-    /// the gate, which keeps the unit from starting without a lease.
+    /// The operator pauses or resumes the supervision of the service. Later, the operator stops and
+    /// starts the service's systemd unit by hand. If the peer has lost its lease by then, the start
+    /// must fail. This tests the gate, which is the check that keeps a unit from starting without a
+    /// lease.
     mutating func simulateMaintenance(at index: Int) {
         cluster.sendQuery(.pause(!generator.oneIn(3)), to: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
@@ -75,11 +76,11 @@ extension SimulatedOperator {
         cluster.handle(.signal(generator.oneIn(2) ? .terminate : .interrupt), at: victim)
     }
 
-    /// Sends a second stop signal to a daemon, which must then kill the service or stop waiting for
-    /// the hook.
+    /// Sends a second stop signal to a daemon that is shutting down.
     ///
-    /// If the peer is still handing over the leadership, the hook reports that change first, so the
-    /// exit may take longer.
+    /// The daemon must then hurry: it kills the service, or stops waiting for the leader-change
+    /// hook. The exit may take longer if the peer is still handing over the leadership, because the
+    /// hook has to report that change first.
     private mutating func sendSecondStopSignal(_ index: Int, _ stallCount: Int) {
         guard peers[index].isRunning else { return }
         cluster.record(.custom(.stopRequest, "is asked to stop once more"), at: index)
@@ -153,9 +154,9 @@ extension SimulatedOperator {
 
     /// Restarts a machine with an outdated cluster file, and returns whether it did.
     ///
-    /// If a machine already has such a file, this method restores the correct file instead. Only
-    /// one machine may have an outdated file at a time, because several could form a majority under
-    /// it.
+    /// At most one machine may have an outdated file, because several such machines could form a
+    /// majority of the peers in that file. If a machine already has one, this method restores its
+    /// correct file instead.
     mutating func injectStaleClusterFile(at victim: Int) -> Bool {
         if let index = peers.indices.first(where: { peers[$0].file != settings.clusterFile(of: $0) }
         ) {
@@ -167,13 +168,14 @@ extension SimulatedOperator {
         return true
     }
 
-    /// Continues a rolling change of the timing, and returns whether any machine was restarted for
-    /// it.
+    /// Takes the next step in a rolling restart that changes the timing settings.
     ///
-    /// Each call restarts some of the machines that do not have the target timing yet, usually
-    /// leaving the leader for last. Once all machines have it, the operator occasionally picks a
-    /// new timing. That must be rare, because each change leaves the cluster without a leader for
+    /// Each call restarts some of the machines that still have the old settings, and the leader
+    /// usually comes last. Once all machines are done, the operator occasionally picks new
+    /// settings. That must be rare, because each change leaves the cluster without a leader for
     /// seconds.
+    ///
+    /// The result is whether any machine was restarted.
     mutating func continueTimingChange() -> Bool {
         guard settings.timing.electionTimeout.lowerBound <= Timing.longestMinimumTimeout else {
             return false
@@ -204,8 +206,7 @@ extension SimulatedOperator {
         cluster.scheduleRestart(of: index)
     }
 
-    /// Returns an outdated cluster file for a machine, which has either a different timing or fewer
-    /// peers.
+    /// Returns an outdated cluster file, which has either different timing settings or fewer peers.
     ///
     /// The file lists at least two peers. A peer that is alone in its file needs no votes, so
     /// nothing could stop it from leading.

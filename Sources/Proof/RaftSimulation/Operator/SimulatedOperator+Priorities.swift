@@ -6,13 +6,14 @@ internal import RaftServer
 extension SimulatedOperator {
     /// The time that a leader may take to yield to a peer of higher priority, in microseconds.
     ///
-    /// The leader first observes that peer for 30 s, and the peer might have avoided the leadership
-    /// for 10 s before that.
+    /// The preferred peer may be unwilling to lead for the first 10 s. After that, the leader
+    /// observes it for 30 s before handing over.
     private static let baseYieldTimeout: Int64 = 45_000_000
 
-    /// Checks that the leadership moves up to a peer of the highest priority and stays there.
+    /// Checks that a peer with the highest priority becomes the leader and stays the leader.
     ///
-    /// Each move may take as many terms as a leadership transfer.
+    /// Each change of leader on the way must go to a higher priority. It may use no more terms than
+    /// an ordinary leadership transfer.
     mutating func verifyPriorities() {
         guard hasNoViolations, settings.timingFitsLatency, settings.mix[.priority] > 0,
             settings.isPreempting, awaitLogConvergence(), var leader = cluster.agreedLeader?.peer
@@ -46,7 +47,8 @@ extension SimulatedOperator {
 
     /// The time that a leader may take to yield to a peer of higher priority, in microseconds.
     ///
-    /// It includes the delay before a peer is preferred again after its service has failed.
+    /// A peer whose service has recently failed must wait before it can preempt the leader. The
+    /// longest such wait is added to `baseYieldTimeout`.
     private var yieldTimeout: Int64 {
         let delays = peers.indices.map {
             peers[$0].server.remainingPreemptionDelay(at: cluster.clock($0)).microseconds
@@ -54,8 +56,9 @@ extension SimulatedOperator {
         return Self.baseYieldTimeout + (delays.max() ?? 0)
     }
 
-    /// Returns whether this leader still has to yield to a peer of higher priority, which it could
-    /// do at any moment.
+    /// Returns whether a peer of higher priority is due to take over from this leader.
+    ///
+    /// The hand-over could then happen at any moment.
     func mustYieldByPriority(_ leader: Int) -> Bool {
         // A leader whose service runs as a standby does not yield to a peer whose service would
         // have to start from cold.

@@ -5,16 +5,17 @@ internal import RaftService
 internal import RaftWire
 
 extension SimulatedOperator {
-    /// The time that a standby may take to become ready after the healing, in microseconds.
+    /// The time that a standby instance of the service may take to become ready once all faults
+    /// have ended, in microseconds.
     ///
     /// It covers the longest backoff before the standby is restarted, and the standby's warm-up.
     private static let standbyReadyTimeout: Int64 = 25_000_000
 
-    /// Checks that the service works as long as one peer's standby is ready, even if the leader's
-    /// standby is still warming up.
+    /// Checks that one ready standby is enough for the cluster to run the service.
     ///
     /// A standby is an instance of the service that is started in advance and waits for its peer to
-    /// lead. When this method returns, all standbys are ready.
+    /// lead. This test keeps all standbys but one warming up, possibly including the leader's. It
+    /// lets all of them become ready before it returns.
     mutating func verifyStandbys() {
         let eligible = peers.indices.filter {
             settings.command(of: $0)?.isStandby == true && settings.priority(of: $0) > 0

@@ -17,9 +17,9 @@ extension SimulatedOperator {
     /// The cluster must have a leader, unless the trial is `LeadershipTrial.firstStart`.
     ///
     /// - Parameter trial: The event that threatens the leadership.
-    /// - Returns: The time without a leader in microseconds, or `nil` if no leader was elected in
-    ///   time; the number of elections, counting one for each candidate in each term; and the
-    ///   number of terms that they took.
+    /// - Returns: Three measurements. `leaderlessTime` is in microseconds, and is `nil` if no
+    ///   leader was elected in time. `elections` counts each candidate in each term. `terms` is the
+    ///   amount by which the highest term grew.
     mutating func run(_ trial: LeadershipTrial) -> (
         leaderlessTime: Int64?, elections: Int, terms: Int
     ) {
@@ -105,8 +105,8 @@ extension SimulatedOperator {
 
     /// Makes the leader step down because it sees a higher term.
     ///
-    /// The leader hands over to a follower that no other peer can hear. That follower is powered
-    /// off as soon as the leader has stepped down.
+    /// The leader hands over to `successor`, whose messages reach only the leader. As soon as the
+    /// leader has stepped down, `successor` is powered off.
     private mutating func depose(_ leader: Int, by successor: Int) {
         for other in peers.indices where other != leader && other != successor {
             cluster.network[successor, other].cutUntil = .never
@@ -130,10 +130,11 @@ extension SimulatedOperator {
         return nil
     }
 
-    /// Runs the healthy cluster for a few seconds, and checks that the service is never stopped for
-    /// lack of a lease renewal.
+    /// Checks that the leader of a healthy cluster renews its lease in time, so that its service is
+    /// never stopped.
     ///
-    /// The check applies only if the timing suits the network's latency.
+    /// The cluster is observed for a few seconds. The check is skipped if the timeouts are too
+    /// short for the network's latency.
     private mutating func verifyLeaseIsRenewed() {
         let before = cluster.checker.commands.lateRenewals
         cluster.runForAFewSeconds()
@@ -145,11 +146,11 @@ extension SimulatedOperator {
         cluster.reportViolation("a command is stopped because of its lease in a healthy cluster")
     }
 
-    /// Runs the cluster until the leader's round-trip measurements no longer reflect the earlier
-    /// faults.
+    /// Runs the cluster until the leader's round-trip estimates are back to normal.
     ///
-    /// The followers of a deposed leader wait for one such round trip before they start an
-    /// election, which would distort the trial.
+    /// Earlier faults may have inflated the estimates. When a leader is deposed, its followers wait
+    /// for one estimated round trip before they start an election. An inflated estimate would
+    /// therefore distort the failover time that a trial measures.
     private mutating func forgetSlowRoundTrips() {
         let end = now + Self.trialTimeout
         let usual = settings.longestRoundTrip + 10_000

@@ -32,8 +32,11 @@ extension SimulatedOperator {
         }
     }
 
-    /// Checks that the healed cluster gets a good health verdict, and then tests the verdict again
-    /// after each of two permanent faults.
+    /// Checks that `raftctl check` reports the healed cluster as healthy, and that its verdicts can
+    /// be trusted.
+    ///
+    /// This method then injects two permanent faults, one at a time. Whenever the verdict claims
+    /// that the cluster can survive the loss of a peer, that claim is tested.
     mutating func verifyHealthVerdictAfterHealing() {
         guard hasNoViolations else { return }
         awaitHealthyVerdict()
@@ -151,8 +154,8 @@ extension SimulatedOperator {
         return (ends.max() ?? 0) * UInt64(ends.count) - ends.reduce(0, +)
     }
 
-    /// Tests the health verdict's claim that the cluster can survive the loss of a peer, if the
-    /// verdict makes that claim.
+    /// Checks that the cluster really survives the loss of any one peer, if its health verdict
+    /// claims that it can.
     ///
     /// Each peer is powered off in a separate copy of the cluster.
     private mutating func verifyClaimedRedundancy() {

@@ -29,15 +29,15 @@ struct FrozenLeaderScenario: Sendable {
     /// frozen.
     var cutTimeAfterWaking: Int64? = 0
 
-    /// How much longer the new leader's datagrams to the woken machine stay lost, in microseconds.
+    /// The extra time for which the new leader cannot reach the woken machine, in microseconds.
     ///
-    /// This simulates a failed ARP lookup.
+    /// It begins when the other links are restored, and simulates a failed ARP lookup.
     var successorDelay: Int64 = 0
 
-    /// Whether the woken machine claims the floating address again by answering a client's old
-    /// request for it.
+    /// Whether the woken machine draws the clients of the floating address back to itself.
     ///
-    /// The client asked for the address during the freeze, and the kernel answers on waking.
+    /// A client has asked who owns that address while the machine was frozen. On waking, the
+    /// machine's kernel answers the old request.
     var answersClient = true
 }
 
@@ -68,8 +68,9 @@ extension SimulatedOperator {
     /// address, in microseconds.
     private static let announcementGap: Int64 = 200_000
 
-    /// Freezes the leader's machine until another peer has been elected, and checks how soon the
-    /// old leader gives up the service after it wakes.
+    /// Checks that a frozen leader gives up the service promptly after it wakes.
+    ///
+    /// The leader's machine stays frozen until another peer has been elected.
     mutating func verifyWokenLeaderYields(_ scenario: FrozenLeaderScenario) {
         // A woken leader may answer a read from its old state until it hears of the later term.
         cluster.areClientsIdle = true
@@ -115,14 +116,15 @@ extension SimulatedOperator {
         cluster.run(for: .microseconds(generator.number(in: 0...20_000)))
     }
 
-    /// Checks after every event that a woken leader gives up its leadership, its floating address
-    /// and its service in time.
+    /// Checks that an old leader gives up its leadership, its floating address and its service in
+    /// time after waking from a freeze.
     ///
-    /// The checks last from the waking until the old lease would have expired. Suppose that the
-    /// heartbeat interval is 100 ms, that a round trip takes 0.5 ms, and that no link is cut. The
-    /// woken peer must then step down within 108.5 ms: 5 ms to wake up, 103 ms until its next
-    /// heartbeat, and one round trip. It must remove the address within 113.5 ms, and the clients
-    /// must be sending to the successor within 313.5 ms.
+    /// The deadlines are checked after every event, for as long as the old lease could last.
+    ///
+    /// Suppose that the heartbeat interval is 100 ms, that a round trip takes 0.5 ms, and that no
+    /// link is cut. The woken peer must then step down within 108.5 ms: 5 ms to wake up, 103 ms
+    /// until its next heartbeat, and one round trip. It must remove the address within 113.5 ms,
+    /// and the clients must be sending to the successor within 313.5 ms.
     private mutating func checkWokenLeaderDeadlines(
         woken old: Int, successor: Int, cutFor cut: Int64
     ) {

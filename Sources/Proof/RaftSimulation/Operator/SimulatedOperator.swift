@@ -10,8 +10,8 @@ internal import Raft
 ///    fault schedules the next. Anything may happen, so only safety is checked.
 /// 2. Healing. `healMajorityAndVerifyLiveness()` heals a majority, which must elect a stable leader
 ///    even though the other peers stay dead, deaf or mute. `healAllPeers()` then heals the rest.
-/// 3. Tests of the healthy cluster. Methods such as `verifyPriorities()`, `runAndVerifyTrial()` and
-///    `verifyStore()` each set up one situation and check its outcome.
+/// 3. Tests of the healthy cluster. Methods such as `verifyHighestPriorityPeerLeads()`,
+///    `runAndVerifyTrial()` and `verifyStore()` each set up one situation and check its outcome.
 ///
 /// A failed check reports a violation to the cluster, after which the remaining phases have no
 /// effect. The operator has no state apart from its cluster, so a scheduled action can create a

@@ -1,11 +1,12 @@
 internal import Raft
 
 extension Settings {
-    /// Returns the limits for a trial in a healthy cluster: the number of terms, and the time
-    /// without a leader in microseconds.
+    /// Returns how many terms, and how many microseconds without a leader, a healthy cluster may
+    /// need to get through a trial.
     ///
-    /// The limits are well above what `raftsim distance` measures. Exceeding them therefore
-    /// indicates repeated split votes or a fallback to the election timeout, and not bad luck.
+    /// The limits are well above what `raftsim distance` measures, so bad luck alone does not
+    /// exceed them. A run that exceeds them has had repeated split votes, or has fallen back on the
+    /// election timeout.
     func failoverLimits(for trial: LeadershipTrial) -> (terms: Int, leaderlessTime: Int64) {
         // Without probing, no peer notices a missing leader before its election timeout, and two
         // peers can time out together.
@@ -60,19 +61,23 @@ extension Settings {
 
     /// An upper bound in microseconds for replacing a leader that has gone silent.
     ///
-    /// A successor is not needed until the old lease has expired.
+    /// It allows for the old leader's lease to expire first, because no successor is needed before
+    /// then.
     private var silentFailoverTime: Int64 { max(failoverTime, shortestTimeout + electionTime) }
 
-    /// Whether at most two peers may lead, so that only the old leader can take over if its
-    /// successor fails.
+    /// Whether at most two peers are allowed to lead.
+    ///
+    /// If a hand-over fails in such a cluster, only the old leader is left to take over.
     private var hasAtMostTwoEligiblePeers: Bool { (0..<peers).count { priority(of: $0) > 0 } <= 2 }
 
-    /// The time to replace a leader that can send but no longer receive.
+    /// An upper bound in microseconds for replacing a leader that can send but no longer receive.
     ///
-    /// Such a leader waits for the length of one lease for a reply, and then sends four probes. For
-    /// a few heartbeats, it also remembers how slow the followers were before the healing. If it
-    /// steps down before the replies are overdue, the followers have to detect its absence by
-    /// themselves.
+    /// The leader needs time to notice the problem. It waits one lease duration for a reply, and
+    /// then sends four probes. It may wait a few heartbeats longer, because earlier faults have
+    /// made its followers look slow.
+    ///
+    /// The leader may also step down before the replies to its probes are overdue. In that case,
+    /// the followers have to detect the missing leader by themselves.
     private var deafLeaderFailoverTime: Int64 {
         let noticed = shortestTimeout + 80_000 + longestRoundTrip * 9 / 8
         return noticed < longestTimeout

@@ -53,11 +53,10 @@ package struct TrialMeasurements: Hashable, Sendable {
 }
 
 extension SimulatedCluster {
-    /// Waits for a leader, transfers the leadership to the given peer, and lets the cluster reach a
-    /// steady state.
+    /// Makes the given peer the leader, and lets the cluster reach a steady state.
     ///
-    /// Otherwise the first peer would always lead. That would bias the measurements, because the
-    /// successor depends on which peer led before.
+    /// Without this step, the first peer would lead in every run. That would bias the measurements,
+    /// because the choice of a successor depends on which peer led before.
     fileprivate mutating func reachSteadyState(withLeader index: Int) {
         reachSteadyState()
         guard let leader, leader != index else { return }

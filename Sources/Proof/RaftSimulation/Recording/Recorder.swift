@@ -7,7 +7,9 @@ internal import RaftServer
 struct Recorder: Sendable {
     private(set) var recording: Recording
 
-    /// The index of the datagram that the next step reads, or `nil` if that step has another cause.
+    /// The index of the datagram that a peer is about to process.
+    ///
+    /// It is recorded as the cause of the next step. This is `nil` if that step has another cause.
     private var datagramBeingRead: Int?
 
     /// The index of each peer's most recent event.
@@ -84,10 +86,10 @@ struct Recorder: Sendable {
         return recording.datagrams.count - 1
     }
 
-    /// Records that a host has refused a datagram because no process listens there, and returns the
-    /// index of the refusal in the recording.
+    /// Records the "connection refused" error that a host sends back for a datagram.
     ///
-    /// The result is `nil` if `datagram` is `nil`.
+    /// The result is the index of that error among the recorded datagrams, or `nil` if `datagram`
+    /// is `nil`.
     mutating func recordRefusal(of datagram: Int?, arrival: TrueTime, at now: TrueTime) -> Int? {
         guard let refused = datagram.map({ recording.datagrams[$0] }) else { return nil }
         let bytes = Array(Recording.Datagram.refusal.utf8)

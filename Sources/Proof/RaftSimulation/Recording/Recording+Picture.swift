@@ -1,8 +1,9 @@
 internal import Raft
 
 extension Recording {
-    /// An SVG image of the run, with a timeline for each peer that is coloured by role and labelled
-    /// with the terms that the peer led.
+    /// An SVG image of the run, with one timeline for each peer.
+    ///
+    /// The colour shows the peer's role, and each period as leader is labelled with its term.
     package var svgImage: String {
         let lanes = peers.indices.flatMap { timelineElements(of: $0) }
         return """

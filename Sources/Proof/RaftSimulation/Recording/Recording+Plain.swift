@@ -48,8 +48,8 @@ extension Recording.Event {
 
     /// Returns this event as it appears in a simplified recording.
     ///
-    /// That recording keeps only the datagrams whose indices are in `shown`. The result is `nil` if
-    /// the event was caused by a datagram that is not kept.
+    /// `shown` lists the indices of the datagrams that the simplified recording keeps. The result
+    /// is `nil` if the event was caused by any other datagram.
     fileprivate func simplified(keepingDatagrams shown: [Int], showingTimers: Bool) -> Recording
         .Event?
     {

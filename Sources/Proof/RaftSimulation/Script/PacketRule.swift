@@ -33,8 +33,10 @@ struct PacketRule: Sendable {
 }
 
 extension SimulatedNetwork {
-    /// Returns a packet's arrival times after applying the first rule that matches it, and removes
-    /// that rule.
+    /// Applies the first scripted fault that matches a packet, and returns the packet's new arrival
+    /// times.
+    ///
+    /// Each rule applies only once, and is then removed.
     mutating func applyRules(to packet: InFlightPacket, _ times: [TrueTime]) -> [TrueTime] {
         let index = rules.firstIndex { rule in
             rule.sender == packet.sender && rule.receiver == packet.receiver

@@ -4,11 +4,11 @@ internal import RaftStore
 internal import RaftService
 
 extension ScriptedCluster {
-    /// Makes the service on `peer` write a key to the store on `leader`, with the fencing token
-    /// that the service was started with.
+    /// Simulates a store write from the service on `peer` to the store on `leader`.
     ///
-    /// The write takes two milliseconds to be decided, plus six in each direction if it goes to
-    /// another machine.
+    /// `token` is the fencing token with which the service was started. The store takes 2 ms to
+    /// accept or refuse the write. Between different machines, the request and the reply each take
+    /// another 6 ms.
     mutating func put(
         _ value: String, at key: String, token: UInt64, from peer: Int, to leader: Int
     ) {
@@ -75,11 +75,12 @@ extension ScriptedCluster {
         "\(key)=\(String(decoding: value, as: UTF8.self))"
     }
 
-    /// Records a store request or reply between two machines, and runs the cluster until it has
+    /// Adds a store request or reply to the recording, and runs the cluster until the message has
     /// arrived.
     ///
-    /// The message is slower than the peers' datagrams, so that it stands out in the picture. The
-    /// result is its index in the recording, or `nil` if sender and receiver are the same.
+    /// The message travels more slowly than the peers' datagrams, so that it stands out in the
+    /// lesson's picture. The result is its index in the recording, or `nil` if `sender` and
+    /// `receiver` are the same.
     private mutating func send(_ content: String, from sender: Int, to receiver: Int) -> Int? {
         guard sender != receiver else { return nil }
         let now = cluster.now
@@ -108,9 +109,10 @@ extension ScriptedCluster {
 }
 
 extension LogEntry {
-    /// The store transaction in this entry's command, or `nil` if there is none.
+    /// The store transaction in this log entry, or `nil` if there is none.
     ///
-    /// It follows one byte for the kind of entry and four bytes for the proposal number.
+    /// The transaction comes after a five-byte header: one byte for the kind of entry, and four for
+    /// the proposal number.
     fileprivate var storeTransaction: StoreTransaction? {
         StoreTransaction(Array(command.dropFirst(5)))
     }
