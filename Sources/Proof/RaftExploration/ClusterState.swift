@@ -1,7 +1,7 @@
 /// One state of the whole cluster in the model checker.
 ///
-/// It consists of each peer's state, the messages in the network, and as much of the past as the
-/// safety checks need.
+/// It consists of each peer's state and the messages in the network. It also remembers earlier
+/// leaders and committed entries, because the safety checks need them.
 struct ClusterState: Equatable {
     /// The largest number of committed entries that a cluster state keeps track of.
     static let maxEntries = 4

@@ -3,7 +3,8 @@ import Raft
 extension Explorer {
     /// A sequence of events that leads from the initial state of the cluster to a safety violation.
     ///
-    /// No other path to a violation has fewer steps that change the state of a peer.
+    /// The sequence is as short as possible. Only the steps that change a peer's state count
+    /// towards its length.
     package struct Counterexample: Hashable, Sendable {
         /// A description of each step, worded like the log messages of `raftd`.
         package let lines: [String]
@@ -22,8 +23,7 @@ extension Explorer {
 
 /// Replays a counterexample with real nodes and real messages, in order to describe its steps.
 ///
-/// The search knows states and messages only by their class numbers, which mean nothing to a
-/// reader.
+/// The search itself represents states and messages by integers, which mean nothing to a reader.
 private struct PathReplayer {
     private let relation: TransitionRelation
     private let minimization: StateMinimization
@@ -53,7 +53,10 @@ private struct PathReplayer {
         preconditionFailure("every state can take the steps of its class")
     }
 
-    /// Returns the concrete peer actions that an abstract move may stand for in the given state.
+    /// Returns the concrete actions that could have caused a move of the automaton.
+    ///
+    /// A move names only a class of equivalent messages, or no message at all, so several actions
+    /// may fit.
     private func candidateActions(for move: PeerAutomaton.Move, in state: PeerState) -> [PeerAction]
     {
         guard let trigger = move.trigger else {

@@ -9,15 +9,15 @@ struct CounterexamplePath {
         let peer: Int
         let move: PeerAutomaton.Move
 
-        /// The index in `steps` of the step that sent this step's incoming message.
+        /// The earlier step that sent the message received in this step, as an index into `steps`.
         ///
         /// This is `nil` if this step receives no message.
         let cause: Int?
 
         /// Whether the step must be shown in the counterexample.
         ///
-        /// A step that is not marked is shown only if a later step that is shown receives one of
-        /// its messages.
+        /// Even if this is `false`, the step is shown when a later step of the counterexample
+        /// receives a message from it.
         var isNeeded: Bool
     }
 
@@ -28,8 +28,9 @@ struct CounterexamplePath {
     /// A description of each safety rule that the last step breaks.
     private(set) var violations: [String] = []
 
-    /// The index in `steps` of the step that sent each message in the network, keyed by the
-    /// message's equivalence class.
+    /// For each message in the network, the step that sent it.
+    ///
+    /// The key is the message's equivalence class, and the value is an index into `steps`.
     private var sendingSteps: [Int: Int] = [:]
 
     init(to state: Int, in search: BreadthFirstSearch) {
@@ -95,10 +96,10 @@ struct CounterexamplePath {
         return isNew
     }
 
-    /// Appends a step for each reply that the peers can send now, until no reply adds a new message
-    /// to the network.
+    /// Appends a step for each reply that the peers can send now.
     ///
-    /// These steps are optional, so `neededSteps` may leave them out.
+    /// One reply can trigger another, so this repeats until no new message appears. The steps are
+    /// marked as not needed, so `neededSteps` may leave them out.
     private mutating func appendReplies() {
         var isComplete = false
         while !isComplete {
@@ -115,7 +116,7 @@ struct CounterexamplePath {
 
     /// Returns whether a peer can send this reply now.
     ///
-    /// If the reply answers a message, that message must be in the network.
+    /// If the reply is triggered by a message, that message must be in the network.
     private func canSend(_ reply: PeerAutomaton.Move) -> Bool {
         reply.trigger.map { sendingSteps[$0] != nil } ?? true
     }

@@ -65,14 +65,13 @@ package enum Explorer {
 
         /// The membership change to explore, or `nil` if the membership is fixed.
         ///
-        /// The `.disk` replacement requires `wipes` to be 1, and the `.peer` replacement requires
-        /// it to be 0.
+        /// Set `wipes` to 1 for `.disk`, and to 0 for `.peer`.
         package var replacement: MembershipScenario?
 
         /// Whether to let similar timers expire independently, instead of all at the same time.
         ///
-        /// This is slower and reaches the same number of states. Tests use it to confirm that
-        /// expiring the timers together hides no state.
+        /// Normally they expire together, which is a shortcut that makes the exploration faster.
+        /// Tests turn this option on to confirm that the shortcut misses no state.
         package var isThorough = false
 
         /// The default bounds, which allow three peers and two terms, without crashes or log
@@ -117,7 +116,7 @@ package enum Explorer {
 
         /// The number of peer states after equivalent states have been merged.
         ///
-        /// Two states are equivalent if no event distinguishes them.
+        /// Two states are equivalent if the peer behaves the same in both, whatever happens next.
         package var stateClasses: Int
 
         /// The number of distinct messages that peers can send, before equivalent messages are
@@ -126,7 +125,7 @@ package enum Explorer {
 
         /// The number of messages after equivalent messages have been merged.
         ///
-        /// Two messages are equivalent if no peer distinguishes them.
+        /// Two messages are equivalent if they always have the same effect on their receiver.
         package var messageClasses: Int
     }
 

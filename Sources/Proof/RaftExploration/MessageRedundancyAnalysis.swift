@@ -1,23 +1,24 @@
 /// Determines which messages in the network are redundant, given the current state of their
 /// receiver.
 ///
-/// Two messages are equivalent in a state if they have the same effect in that state and in every
-/// state that is reachable from it. The search keeps only one of several equivalent messages, and
-/// drops a message that can never have an effect again. This merges cluster states that differ only
-/// in such leftovers.
+/// Many cluster states differ only in old messages that are still in the network. To merge such
+/// states, the search drops every message that can never have an effect again. It also keeps only
+/// one of several equivalent messages. Two messages are equivalent if they have the same effect on
+/// the receiver, both now and in every state that the receiver can still reach.
 ///
-/// It is not enough to look at the current state. Suppose that peer 2 has granted peer 1 a pre-vote
-/// for term 2, and that peer 1 has since heard from the leader of term 1 again. Peer 1 ignores the
-/// grant now, but it may ask for pre-votes for term 2 again later, when the grant could count.
-/// Dropping the grant would hide those executions from the search.
+/// It is not enough to look at the current state. Suppose that peer 2 grants peer 1 a pre-vote for
+/// term 2. Before the grant arrives, peer 1 hears from the leader of term 1 again, so it would
+/// ignore the grant for now. But peer 1 may ask for pre-votes for term 2 again later, and then the
+/// grant could count. Dropping the grant would hide those executions from the search.
 struct MessageRedundancyAnalysis {
     /// The marker in `representatives` for a message that can never have an effect, and can
     /// therefore be dropped.
     static let dropped = -1
 
-    /// A table that maps each message to the equivalent message that the search keeps instead.
+    /// A table that says which message stands in for each group of equivalent messages.
     ///
-    /// It is indexed first by the receiver's state class, and then by the message class.
+    /// The search replaces `message` by `representatives[receiverState][message]`. Both indexes are
+    /// numbers of equivalence classes.
     private(set) var representatives: [[Int]]
 
     init(_ automaton: PeerAutomaton) {

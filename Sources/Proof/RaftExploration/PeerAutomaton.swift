@@ -25,7 +25,7 @@ struct PeerAutomaton {
 
     let minimization: StateMinimization
 
-    /// The data that the cluster-wide safety checks need, for each class of equivalent peer states.
+    /// For each class of equivalent peer states, the data that the cluster-wide safety checks need.
     ///
     /// Examples are the term and whether the peer leads.
     private(set) var safetySummaries: [PeerState.SafetySummary] = []
@@ -36,14 +36,14 @@ struct PeerAutomaton {
     /// For each class of equivalent peer states, the transitions that the search must try one at a
     /// time.
     ///
-    /// These are the transitions that change the peer's state or break a rule, as well as crashes
-    /// and lost disks, whose number is limited.
+    /// These are the transitions that change the peer's state or break a rule. Crashes and lost
+    /// disks are always included, because the search has to count them.
     private(set) var moves: [[Move]] = []
 
-    /// For each class of equivalent peer states, the transitions that only send messages and leave
-    /// the state unchanged.
+    /// For each class of equivalent peer states, the transitions that only send messages.
     ///
-    /// They can be repeated without limit, so the search takes all of them at once.
+    /// They leave the peer's state unchanged and can be repeated without limit, so the search takes
+    /// all of them at once.
     private(set) var replies: [[Move]] = []
 
     init(_ minimization: StateMinimization) {
@@ -67,8 +67,9 @@ struct PeerAutomaton {
         }
     }
 
-    /// Returns every transition from the given peer state, expressed in classes of states and
-    /// messages.
+    /// Returns every transition from the given peer state.
+    ///
+    /// The transitions refer to states and messages by the numbers of their equivalence classes.
     private func allMoves(from state: Int) -> [Move] {
         let graph = minimization.graph
         let id = graph.states[state].node.id

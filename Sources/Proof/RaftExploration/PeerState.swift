@@ -6,8 +6,8 @@ struct PeerState: Hashable {
 
     /// Everything that the peer has saved.
     ///
-    /// After a crash, the peer restarts from this value, and not from what its node claims to have
-    /// saved.
+    /// After a crash, the peer restarts from this value. Anything that the node has kept only in
+    /// memory is lost.
     var disk: PeerDisk
 
     /// A vote that the peer has cast but no longer remembers, for example because it lost its disk.
@@ -26,10 +26,11 @@ struct PeerState: Hashable {
         let peerIndex, term, commitIndex: Int
         let isLeader: Bool
 
-        /// The number that identifies this peer when checking that each term has only one leader.
+        /// The peer's identity for the check that each term has only one leader.
         ///
-        /// This is normally the same as `peerIndex`. If the cluster has a membership record, a
-        /// replacement disk counts as a different voter, and gets the next higher number.
+        /// This is normally the same as `peerIndex`. In a cluster with a membership record,
+        /// however, a peer on a replacement disk counts as a different voter. Its number is then
+        /// `peerIndex + 1`.
         let voterIndex: Int
 
         /// The terms of the peer's log entries.
@@ -84,10 +85,12 @@ struct InFlightMessage: Hashable {
     let to: NodeID
     let content: Content
 
-    /// How many times the requesting peer had lost its disk when it sent the request.
+    /// How many disks the sender of the request had lost when it sent the request.
     ///
-    /// A reply carries the same value as the request that it answers. That is how the explorer
-    /// recognizes a reply to a request that was sent before the peer lost its disk.
+    /// A reply copies this value from its request.
+    ///
+    /// Suppose that peer 1 sends a request with the value 0, and then loses its disk. The reply
+    /// still carries 0, so the explorer knows that it answers a request from before the loss.
     let incarnation: Int
 }
 
@@ -142,9 +145,10 @@ extension RaftNode {
 
     fileprivate var committedTerms: [Int] { Array(entryTerms.prefix(Int(commitIndex.number))) }
 
-    /// A snapshot of the log up to the commit index.
+    /// A snapshot that covers the log up to the commit index.
     ///
-    /// Its data is the term of each committed entry.
+    /// The explorer has no real state machine, so the snapshot's data is just the list of the
+    /// committed entries' terms.
     var snapshotOfTerms: Snapshot {
         let position = LogPosition(term: log.term(at: commitIndex) ?? .zero, index: commitIndex)
         return Snapshot(last: position, data: committedTerms.map { UInt8($0) })

@@ -1,17 +1,18 @@
 import Raft
 
-/// The graph of all states that a single peer can reach, with an edge for each result of an action
-/// or an incoming message.
+/// The graph of all states that a single peer can reach.
 ///
-/// Each state is tried with every message that any peer can ever send to it. This is an
-/// over-approximation, because some of those combinations never occur in a real cluster, but no
-/// real combination is missing.
+/// Each edge is one possible result of an action or an incoming message.
+///
+/// In each state, the peer is given every message that any peer could ever send to it. This is an
+/// over-approximation. Some of those combinations never occur in a real cluster, but no real
+/// combination is missing.
 struct PeerStateGraph {
-    /// One possible result of an action, given as the next state, the messages that are sent, and
-    /// the rules that are broken.
+    /// One possible result of an action: the next state, the messages sent, and the safety rules
+    /// broken.
     ///
-    /// In this graph, the integers identify individual states and messages. After minimization,
-    /// they identify classes of states and messages.
+    /// In a `PeerStateGraph`, the integers identify individual states and messages. In a
+    /// `PeerAutomaton`, they identify classes of equivalent states and messages.
     struct Edge: Hashable, Comparable {
         let target: Int
         let messages: [Int]

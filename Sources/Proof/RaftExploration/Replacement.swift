@@ -25,11 +25,10 @@ extension Explorer.MembershipScenario {
         return MembershipRecord(clusterID: 1, version: .init(.zero, 1), members: members)
     }
 
-    /// Returns the membership records that the explorer asks a leader to write next, given the
-    /// leader's current record.
+    /// Returns the membership records that the explorer asks a leader to write after `record`.
     ///
-    /// The explorer makes these requests at every moment, so only the node's own rules prevent a
-    /// record from being written too early.
+    /// The explorer does not wait for a safe moment to ask. The node itself must refuse to write a
+    /// record too early, and the exploration checks that it does.
     func nextMembershipRecords(after record: MembershipRecord, lastPeer: NodeID)
         -> [MembershipRecord]
     {

@@ -2,19 +2,21 @@ import Raft
 
 /// Merges equivalent peer states, and equivalent messages, into classes by partition refinement.
 ///
-/// States are equivalent if no event can distinguish them, and messages are equivalent if no peer
-/// can distinguish them.
+/// Two states are equivalent if the peer behaves the same in both, whatever happens next. Two
+/// messages are equivalent if they always have the same effect on their receiver.
 ///
-/// At first, states are separated only by what the cluster-wide checks look at
-/// (`PeerState.SafetySummary`), and messages only by their receiver. Classes are then split until
-/// all members of a class lead to the same classes, which gives the coarsest partition with that
-/// property. The partition is computed from the `PeerStateGraph` alone and makes no assumptions
-/// about Raft, so it is valid for every variant of the algorithm.
+/// The algorithm begins with a few large classes. States are grouped by their
+/// `PeerState.SafetySummary`, and messages by their receiver. A class is then split whenever its
+/// members lead to different classes. When no class needs to be split any more, the result is the
+/// coarsest valid partition.
 ///
-/// For example, suppose that peer 2 is a follower in term 1, and has voted for peer 1 in one state
-/// and for nobody in another. The two states have the same safety summary, so they start in the
-/// same class. A vote request from peer 3 can be granted only in the second state, so the class is
+/// For example, take two states in which peer 2 is a follower in term 1. In the first it has voted
+/// for peer 1, and in the second it has not voted. Both have the same safety summary, so they start
+/// in the same class. Peer 2 can grant peer 3 its vote only in the second state, so the class is
 /// split.
+///
+/// The algorithm reads only the `PeerStateGraph` and makes no assumptions about Raft, so it is
+/// valid for every variant of Raft.
 struct StateMinimization {
     let graph: PeerStateGraph
 
@@ -43,11 +45,11 @@ struct StateMinimization {
         graph.knownMessages.numbers[message].map { classOfMessage[$0] }
     }
 
-    /// Returns the possible results of an action in a state, expressed in classes of states and
-    /// messages.
+    /// Returns the possible results of an action in a state, with each state and message replaced
+    /// by its equivalence class.
     ///
-    /// `column` selects the action, as in `PeerStateGraph.rows`. Results in which the peer stays in
-    /// its class, sends nothing and breaks no rule are left out.
+    /// `column` selects the action, as in `PeerStateGraph.rows`. A result is left out if it has no
+    /// effect, which means that the peer stays in its class, sends nothing and breaks no rule.
     func edges(_ state: Int, _ column: Int) -> [PeerStateGraph.Edge] {
         let ownClass = classOfState[state]
         let edges = graph.rows[state][column].map { edge in

@@ -1,6 +1,6 @@
 /// A compact hash set of all cluster states that the search has reached.
 ///
-/// It also records each state's parent, from which the search first reached the state.
+/// For each state, it also records the parent, which is the previous state on the search's path.
 ///
 /// The table stores complete states in a packed form instead of fingerprints, so a hash collision
 /// can never make the search skip a state.

@@ -45,11 +45,13 @@ struct SuccessorGenerator {
         return [.clockAdvance] + choices.filter(\.isOn).flatMap(\.actions)
     }
 
-    /// Returns every outcome that an action can have on a peer, except those that change nothing or
-    /// exceed the bounds.
+    /// Returns every outcome that an action can have on a peer.
     ///
-    /// `variants` holds the peer's node with every relevant combination of times (see
-    /// `TimeAbstraction`).
+    /// Outcomes that change nothing or exceed the bounds are left out.
+    ///
+    /// The outcome can depend on the peer's timers, but `state` holds no times. The action is
+    /// therefore applied to each of the `variants`, which are copies of the peer's node with
+    /// different times filled in (see `TimeAbstraction`).
     func outcomes(of action: PeerAction, to state: PeerState, timedAs variants: [RaftNode])
         -> [StepOutcome]
     {
@@ -105,8 +107,8 @@ struct SuccessorGenerator {
     /// Delivers an input to a peer's node, saves whatever the node asks to save, and checks the
     /// invariants.
     ///
-    /// `timedNode` is the node of `state` with one combination of times filled in. The result is
-    /// `nil` if the step changes nothing, or if it leads to a term beyond the bounds.
+    /// `timedNode` is a copy of `state.node` with concrete times filled in. The result is `nil` if
+    /// the step changes nothing, or if it leads to a term beyond the bounds.
     private func runStep(
         _ state: PeerState, _ timedNode: RaftNode, _ input: NodeInput,
         answering request: InFlightMessage?
@@ -186,8 +188,8 @@ struct SuccessorGenerator {
 
     /// Returns the state of a peer that has just started on a new disk.
     ///
-    /// If a membership change is being explored, the peer has already saved the first membership
-    /// record, and knows the ids of the other peers' original disks.
+    /// When a membership change is explored, the disk is not blank, but already holds the initial
+    /// membership record. The peer then also knows the id of each other peer's first disk.
     private func startOnNewDisk(_ id: NodeID, isEmpty: Bool, incarnation: Int) -> PeerState {
         let voter = DurableState(term: .zero, vote: nil, votingRights: .unlimited)
         guard let record = bounds.replacement?.initialMembershipRecord(among: membership.members)
@@ -204,7 +206,8 @@ struct SuccessorGenerator {
 
     /// Crashes a peer and restarts it from its disk.
     ///
-    /// The outcome includes the messages that other peers can receive despite the crash.
+    /// A crash can leave messages in the network, such as vote requests that were sent just before
+    /// it. The outcome includes those messages.
     private func restart(_ state: PeerState) -> StepOutcome {
         var outcome = StepOutcome(
             state: start(state.node.id, state.disk, incarnation: state.incarnation),
@@ -239,9 +242,9 @@ struct SuccessorGenerator {
 
     /// Returns the `TimeoutNow` messages that may be sent after a leader has crashed.
     ///
-    /// The leader's guard process outlives it, and sends them as its last will to ask another peer
-    /// to take over. Like any other message, each of them can arrive at any time, several times, or
-    /// never.
+    /// A real leader has a helper process, the guard, which survives the crash. The guard sends
+    /// these messages to ask another peer to take over. Like any other message, each of them can
+    /// arrive at any time, several times, or never.
     private func takeoverRequests(afterCrashOf state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard node.isLeader else { return [] }
@@ -251,17 +254,17 @@ struct SuccessorGenerator {
         }
     }
 
-    /// Returns the vote requests that a peer may have sent if it crashed while saving its vote for
-    /// itself.
+    /// Returns the vote requests that a candidate may have sent just before a crash, while its own
+    /// vote was still unsaved.
     ///
-    /// The explorer crashes a peer only between steps, but a real candidate sends its requests
-    /// while its disk is still writing. Suppose that peer 1 is in term 1, sends vote requests for
-    /// term 2, and crashes before the write completes. It restarts in term 1, while peers 2 and 3
-    /// can still grant it their votes in term 2. No sequence of complete steps leads to that state,
-    /// so the crash itself has to send the requests.
+    /// A real candidate sends its requests while its disk is still writing. Suppose that peer 1 is
+    /// in term 1, sends vote requests for term 2, and crashes before the write completes. It
+    /// restarts in term 1, while peers 2 and 3 can still grant it their votes in term 2. The
+    /// explorer crashes a peer only between steps, so it would never reach that state. It therefore
+    /// adds the requests to the outcome of the crash.
     ///
-    /// This can happen to a follower at any time, whether or not a leader has asked it to take
-    /// over, so both kinds of request are included.
+    /// A follower can become a candidate at any time, either by itself or because a leader
+    /// transfers leadership to it. The result contains the requests for both cases.
     private func voteRequestsSentBeforeSaving(by state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard !node.isLeader, node.mayStartElection,
@@ -307,9 +310,10 @@ struct SuccessorGenerator {
 extension InFlightMessage {
     /// Creates the in-flight form of a message that `node` sends to `peer`.
     ///
-    /// An `AppendEntries` request is stripped of the cause of the election and of the round-trip
-    /// time, because the explorer erases both from the receiver's state anyway. It also loses the
-    /// version of the membership record, as it does on the wire.
+    /// Three fields are removed from an `AppendEntries` request. Two of them are the cause of the
+    /// election and the round-trip time, which the explorer would erase from the receiver's state
+    /// anyway. The third is the version of the membership record, which a real `AppendEntries`
+    /// datagram does not carry either.
     fileprivate init(_ message: Message, from node: RaftNode, to peer: NodeID, incarnation: Int) {
         var message = message
         var membershipHeader = node.membershipHeader

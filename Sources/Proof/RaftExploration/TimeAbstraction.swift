@@ -17,24 +17,27 @@ struct TimeAbstraction {
     /// The time that every peer's clock shows in every step.
     static let now = Instant(microseconds: 1_000_000_000_000)
 
-    /// The bit to flip in a sequence number so that it seems to date from before the peer's last
-    /// restart.
+    /// The bit that the explorer flips to make a sequence number look stale.
+    ///
+    /// The peer then takes the number for one from before its last restart.
     private static let otherIncarnationBit: UInt64 = 1 << 52
 
     /// A deadline that has not expired yet.
     ///
-    /// It is near enough to be valid for any of the node's timers.
+    /// It is only 1 ms away, so that it is a plausible value even for the node's shortest timer.
     private static let nearFuture = now + .milliseconds(1)
 
     /// The values to try for the time since a follower last heard from its leader, in ascending
     /// order.
     ///
-    /// There is one value from each range that the node treats differently.
+    /// The node only compares this time with a few thresholds, so one value from each range between
+    /// them is enough.
     private let leaderContactAges: [Duration]
 
     /// The values to try for the time since a leader last heard from a follower.
     ///
-    /// There is one value from each range that the node treats differently.
+    /// The node only compares this time with a few thresholds, so one value from each range between
+    /// them is enough.
     private let followerContactAges: [Duration]
 
     /// Whether to let similar timers expire independently, instead of all at the same time.
@@ -55,7 +58,8 @@ struct TimeAbstraction {
 
     /// Returns copies of the node with its erased timestamps filled in.
     ///
-    /// There is one copy for each combination of times that the node can distinguish.
+    /// Together, the copies cover every combination of times that could make the node behave
+    /// differently.
     func copiesWithConcreteTimes(of node: RaftNode) -> [RaftNode] {
         var uses: [InstantPurpose] = []
         _ = node.mappingInstants { use, instant in
@@ -78,12 +82,13 @@ struct TimeAbstraction {
         }
     }
 
-    /// Returns whether all timers of this kind are made to expire together, which reduces the
-    /// number of combinations to try.
+    /// Returns whether the explorer gives all timers with this purpose the same expiry time.
     ///
-    /// Two kinds of instant can share a time without hiding any behaviour. The instants that decide
-    /// when a follower starts an election matter only as one combined deadline. Retransmissions can
-    /// all be sent whenever one of them is due, because none of them has to arrive.
+    /// That leaves fewer combinations of times to try.
+    ///
+    /// This shortcut is safe for two purposes. A follower's election timers can share a time,
+    /// because the node combines them into one deadline anyway. Retransmission timers can share a
+    /// time too, because an extra retransmission does not have to arrive.
     private func timersExpireTogether(for use: InstantPurpose) -> Bool {
         switch use {
         case .electionStart, .resend: !isThorough
@@ -93,13 +98,15 @@ struct TimeAbstraction {
 
     /// Returns the sequence numbers to try when delivering a message to a peer.
     ///
-    /// The receiver of a request only echoes the sequence number, so one number is enough. In a
-    /// reply, the number tells the peer when it sent the request. A reply is therefore tried as the
-    /// answer to a request of each relevant age, to the oldest possible request, to a request from
-    /// the future, and to a request from another run of the peer.
+    /// For a request, one number is enough, because the receiver only echoes it.
     ///
-    /// If the peer has lost its disk since it sent the request, the number always comes from
-    /// another run.
+    /// In a reply, the number tells the peer when it sent the request, and the peer may react
+    /// differently to an old reply. The result therefore has one number for each relevant age of
+    /// the request. It also has three extreme cases: a request from time zero, a request from the
+    /// future, and a request from before a restart.
+    ///
+    /// If the peer has lost its disk since it sent the request, only the last of those cases is
+    /// possible.
     func sequenceNumbers(for message: InFlightMessage, to state: PeerState) -> [UInt64] {
         let node = state.node
         guard case .rpc(let rpc, _) = message.content, rpc.isReply else {

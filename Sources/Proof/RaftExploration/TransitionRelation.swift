@@ -39,8 +39,8 @@ struct TransitionRelation {
 
     /// Returns the cluster state after one peer has made a move.
     ///
-    /// The result also includes every reply that a peer can then send without changing its own
-    /// state.
+    /// The move may allow peers to send replies that do not change their own state. All such
+    /// replies are added to the network too.
     func successor(after move: PeerAutomaton.Move, of peer: Int, in cluster: ClusterState)
         -> ClusterState
     {
@@ -80,8 +80,8 @@ struct TransitionRelation {
     /// Checks a peer against the State Machine Safety and Leader Completeness properties (Figure
     /// 3).
     ///
-    /// The peer must not commit an entry that conflicts with a committed entry. If it leads a later
-    /// term than the one in which an entry was committed, it must have that entry.
+    /// The peer must not commit an entry that conflicts with a committed entry. If the peer is a
+    /// leader, it must have every entry that was committed in an earlier term.
     private func committedEntryViolations(
         of view: PeerState.SafetySummary, in cluster: ClusterState
     )
@@ -119,23 +119,27 @@ struct TransitionRelation {
         for term in 1..<max(1, oldest) { cluster.setLeader(of: term, to: nil) }
     }
 
-    /// Returns the canonical equivalent of a message, given the state class of its receiver.
+    /// Returns the message that stands in for `message` while its receiver is in the given state.
     ///
-    /// The result is `nil` if the message can never have an effect again.
+    /// The search keeps only one of several messages with the same effect. The result is `nil` if
+    /// `message` can never have an effect again.
     func representative(of message: Int, receiverState state: Int) -> Int? {
         let replacement = redundancy.representatives[state][message]
         return replacement == MessageRedundancyAnalysis.dropped ? nil : replacement
     }
 
-    /// Returns the canonical equivalent of a message in the given cluster state.
+    /// Returns the message that stands in for `message` in the given cluster state.
     ///
-    /// The result is `nil` if the message can never have an effect again.
+    /// The search keeps only one of several messages with the same effect. The result is `nil` if
+    /// `message` can never have an effect again.
     func representative(of message: Int, in cluster: ClusterState) -> Int? {
         representative(of: message, receiverState: cluster.peerStates[automaton.receivers[message]])
     }
 
-    /// Adds the canonical equivalent of a message to the network, and returns whether the network
-    /// has changed.
+    /// Adds a message to the network, and returns whether the network has changed.
+    ///
+    /// Nothing is added if the message can have no effect, or if an equivalent message is already
+    /// there.
     private func send(_ message: Int, in cluster: inout ClusterState) -> Bool {
         representative(of: message, in: cluster).map { cluster.insertMessage($0) } ?? false
     }
@@ -156,13 +160,15 @@ struct TransitionRelation {
         }
     }
 
-    /// Sends every reply that leaves its sender's state unchanged, and then records the leaders and
-    /// committed entries.
+    /// Adds to the network all replies that peers can send without changing their own state.
     ///
-    /// Suppose that peers 2 and 3 are in term 2, and that each of them can refuse an old vote
-    /// request from peer 1. As separate moves, the refusals would produce four cluster states, in
-    /// which neither, either or both have been sent. Sending both at once produces a single state.
-    /// This rules out no behaviour, because a message in the network does not have to arrive.
+    /// It then records the current leaders and committed entries.
+    ///
+    /// Sending the replies all at once keeps the state space small. Suppose that peers 2 and 3 can
+    /// each refuse an old vote request from peer 1. As separate moves, the refusals would produce
+    /// four cluster states, one for each subset of the two. Sending both at once produces a single
+    /// state. This rules out no behaviour, because a message in the network does not have to
+    /// arrive.
     private func sendAllReplies(in cluster: inout ClusterState) {
         var isComplete = false
         while !isComplete {

@@ -6,12 +6,13 @@ package import Raft
 /// The checker enforces three rules of Raft. A peer votes for at most one candidate in a term, a
 /// term has at most one leader, and a peer's term never decreases.
 ///
-/// It knows nothing about nodes or messages, so it serves both the simulator and `TrafficChecker`,
-/// which observes real processes. The caller reports each fact when it sees it. The methods that
-/// check a rule return one sentence for each violation, and an empty array if all is well.
+/// It knows nothing about nodes or messages. It can therefore serve both the simulator and
+/// `TrafficChecker`, which observes real processes. The caller reports each vote, leader and term
+/// as soon as it sees one. The methods that check a rule return one sentence for each violation,
+/// and an empty array if all is well.
 ///
-/// The caller must also report lost disks, because they decide which of a peer's earlier votes
-/// still bind it.
+/// The caller must also report lost disks, because a peer that has lost its disk may vote again in
+/// some terms.
 package struct ElectionChecker: Sendable {
     private var votes: [VoterAndTerm: NodeID] = [:]
     private var leaders: [Term: NodeID] = [:]
@@ -50,8 +51,8 @@ package struct ElectionChecker: Sendable {
     /// Records a vote, and returns a violation if the voter has already voted for another candidate
     /// in that term.
     ///
-    /// Only report votes that count, which are those that the voter has sent and those of a
-    /// candidate for itself.
+    /// Report a vote for another peer only once the voter has sent it. Also report each candidate's
+    /// vote for itself.
     ///
     /// "Each server will vote for at most one candidate in a given term" (§5.2).
     package mutating func recordVote(for candidate: NodeID, by voter: NodeID, in term: Term)
@@ -98,16 +99,16 @@ package struct ElectionChecker: Sendable {
         }
     }
 
-    /// Records that a peer has lost its disk, and discards those of its votes that no longer bind
-    /// it.
+    /// Records that a peer has lost its disk, and discards those of its votes that can no longer
+    /// elect anybody.
     ///
-    /// A vote for another peer still counts. Suppose that peer 2 votes for peer 1 in term 5, and
-    /// then loses its disk. If it now votes for peer 3 in term 5, peers 1 and 3 each have two of
-    /// three votes, so the checker must report the second vote.
+    /// A vote for another peer normally still counts. Suppose that peer 2 votes for peer 1 in term
+    /// 5, and then loses its disk. If it now votes for peer 3 in term 5, peers 1 and 3 each have
+    /// two of three votes, so the checker must report the second vote.
     ///
-    /// There are two exceptions, in which the earlier vote cannot elect anybody. A peer's vote for
-    /// itself ends with its candidacy, so the peer may vote again in that term. A vote for another
-    /// peer does not count either if that candidate died before saving its candidacy.
+    /// Two kinds of vote are discarded, so that the peer may vote again in their terms. One is the
+    /// peer's vote for itself, because its candidacy ended when it lost the disk. The other is a
+    /// vote for a candidate that crashed before saving its own vote.
     package mutating func recordLostDisk(of peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { ballot, candidate in
@@ -118,10 +119,10 @@ package struct ElectionChecker: Sendable {
         forgottenVotes.formUnion(votes.keys.filter { $0.voter == peer })
     }
 
-    /// Records that a peer has got a new disk and therefore counts as a new voter.
+    /// Records that a peer has a new disk and therefore counts as a new voter.
     ///
-    /// This applies to clusters that identify their voters by their disks. None of the peer's
-    /// earlier votes or terms bind it any more.
+    /// Call this only for clusters that identify their voters by disk id. The checker forgets all
+    /// earlier votes and terms of the peer.
     package mutating func recordNewVoter(_ peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { $0.key.voter != peer }

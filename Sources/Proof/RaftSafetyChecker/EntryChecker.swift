@@ -16,26 +16,31 @@ package import Raft
 /// The methods that check a rule return one sentence for each violation, and an empty array if all
 /// is well.
 package struct EntryChecker: Sendable {
-    /// The command and the preceding entry's term for every entry that any peer has saved, keyed by
-    /// log position.
+    /// Every entry that any peer has ever saved, keyed by its index and term.
+    ///
+    /// The value holds the entry's command and the term of the preceding entry, which is what the
+    /// Log Matching check compares.
     private var knownEntries: [LogPosition: (previous: Term, command: [UInt8])] = [:]
 
-    /// The committed entries by their index, each with the term in which it was first known to be
-    /// committed.
+    /// The committed entries, keyed by index.
+    ///
+    /// `term` is the current term of the first peer that applied the entry.
     private var commits: [LogIndex: (entry: LogEntry, term: Term)] = [:]
 
     /// The position of the last committed entry, or `nil` if no entry has been committed yet.
     package private(set) var lastCommitted: LogPosition?
 
-    /// Whether the cluster was created by recovering an earlier cluster.
+    /// Whether the cluster was created by disaster recovery from an earlier cluster.
     ///
-    /// In that case, a snapshot may end with an entry that this checker has never seen.
+    /// Such a cluster can inherit a snapshot from the earlier one. This checker has then never seen
+    /// the snapshot's last entry.
     private let isRecoveredCluster: Bool
 
     /// For each peer, the index of the last entry that the peer has applied since it started.
     private var lastApplied: [Int: LogIndex] = [:]
 
-    /// The highest known term at the time when each peer last lost its disk.
+    /// For each peer that has lost its disk, the highest term known in the cluster at the time of
+    /// the latest loss.
     private var termsAtDiskLoss: [NodeID: Term] = [:]
 
     package init(isRecoveredCluster: Bool = false) { self.isRecoveredCluster = isRecoveredCluster }
@@ -83,15 +88,15 @@ package struct EntryChecker: Sendable {
         return []
     }
 
-    /// Records the entries that a peer has applied in one step, and compares them with the entries
-    /// that any peer has applied before.
+    /// Records the entries that a peer has just applied, and checks them against the entries that
+    /// any peer has applied before.
     ///
     /// State Machine Safety: "if a server has applied a log entry at a given index to its state
     /// machine, no other server will ever apply a different log entry for the same index" (Figure
-    /// 3). Each peer must also apply, in order, all entries that it knows to be committed.
+    /// 3). The peer must also apply the entries in order, and all the way up to its commit index.
     ///
-    /// `node` is the peer's state after the step. If the peer restored a snapshot before it applied
-    /// the entries, `base` is the position of the last entry in that snapshot.
+    /// `node` is the peer's state after it applied the entries. If the peer restored a snapshot
+    /// first, `base` is the position of the snapshot's last entry.
     package mutating func checkApplied(
         _ entries: [LogEntry], by peerIndex: Int, _ node: RaftNode, after base: LogPosition? = nil
     ) -> [String] {
@@ -137,8 +142,10 @@ package struct EntryChecker: Sendable {
         index == .zero ? .zero : commits[index]?.entry.term
     }
 
-    /// Records that a peer has started, and will apply entries again from the end of its snapshot
-    /// at `base`.
+    /// Records that a peer has started or restarted.
+    ///
+    /// `base` is the last index in the peer's snapshot, so the peer must next apply the entry after
+    /// `base`.
     package mutating func recordStart(of peerIndex: Int, after base: LogIndex = .zero) {
         lastApplied[peerIndex] = base
     }
@@ -163,10 +170,12 @@ package struct EntryChecker: Sendable {
         ]
     }
 
-    /// Records that a peer has lost its disk, where `term` is the highest term known so far.
+    /// Records that a peer has lost its disk.
     ///
-    /// A leader of that term or an earlier one may believe that the peer still has its old log, so
-    /// its match index for the peer is not checked.
+    /// `term` is the highest term known so far.
+    ///
+    /// A leader of `term` or an earlier term may not know about the loss. Its match index for the
+    /// peer can then be too high without any bug, so `checkMatchIndex` skips such leaders.
     package mutating func recordLostDisk(of peer: NodeID, upTo term: Term) {
         termsAtDiskLoss[peer] = term
     }

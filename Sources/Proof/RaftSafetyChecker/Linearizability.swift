@@ -83,7 +83,7 @@ extension [KeyOperation] {
         }
     }
 
-    /// Returns the history without the operations in `range`, except for writes that another
+    /// Returns the history without the operations in `range`, but keeps any write that another
     /// operation may depend on.
     ///
     /// Removing such a write would create a false contradiction, such as a read of a value that

@@ -4,9 +4,9 @@
 /// advances from one response to the next, and keeps the set of states that the key could be in.
 /// The history is linearizable if that set never becomes empty.
 ///
-/// An operation takes effect as late as possible, which is either at its own response or just
-/// before another operation that needs it. A write that never got a response therefore costs
-/// nothing until a client sees its value.
+/// To keep the set small, the search applies each operation as late as possible. It waits until the
+/// operation's response arrives, or until another operation needs its effect. A write that never
+/// got a response is therefore ignored until a client sees its value.
 ///
 /// Suppose that 20 writes time out, and that a later read returns the value of the seventh. Trying
 /// every subset of those writes would mean about a million states. This search applies only the
@@ -62,24 +62,28 @@ struct LinearizationSearch {
 
     /// For each value, the number of operations that write it.
     ///
-    /// The initial absence of the key counts as one write.
+    /// The key does not exist at first, so `missingValue` starts with a count of 1.
     private var writeCounts: [Int: Int] = [missingValue: 1]
-    /// For each value, the index in `events` of the last request that requires the key to have that
-    /// value.
+    /// For each value, the last request that needs the key to have that value, as an index into
+    /// `events`.
     ///
-    /// Requests that never get a response do not count.
+    /// An example is the last read that returned the value. Requests that never get a response do
+    /// not count.
     private var lastRequestRequiring: [Int: Int] = [:]
-    /// Whether the history contains an operation that excludes a value, such as a rejected
-    /// conditional write.
+    /// Whether any operation in the history requires the key *not* to have some value.
+    ///
+    /// A rejected conditional write is such an operation.
     private var hasConflicts = false
 
     /// The indexes of the operations that are in progress, between their request and their
     /// response.
     private var pendingOperations: [Int] = []
 
-    /// The indexes of the writes that have been requested but never get a response, oldest first.
+    /// The indexes of the writes that have been sent so far and will never get a response, oldest
+    /// first.
     ///
-    /// They are grouped by the value that they require, and then by the value that they write.
+    /// The outer key is the value that a conditional write expects, or `nil` for an unconditional
+    /// write. The inner key is the value that is written.
     private var unansweredWrites: [Int?: [Int: [Int]]] = [:]
 
     private var states: Set<State> = [State(value: missingValue)]
@@ -136,10 +140,10 @@ struct LinearizationSearch {
             index)
     }
 
-    /// Returns the possible states after the response to the operation at `index`.
+    /// Returns the states that the key could be in after the response to the operation at `index`.
     ///
-    /// These are the states that are reachable from the current ones, and in which that operation
-    /// has taken effect.
+    /// The operation must have taken effect by then. Starting from each current state, the method
+    /// tries to apply pending operations until this one has been applied.
     private func states(afterResponseTo index: Int, _ now: Int) -> Set<State> {
         var found = Set<State>()
         var seen = Set<State>()
@@ -159,8 +163,9 @@ struct LinearizationSearch {
         return found
     }
 
-    /// Applies every pending operation that writes nothing and is consistent with the key's value
-    /// in the given state.
+    /// Applies every pending read whose result agrees with the key's value in `state`.
+    ///
+    /// Any operation that writes nothing counts as a read, including a rejected conditional write.
     private func applyReads(to state: inout State) {
         for index in pendingOperations
         where operations[index].writtenValue == nil && operations[index].isPossible(at: state.value)
@@ -172,8 +177,8 @@ struct LinearizationSearch {
 
     /// Returns whether the given value must not be overwritten yet.
     ///
-    /// That is the case if a later operation requires the value, and no other operation writes it
-    /// again.
+    /// That is the case if the value is written only once, and a later operation still needs to
+    /// find it.
     private func mustKeepValue(_ value: Int, after now: Int) -> Bool {
         guard writeCounts[value] == 1, let lastRequest = lastRequestRequiring[value] else {
             return false
@@ -181,8 +186,10 @@ struct LinearizationSearch {
         return lastRequest > now
     }
 
-    /// Returns the writes that are worth applying next in a state, on the way to completing the
-    /// operation at `index`.
+    /// Returns the writes that the search should try next in `state`.
+    ///
+    /// The goal is to let the operation at `index` take effect, so writes that cannot help are left
+    /// out.
     private func candidateWrites(in state: State, for index: Int, _ now: Int) -> [Int] {
         let answered = pendingOperations.filter { other in
             guard let writtenValue = operations[other].writtenValue, !state.applied.contains(other),
@@ -214,10 +221,12 @@ struct LinearizationSearch {
             }
     }
 
-    /// Returns whether a write is unconditional, and stores a value that no response depends on.
+    /// Returns whether a write is unconditional and no client ever sees its value.
     ///
-    /// Such a write leaves no trace if another write directly follows it. The result is always
-    /// `false` if the history contains a rejected conditional write.
+    /// Such a write leaves no trace if another write directly follows it.
+    ///
+    /// The result is always `false` if the history contains a rejected conditional write, because
+    /// even an unseen value could explain the rejection.
     private func isUnobservableWrite(_ index: Int) -> Bool {
         !hasConflicts && operations[index].requiredValue == nil
             && operations[index].writtenValue == Self.unobservedValue
@@ -225,8 +234,9 @@ struct LinearizationSearch {
 
     /// Returns the state after the write at `index` has taken effect.
     ///
-    /// If that write requires no particular value, all pending unobservable writes are placed just
-    /// before it, where they are overwritten at once.
+    /// Other pending writes may store values that no client ever sees. If the write at `index`
+    /// requires no particular value, those writes are applied just before it. They are overwritten
+    /// at once, so the search need not consider them again.
     private func applyingWrite(_ index: Int, to state: State) -> State {
         var state = state
         if operations[index].requiredValue == nil {
@@ -265,8 +275,9 @@ struct LinearizationSearch {
 
     /// Assigns a number to each value that some response depends on.
     ///
-    /// The dependency may be direct, or may run through a chain of conditional writes that got no
-    /// response.
+    /// A response can also depend on a value indirectly. Suppose that a read returns `b`, and that
+    /// a conditional write from `a` to `b` got no response. The read then depends on both `a` and
+    /// `b`.
     private static func numberObservedValues(in observed: [KeyOperation]) -> [String?: Int] {
         var numbers: [String?: Int] = [:]
         var open: [String?] = []

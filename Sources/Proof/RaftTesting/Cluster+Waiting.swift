@@ -38,7 +38,7 @@ extension Cluster {
         return nil
     }
 
-    /// Returns the send time of the last query that a peer has answered.
+    /// Returns the time at which the peer's most recently answered query was sent.
     ///
     /// The result is `nil` if the peer has not replied yet, or if no wait is in progress.
     package func lastQueryTime(of id: NodeID) -> Instant? {
@@ -63,11 +63,10 @@ extension Cluster {
         throw Timeout("waited \(limit) for \(what)\n\(describe(last))")
     }
 
-    /// Waits until the given peers agree on a leader and its term, and that leader confirms that it
-    /// leads.
+    /// Waits until the given peers agree on a leader and its term.
     ///
-    /// If `ids` is `nil`, all running peers must agree. If `term` is given, the leader's term must
-    /// be higher.
+    /// The leader itself must confirm that it leads. If `ids` is `nil`, all running peers must
+    /// agree. If `term` is given, the leader's term must be higher than `term`.
     ///
     /// - Throws: ``Timeout`` if the peers do not agree in time.
     @discardableResult
@@ -85,9 +84,9 @@ extension Cluster {
 
     /// Waits until every running peer reports that it may vote.
     ///
-    /// A new peer that joins after the first election must hear from *all* other peers before it
-    /// may vote. If a test kills the leader before the leader has replied, the new peer cannot vote
-    /// until that leader is back.
+    /// Call this before killing the first leader. A new peer that misses the first election must
+    /// hear from *all* other peers before it may vote. If the leader is killed before it has
+    /// replied, the new peer cannot vote until the killed peer is back.
     ///
     /// - Throws: ``Timeout`` if some peer still may not vote when the time is up.
     package func waitUntilAllMayVote(upTo limit: Duration = .seconds(10)) throws {
@@ -114,8 +113,8 @@ extension Cluster {
         }
     }
 
-    /// Waits until a peer has logged the given event, and returns the last such line that satisfies
-    /// `isWanted`.
+    /// Waits until a peer has logged `event` in a line that satisfies `isWanted`, and returns the
+    /// last such line.
     ///
     /// - Throws: ``Timeout`` if the peer logs no such line in time.
     @discardableResult

@@ -43,15 +43,18 @@ package struct ClusterPlan: Sendable {
     /// command line.
     package var argumentsOfPeer: (@Sendable (_ id: NodeID) -> [String])?
 
-    /// A function that returns a wrapper program and its arguments, which are placed before `raftd`
-    /// on the command line.
+    /// A function that returns a command prefix for starting a peer through a wrapper program.
     ///
-    /// The function receives the peer's id and the path of the peer's data directory, which can
-    /// serve as a prefix for other files. The wrapper must `exec` `raftd`, so that the process id
-    /// stays the same. If this is `nil`, `raftd` is started directly.
+    /// If this is `nil`, `raftd` is started directly.
+    ///
+    /// The function receives the peer's id and the path of the peer's data directory. It can append
+    /// a suffix to that path to name files of its own. The wrapper must `exec` `raftd`, so that the
+    /// process id stays the same.
     package var wrapper: (@Sendable (_ id: NodeID, _ path: String) -> [String])?
 
-    /// A wrapper command that runs each peer, and thus its service, in the cluster's directory.
+    /// A `wrapper` that makes the cluster's directory the working directory of each peer.
+    ///
+    /// The peer's service inherits that working directory.
     package static let clusterDirectoryWrapper: @Sendable (NodeID, String) -> [String] = {
         _, path in
         let directory = path.split(separator: "/").dropLast().joined(separator: "/")

@@ -6,12 +6,12 @@ internal import RaftWire
 /// A simulated network between real peers, which can cut links, drop and delay datagrams, and
 /// record the traffic.
 ///
-/// Each peer has a cluster file of its own, in which every other peer has the address of a socket
-/// of the proxy. There is one such stand-in socket for each ordered pair of peers.
+/// The proxy has one socket for each ordered pair of peers. Each peer gets a cluster file of its
+/// own, which lists these sockets in place of the other peers' real addresses.
 ///
-/// Suppose that peer 1 sends a datagram to peer 2. The datagram arrives at the socket that peer 1
-/// knows as peer 2. The proxy forwards it from the socket that peer 2 knows as peer 1, so the
-/// datagram comes from the address at which peer 2 expects its sender.
+/// Suppose that peer 1 sends a datagram to peer 2. The datagram arrives at the proxy socket that
+/// peer 1's file lists as peer 2. The proxy forwards it from another socket, which peer 2's file
+/// lists as peer 1. To peer 2, the datagram therefore seems to come straight from peer 1.
 ///
 /// The proxy has no thread of its own, and forwards datagrams only while its ``Cluster`` is waiting
 /// for something.
@@ -27,9 +27,10 @@ package final class DatagramProxy {
     private var standIns: [StandInSocket] = []
     private var delayed: [(due: Instant, route: Route, bytes: [UInt8])] = []
 
-    /// A proxy socket that poses as one peer towards another peer.
+    /// A socket of the proxy that stands in for the receiver on one route.
     ///
-    /// The sender on a route believes this socket to be the receiver.
+    /// For example, on the route from peer 1 to peer 2, peer 1 sends to this socket and believes it
+    /// to be peer 2.
     private final class StandInSocket {
         let route: Route
         let socket: UDPSocket

@@ -4,9 +4,9 @@ internal import Raft
 /// A histogram of measured durations, which can be printed as a bar chart with one row for each
 /// range of durations.
 package struct Histogram: Hashable, Sendable {
-    /// The range of durations that each row covers.
+    /// The size of the range of durations that one row covers.
     ///
-    /// In microseconds, it is 1, 2 or 5 times a power of ten.
+    /// It is always a round number of microseconds: 1, 2, 5, 10, 20, 50, and so on.
     package let width: Duration
 
     /// The lower bound of the first row, which is a multiple of ``width``.

@@ -75,10 +75,10 @@ package final class PeerProcess {
         }
     }
 
-    /// Collects the exit status of the process if it has exited, after which the peer can be
-    /// started again.
+    /// Returns the exit status of the peer's process if it has exited.
     ///
-    /// The result is `nil` while the process is still running, and before its first start.
+    /// The peer can then be started again. The result is `nil` while the process is still running,
+    /// and before the peer's first start.
     @discardableResult
     package func reap() throws(SystemError) -> ChildExit? {
         guard let exit = try process?.reap() else { return lastExit }

@@ -78,10 +78,10 @@ package struct TrafficChecker: Sendable {
 
     /// Records the state that a peer has reported, and checks it against earlier observations.
     ///
-    /// `requestTime` is when the query was sent, because only earlier votes must appear in the
-    /// report. Suppose that peer 2 answers a query in term 5 and then votes for peer 1, and that
-    /// the test sees the vote before it reads the report. The report shows no vote in term 5,
-    /// although peer 2 has forgotten nothing.
+    /// `requestTime` is when the query for this report was sent. The report must show any vote in
+    /// its term that was observed before that time. A later vote may be missing. For example, peer
+    /// 2 may answer the query first and vote just afterwards, and the test may see the vote before
+    /// it reads the report.
     package mutating func record(_ report: StateReport, requestedAt requestTime: Instant) {
         if let vote = report.votedFor {
             recordVote(for: vote, by: report.id, in: report.term, at: .now)

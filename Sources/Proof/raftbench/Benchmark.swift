@@ -1,17 +1,16 @@
 import RaftCommandLine
 import RaftPOSIX
 
-/// A subcommand of `raftbench`, which consists of its command-line syntax and the function that
-/// performs the measurement.
+/// A subcommand of `raftbench`, with its command-line syntax and the function that performs the
+/// measurement.
 ///
 /// `raftbench` produces the performance figures in the manual, mostly by running real `raftd`
 /// processes on the loopback interface. Each benchmark is a static property of this type, declared
 /// in the file that implements it.
 ///
 /// The program parses its command line into `Options`, and calls the selected benchmark's `measure`
-/// function. That function starts a cluster for each `ClusterVariant` to compare, shows its
-/// progress on a `ProgressIndicator`, and returns `Report` values, which the program prints as text
-/// or as JSON.
+/// function. That function starts one cluster for each `ClusterVariant`, and shows its progress on
+/// a `ProgressIndicator`. It returns `Report` values, which the program prints as text or as JSON.
 struct Benchmark: Sendable {
     /// All benchmarks, in the order in which the help lists them.
     static let all: [Benchmark] = [

@@ -6,8 +6,8 @@ import RaftTesting
 extension Cluster {
     /// Creates a cluster and starts all of its peers.
     ///
-    /// If `command` is not `nil`, the leader runs `raftbench` itself as its service, with `command`
-    /// as the only argument.
+    /// If `command` is not `nil`, the leader runs a dummy service. That service is the `raftbench`
+    /// executable, started with `command` as its only argument.
     static func started(_ plan: ClusterPlan, serviceArgument command: String? = nil) throws
         -> Cluster
     {
@@ -18,11 +18,13 @@ extension Cluster {
         return cluster
     }
 
-    /// Waits until all peers have agreed on the same leader for one second, or for the maximum
-    /// election timeout if that is longer.
+    /// Waits until all peers have agreed on the same leader for at least one second.
     ///
-    /// A restarted peer does not vote until it is sure that it breaks no promise from before its
-    /// restart. After this wait, the cluster behaves as if no peer had restarted.
+    /// If the maximum election timeout is longer, the agreement must last that long.
+    ///
+    /// A peer that has just restarted refuses to vote for a while, because it may have promised its
+    /// support to a leader before the restart. This wait outlasts that period, so an earlier
+    /// restart does not affect the next measurement.
     func waitForStableLeader() throws -> LeaderAndTerm {
         let duration = max(.seconds(1), timing.electionTimeout.upperBound)
         var agreement: (leadership: LeaderAndTerm, start: Instant)?
@@ -56,8 +58,9 @@ extension Cluster {
 }
 
 extension PeerProcess {
-    /// The guard processes that this peer has started to supervise its service, found by their
-    /// process name.
+    /// The child processes of this peer that are named `raftd-guard`.
+    ///
+    /// A guard is a helper process that supervises the peer's service.
     var guards: [ProcessID] { (processID?.children ?? []).filter { $0.name == "raftd-guard" } }
 }
 
@@ -72,7 +75,10 @@ let raftbenchPath = siblingProgram("raftbench")
 
 /// A failure that a benchmark inflicts on the leader in order to cause a failover.
 enum Fault: Equatable {
-    /// The leader's `raftd` is sent a signal, and so is its guard process if `withGuard` is `true`.
+    /// A signal is sent to the leader's `raftd`.
+    ///
+    /// If `withGuard` is `true`, the signal also goes to the guard, the helper process that
+    /// supervises the service.
     case signal(Signal, withGuard: Bool)
     /// The leader can still send datagrams, but no longer receives any.
     case incomingTrafficLoss

@@ -69,9 +69,9 @@ struct FailoverBenchmark {
 
     /// How long the benchmark refrains from querying the peers before it injects the fault.
     ///
-    /// A client that has learned of the leader's lease may rely on it, so the next leader would
-    /// have to wait until that lease expires. A recent query would thus lengthen the measured
-    /// failover.
+    /// A reply to a query can tell the client about the leader's lease. The next leader must then
+    /// wait until that lease has expired, because the client may rely on it. A recent query would
+    /// thus lengthen the measured failover.
     private static let quietPeriod = Duration.milliseconds(450)
 
     /// Measures the failovers of every variant, alternating between the variants after each round.
@@ -170,7 +170,8 @@ struct FailoverBenchmark {
 extension Cluster {
     /// Takes the leader down, and waits until a majority of the peers agree on a new leader.
     ///
-    /// The peers are polled just often enough to measure with a resolution of one millisecond.
+    /// The peers are polled every millisecond, which is therefore the resolution of the
+    /// measurement.
     func measureFailover(
         from old: LeaderAndTerm, causedBy fault: Fault
     ) throws -> (round: FailoverBenchmark.Round, start: Instant) {

@@ -20,11 +20,13 @@ extension Benchmark {
 /// Measures the processor time, memory and network traffic of each peer in an idle cluster, for
 /// `raftbench rest`.
 ///
-/// All datagrams pass through a proxy in this process, which counts them at no cost to the peers.
+/// A proxy in the benchmark's own process counts the datagrams, so the counting adds no load to the
+/// peers.
 private struct IdleBenchmark {
-    /// The process statistics of a peer and of its guard process.
+    /// The process statistics of a peer and of its guard, the helper process that supervises the
+    /// service.
     ///
-    /// `guardian` is `nil` if the peer has no guard process, as in some versions of `raftd`.
+    /// `guardian` is `nil` if the peer has no guard, as in some versions of `raftd`.
     private typealias ResourceUsage = (peer: ProcessStatistics, guardian: ProcessStatistics?)
 
     private let variant: ClusterVariant

@@ -1,8 +1,10 @@
-/// A Java service that is slow to start, which `raftbench standby` uses to measure the benefit of a
-/// warm standby.
+/// A Java service that is slow to start, for `raftbench standby`.
 ///
-/// At each start, the JVM compiles the source code, and the service fills a cache before it begins
-/// to listen.
+/// The benchmark uses it to measure how much it helps to start the service on the followers in
+/// advance.
+///
+/// The start is slow because the JVM first compiles the source code, and the service then fills a
+/// cache before it begins to listen.
 enum JavaService {
     /// Returns the `raftd` arguments that run the service with a cache of the given size.
     ///
@@ -16,8 +18,10 @@ enum JavaService {
 
     static let fileName = "Service.java"
 
-    /// The source code of the service, which answers every request on the Unix socket `service-ID`
-    /// with its term and its process id.
+    /// The source code of the service.
+    ///
+    /// The service listens on the Unix socket `service-ID`, and answers every request with its term
+    /// and its process id.
     static let source = #"""
         import java.net.*;
         import java.nio.*;

@@ -77,11 +77,11 @@ final class InProcessCluster {
         runTasks = peers.map { peer in Task { try await peer.run() } }
     }
 
-    /// Proposes commands of the given size to the leader for the given duration, and returns the
+    /// Keeps proposing commands of `bytes` bytes to the leader for `duration`, and returns the
     /// latency of each proposal.
     ///
-    /// The given number of tasks run concurrently, and each waits for one proposal to complete
-    /// before it makes the next.
+    /// `tasks` is the number of concurrent proposers. Each of them waits for one proposal to
+    /// complete before it makes the next.
     func propose(_ bytes: Int, for duration: Duration, tasks: Int = 1) throws -> [Duration] {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]

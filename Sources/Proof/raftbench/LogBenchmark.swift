@@ -146,8 +146,8 @@ struct LogBenchmark {
 
     /// Repeatedly kills the leader under write load, and times each failover.
     ///
-    /// The result has the times until a new leader is elected, and the times until the next command
-    /// is committed.
+    /// In the result, `leader` holds the times until a new leader was elected, and `command` holds
+    /// the times until the next command was committed.
     private func measureFailovers(_ rounds: Int) throws -> (leader: [Duration], command: [Duration])
     {
         let key = try StoreKey(checking: Array("failover".utf8))
@@ -171,7 +171,7 @@ struct LogBenchmark {
 
     /// Repeatedly wipes a follower's disk, and measures how long the follower takes to catch up.
     ///
-    /// It also counts the heartbeats that are late meanwhile.
+    /// It also counts how many heartbeats are late during the catch-ups.
     private func measureCatchUps() throws -> (durations: [Duration], lateHeartbeats: Int) {
         let (leader, follower) = try waitForLeaderAndFollower()
         let client = try connectClients(count: 1)[0]
@@ -211,7 +211,7 @@ struct LogBenchmark {
 
     /// Returns the total number of late heartbeats in the metrics of the running peers.
     ///
-    /// - Throws: `Timeout` unless exactly `running` peers report the metric.
+    /// - Throws: `Timeout` if the number of peers that report this metric differs from `running`.
     private func lateHeartbeatCount(expectingPeers running: Int) throws -> Int {
         let client = try ClusterClient(cluster.configuration)
         let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))

@@ -62,7 +62,7 @@ extension Duration {
     /// The duration in whole microseconds, or 0 if the duration is negative.
     var wholeMicroseconds: UInt64 { UInt64(max(0, microseconds)) }
 
-    /// Runs a closure, and creates a duration from the time that the closure took.
+    /// Measures how long the closure takes to run.
     init(of work: () throws -> Void) rethrows {
         let start = Instant.now
         try work()

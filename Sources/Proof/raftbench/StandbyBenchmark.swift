@@ -36,18 +36,20 @@ struct StandbyBenchmark {
     /// For each round, the time from the fault until the new leader's service first responded.
     private var gaps: [Duration] = []
 
-    /// The times from the fault until the old leader's service exited.
+    /// For each round, the time from the fault until the old leader's service exited.
     ///
-    /// Rounds in which the new service responded first are left out.
+    /// A round is left out if the new leader's service responded before that exit was seen.
     private var exitTimes: [Duration] = []
 
-    /// For each round in `exitTimes`, the time from the old service's exit until the new one
-    /// responded.
+    /// The time from the exit of the old leader's service until the new leader's service responded.
+    ///
+    /// There is one value for each value in `exitTimes`.
     private var timesAfterExit: [Duration] = []
 
     /// Measures failovers in three clusters, in alternating rounds.
     ///
-    /// One cluster has standbys, one has none, and one runs a service that starts instantly.
+    /// The first cluster runs the Java service with `--standby`, and the second runs it without.
+    /// The third runs a service that starts instantly, as a baseline.
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         if let problem = LaunchConfiguration.launchProblem(ofProgram: "java") {
             throw Timeout("java cannot be started: \(problem)")
@@ -79,7 +81,8 @@ struct StandbyBenchmark {
         try cluster.startAll()
     }
 
-    /// Waits until the service responds on the leader and all standbys have warmed up.
+    /// Waits until the service responds on the leader, and any standby copies on the followers have
+    /// warmed up.
     ///
     /// - Returns: The leader with its term, and the process id of the service.
     private func waitUntilServiceIsReady() throws -> (LeaderAndTerm, ProcessID) {

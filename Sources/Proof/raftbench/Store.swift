@@ -84,12 +84,14 @@ private struct StoreUnderTest {
 
     /// The measured failover times, or `nil` if this store's failover is not measured.
     ///
-    /// Each time runs from `kill -9` of the leader until the service has started on another peer
-    /// and has read its key from the store.
+    /// Each measurement begins when the leader is killed with `SIGKILL`. It ends when the service
+    /// has started on another peer and has read a key from the store.
     var failoverTimes: DurationSample?
 
-    /// Connects clients to the store of a `raftd` cluster, whose memory use includes that of its
-    /// guard processes.
+    /// Connects clients to the store of a `raftd` cluster.
+    ///
+    /// The memory measurement for this store covers the `raftd-guard` helper processes as well as
+    /// `raftd`.
     init(_ cluster: Cluster, _ name: String, bytes: Int) throws {
         self.name = name
         processes = cluster.peers.flatMap { peer in

@@ -11,7 +11,7 @@ import RaftStorage
 /// It opens no sockets, because the test program that starts `raftlab` acts as both its network and
 /// its state machine. The two sides exchange JSON objects, one per line:
 ///
-/// - The test program sends an `HarnessRequest` to deliver a datagram, propose a command, query the
+/// - The test program sends a `HarnessRequest` to deliver a datagram, propose a command, query the
 ///   peer's state, or supply a snapshot.
 /// - The peer writes the responses, the datagrams that it wants to send, the commands that it has
 ///   applied, and the snapshots that it has installed.
@@ -30,10 +30,10 @@ struct LabPeer: ~Copyable {
     /// The log position of each command that has been applied since the latest snapshot.
     private var appliedPositions: [LogPosition] = []
 
-    /// The server actions that have not been reported to the test program yet.
+    /// The server's actions that still have to be reported to the test program.
     ///
-    /// Their applied commands and installed snapshots are reported only after the event loop has
-    /// finished its writes to the disk.
+    /// They list the commands that were applied and the snapshots that were installed. Reporting
+    /// waits until the event loop has finished its writes to the disk.
     private var unreportedActions: [ServerActions] = []
 
     init(_ options: Options) throws {
@@ -116,8 +116,10 @@ struct LabPeer: ~Copyable {
         }
     }
 
-    /// Proposes a command, and tells the test program either the command's index or which peer
-    /// leads.
+    /// Proposes a command, and reports the result to the test program.
+    ///
+    /// If the command was appended to the log, the report contains its index. Otherwise, it names
+    /// the current leader, if one is known.
     private mutating func propose(_ command: [UInt8]) throws {
         let last = server.node.log.last
         loop.add([.command(command, ticket: 0)])
@@ -151,8 +153,9 @@ struct LabPeer: ~Copyable {
 
     /// Saves a snapshot of the test program's state, which covers the commands up to `index`.
     ///
-    /// The peer then reports the remaining size of the log. Nothing is saved if the command at
-    /// `index` has not been applied yet, or if the latest snapshot already covers it.
+    /// Nothing is saved if the command at `index` has not been applied yet, or if the latest
+    /// snapshot already covers it. The peer always replies with the log's size in bytes, even if it
+    /// has saved nothing.
     private mutating func takeSnapshot(after index: UInt64, _ data: [UInt8]) throws {
         if index > commandsInSnapshot, index - commandsInSnapshot <= UInt64(appliedPositions.count)
         {
