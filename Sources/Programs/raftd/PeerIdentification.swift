@@ -14,10 +14,12 @@ extension ClusterConfiguration {
     ///   have an address of this machine. It is also thrown if another peer has such an address but
     ///   `owner` does not.
     func identifyLocalPeer(configurationPath path: String, owner: NodeID?) throws -> NodeID {
-        let machine = try SocketAddress.ownAddresses()
+        let ownAddresses = try SocketAddress.ownAddresses()
         let owner = owner.flatMap(peer)
-        if let owner, LocalPeer(owner, on: machine) != nil { return owner.id }
-        let local = peers.filter { $0.id != owner?.id }.compactMap { LocalPeer($0, on: machine) }
+        if let owner, LocalPeer(owner, on: ownAddresses) != nil { return owner.id }
+        let local = peers.filter { $0.id != owner?.id }.compactMap {
+            LocalPeer($0, on: ownAddresses)
+        }
         if let owner, local.isEmpty { return owner.id }
         guard owner == nil, local.count == 1 else {
             let problems = addressProblems { $0.address.literal.map { [$0] } ?? [] }
@@ -36,9 +38,11 @@ struct LocalPeer {
     /// Whether the peer's address came from a DNS lookup, whose answer may be out of date.
     let mayBeOutdated: Bool
 
-    fileprivate init?(_ peer: ClusterConfiguration.Peer, on machine: [SocketAddress]) {
+    fileprivate init?(_ peer: ClusterConfiguration.Peer, on ownAddresses: [SocketAddress]) {
         let addresses = (try? resolve(host: peer.address.host, port: peer.address.port)) ?? []
-        guard let here = addresses.first(where: { $0.isLocal(among: machine) }) else { return nil }
+        guard let here = addresses.first(where: { $0.isLocal(among: ownAddresses) }) else {
+            return nil
+        }
         id = peer.id
         host = peer.address.host
         mayBeOutdated = peer.address.isName && !here.isLoopback

@@ -46,12 +46,15 @@ enum DistanceCommand {
         var allSucceeded = true
         for trial in trials ?? [.kill, .silence, .firstStart] {
             for peers in sizes ?? [3, 5, 7] where trial.applies(toPeers: peers) {
-                for trip in roundTrips ?? [100, 1_000, 10_000, 20_000, 50_000, 100_000, 200_000] {
-                    let study = TrialMeasurements(
-                        trial, peers: peers, roundTrip: trip, flush: flush, datagramCost: cost,
+                for roundTrip in roundTrips ?? [
+                    100, 1_000, 10_000, 20_000, 50_000, 100_000, 200_000,
+                ] {
+                    let measurements = TrialMeasurements(
+                        trial, peers: peers, roundTrip: roundTrip, flush: flush, datagramCost: cost,
                         runs: runs)
-                    printLine(tableRow(for: study, trial, peers: peers, roundTrip: trip))
-                    allSucceeded = allSucceeded && study.failures == 0
+                    printLine(
+                        tableRow(for: measurements, trial, peers: peers, roundTrip: roundTrip))
+                    allSucceeded = allSucceeded && measurements.failures == 0
                 }
             }
         }
@@ -70,18 +73,19 @@ enum DistanceCommand {
 
     /// Formats one row of the table of results, with times in milliseconds.
     private static func tableRow(
-        for study: TrialMeasurements, _ trial: LeadershipTrial, peers: Int, roundTrip: Int64
+        for measurements: TrialMeasurements, _ trial: LeadershipTrial, peers: Int, roundTrip: Int64
     ) -> String {
         let singleElectionPermille =
-            study.elections.count { $0 <= 1 } * 1_000 / study.elections.count
-        let times = [study.mean, study.quantile(0.99), study.quantile(1)]
+            measurements.elections.count { $0 <= 1 } * 1_000 / measurements.elections.count
+        let times = [measurements.mean, measurements.quantile(0.99), measurements.quantile(1)]
         return [
             trial.description.padded(to: -20), "\(peers)".padded(to: 5),
             Duration.microseconds(roundTrip).inMilliseconds.padded(to: 10),
             times.map { Duration.microseconds($0).inMilliseconds.padded(to: 8) }.joined(
                 separator: "  "),
             "\(singleElectionPermille / 10).\(singleElectionPermille % 10) %".padded(to: 12),
-            "\(study.elections.max() ?? 0)".padded(to: 4), "\(study.failures)".padded(to: 12),
+            "\(measurements.elections.max() ?? 0)".padded(to: 4),
+            "\(measurements.failures)".padded(to: 12),
         ].joined(separator: "  ")
     }
 }

@@ -103,11 +103,12 @@ extension Guard {
         case .starting(let run):
             let cause = "was not started: \(reason)"
             cancelStart(run, CommandEnd(nil, because: .address, cause: cause), &actions)
-        case .running(var run, let checks):
+        case .running(var run, let schedule):
             run.endCause = "was ended: \(reason)"
             releaseAddress(&actions)
             beginGracefulStop(
-                run, checks, because: .address, killAt: now + plan.plannedGrace, at: now, &actions)
+                run, schedule, because: .address, killAt: now + plan.plannedGrace, at: now, &actions
+            )
         case .idle, .terminating, .killing, .cleaning: releaseAddress(&actions)
         }
     }

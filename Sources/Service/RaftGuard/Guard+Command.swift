@@ -10,8 +10,8 @@ extension Guard {
         switch phase {
         case .idle, .starting: nil
         case .running(let run, _) where run.isStandby: run.nextSuspensionCheck
-        case .running(let run, let checks):
-            min(stopSignalTime(of: run), checks?.deadline ?? .distantFuture)
+        case .running(let run, let schedule):
+            min(stopSignalTime(of: run), schedule?.deadline ?? .distantFuture)
         case .terminating(let run, _, let killAt): min(killAt, latestKillTime(of: run))
         case .killing(_, _, let next, _): next
         case .cleaning(let run, _, let limit): min(limit, cleanupDeadline(of: run))
@@ -107,8 +107,8 @@ extension Guard {
     mutating func stopService(by limit: Instant, at now: Instant, _ actions: inout [GuardAction]) {
         updateRun { $0.stopBy = min($0.stopBy ?? limit, limit) }
         switch phase {
-        case .running(let run, let checks):
-            beginGracefulStop(run, checks, because: .ordered, killAt: limit, at: now, &actions)
+        case .running(let run, let schedule):
+            beginGracefulStop(run, schedule, because: .ordered, killAt: limit, at: now, &actions)
         case .terminating(let run, let reason, let killAt):
             phase = .terminating(run, because: reason, killAt: min(killAt, limit))
         case .idle, .starting, .killing, .cleaning: break
@@ -124,9 +124,9 @@ extension Guard {
         case .starting(var run):
             body(&run)
             phase = .starting(run)
-        case .running(var run, let checks):
+        case .running(var run, let schedule):
             body(&run)
-            phase = .running(run, checks)
+            phase = .running(run, schedule)
         case .terminating(var run, let reason, let killAt):
             body(&run)
             phase = .terminating(run, because: reason, killAt: killAt)
@@ -143,7 +143,7 @@ extension Guard {
     ///
     /// A running health check is killed immediately, because it would only delay the stop.
     mutating func beginGracefulStop(
-        _ run: Run, _ checks: HealthCheckSchedule?, because reason: CommandEnd.Reason,
+        _ run: Run, _ schedule: HealthCheckSchedule?, because reason: CommandEnd.Reason,
         killAt: Instant,
         at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -155,7 +155,7 @@ extension Guard {
             if !run.endCause.isEmpty { actions.append(.report(.deactivating)) }
         case .nothing: return beginKilling(run, because: reason, at: now, &actions)
         }
-        if checks?.isRunning == true { actions.append(.kill(.check)) }
+        if schedule?.isRunning == true { actions.append(.kill(.check)) }
     }
 
     /// Kills all processes of the service.
@@ -199,7 +199,8 @@ extension Guard {
     mutating func enforcePhaseDeadlines(at now: Instant, _ actions: inout [GuardAction]) {
         switch phase {
         case .idle, .starting: break
-        case .running(let run, let checks): superviseRunningService(run, checks, at: now, &actions)
+        case .running(let run, let schedule):
+            superviseRunningService(run, schedule, at: now, &actions)
         case .terminating(let run, let reason, let killAt):
             if now >= min(killAt, latestKillTime(of: run)) {
                 beginKilling(run, because: reason, at: now, &actions)
@@ -229,27 +230,28 @@ extension Guard {
     /// Stops the running service if its lease is about to expire, and otherwise starts or times out
     /// its health check.
     private mutating func superviseRunningService(
-        _ run: Run, _ checks: HealthCheckSchedule?, at now: Instant, _ actions: inout [GuardAction]
+        _ run: Run, _ schedule: HealthCheckSchedule?, at now: Instant,
+        _ actions: inout [GuardAction]
     ) {
         guard now < stopSignalTime(of: run) else {
             let killTime = latestKillTime(of: run)
             return beginGracefulStop(
-                run, checks, because: .lease, killAt: killTime, at: now, &actions)
+                run, schedule, because: .lease, killAt: killTime, at: now, &actions)
         }
         var run = run
         if now >= run.nextSuspensionCheck {
             run.nextSuspensionCheck = now + GuardPlan.suspensionCheckInterval
-            phase = .running(run, checks)
+            phase = .running(run, schedule)
             actions.append(.findSuspendedProcess)
         }
-        guard var checks else { return }
-        let checkAction = checks.advance(at: now)
-        phase = .running(run, checks)
+        guard var schedule else { return }
+        let checkAction = schedule.advance(at: now)
+        phase = .running(run, schedule)
         switch checkAction {
         case .start: actions.append(.spawn(.check, run.term))
         case .kill(let result):
             actions.append(.kill(.check))
-            applyCheckResult(result, checks, of: run, at: now, &actions)
+            applyCheckResult(result, schedule, of: run, at: now, &actions)
         case .nothing: break
         }
     }

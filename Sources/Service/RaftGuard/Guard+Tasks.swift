@@ -35,10 +35,10 @@ extension Guard {
             phase = .idle
             releaseAddress(&actions)
             actions.append(.report(.cannotStart(run.term, errno: errno)))
-        case (.check, .running(let run, var checks?)):
+        case (.check, .running(let run, var schedule?)):
             let failure = TaskFailure.couldNotStart(errno: errno)
             applyCheckResult(
-                checks.recordCheckEnd(failure, at: now), checks, of: run, at: now, &actions)
+                schedule.recordCheckEnd(failure, at: now), schedule, of: run, at: now, &actions)
         case (.cleanup, .cleaning(let run, let end, _)):
             recordCleanupOutcome(of: run, failure: .couldNotStart(errno: errno), &actions)
             finishRun(run, end, &actions)
@@ -53,9 +53,10 @@ extension Guard {
     ) {
         switch (task, phase) {
         case (.command, _): handleCommandExit(end, at: now, &actions)
-        case (.check, .running(let run, var checks?)):
+        case (.check, .running(let run, var schedule?)):
             applyCheckResult(
-                checks.recordCheckEnd(TaskFailure(end), at: now), checks, of: run, at: now, &actions
+                schedule.recordCheckEnd(TaskFailure(end), at: now), schedule, of: run, at: now,
+                &actions
             )
         case (.cleanup, .cleaning(let run, let commandEnd, _)):
             recordCleanupOutcome(of: run, failure: TaskFailure(end), &actions)
@@ -89,18 +90,18 @@ extension Guard {
     mutating func restartHealthChecks(at now: Instant) {
         let isPaused = units.isPaused
         machineChecks?.restart(isDisabled: isPaused, at: now)
-        guard case .running(let run, var checks?) = phase else { return }
+        guard case .running(let run, var schedule?) = phase else { return }
         let isWaitingForUnits = plan.service == .units && !units.areActive
-        checks.restart(isDisabled: isPaused || isWaitingForUnits, at: now)
-        if keepsFullGracePeriod { checks.keepFullGracePeriod() }
-        phase = .running(run, checks)
+        schedule.restart(isDisabled: isPaused || isWaitingForUnits, at: now)
+        if keepsFullGracePeriod { schedule.keepFullGracePeriod() }
+        phase = .running(run, schedule)
     }
 
     mutating func setKeepsFullGracePeriod(_ isOn: Bool) {
         keepsFullGracePeriod = isOn
-        guard isOn, case .running(let run, var checks?) = phase else { return }
-        checks.keepFullGracePeriod()
-        phase = .running(run, checks)
+        guard isOn, case .running(let run, var schedule?) = phase else { return }
+        schedule.keepFullGracePeriod()
+        phase = .running(run, schedule)
     }
 
     /// Reports to `raftd` that a signal such as SIGSTOP has suspended a process of the command.
@@ -115,15 +116,16 @@ extension Guard {
     /// Reports a health check's result to `raftd`, and stops the service if the check has failed
     /// too many times in a row.
     ///
-    /// `checks` is the schedule that has already recorded the result.
+    /// The result has already been recorded in `schedule`.
     mutating func applyCheckResult(
-        _ result: HealthCheckResult?, _ checks: HealthCheckSchedule, of run: Run, at now: Instant,
+        _ result: HealthCheckResult?, _ schedule: HealthCheckSchedule, of run: Run, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
         if let result { actions.append(.report(.checked(result))) }
-        phase = .running(run, checks)
-        guard checks.hasReachedFailureLimit else { return }
-        beginGracefulStop(run, checks, because: .check, killAt: now + plan.grace, at: now, &actions)
+        phase = .running(run, schedule)
+        guard schedule.hasReachedFailureLimit else { return }
+        beginGracefulStop(
+            run, schedule, because: .check, killAt: now + plan.grace, at: now, &actions)
     }
 
     /// Removes the floating addresses and starts the cleanup, once all processes of an ending

@@ -42,13 +42,14 @@ extension Guard {
         case (.activating?, .running(let run, _)):
             actions.append(.report(.activating(run.term)))
             restartHealthChecks(at: now)
-        case (.ended(let end)?, .running(var run, let checks)):
+        case (.ended(let end)?, .running(var run, let schedule)):
             // The other units get their full time to stop, because each one is a service in its own
             // right.
             run.exit = end.exit
             run.endCause = end.cause
             beginGracefulStop(
-                run, checks, because: end.reason, killAt: now + plan.plannedGrace, at: now, &actions
+                run, schedule, because: end.reason, killAt: now + plan.plannedGrace, at: now,
+                &actions
             )
         case (.gone?, .terminating(var run, let reason, _)):
             run.exit = run.exit ?? .status(0)

@@ -17,11 +17,14 @@ package import Raft
 /// A failing health check takes the following path:
 ///
 /// 1. `superviseRunningService` starts a check whenever the `HealthCheckSchedule` says that one is
-///    due, and kills a check that times out.
-/// 2. The check's exit arrives in `handleTaskEnd`, which has the schedule count the failure.
+///    due.
+/// 2. The check's exit arrives in `handleTaskEnd`, which has the schedule count the failure. If the
+///    check times out instead, `HealthCheckSchedule.advance(at:)` counts the failure, and
+///    `superviseRunningService` kills the check.
 /// 3. `applyCheckResult` reports each counted failure to `raftd`. When the limit is reached (by
 ///    default, 3 in a row), it calls `beginGracefulStop`, which asks the service to stop.
-/// 4. If the service is still running after ``GuardPlan/grace``, `enforcePhaseDeadlines` kills it.
+/// 4. If the service is still running after ``GuardPlan/stopGrace``, `enforcePhaseDeadlines` kills
+///    it.
 /// 5. When no process is left, `handleAllDescendantsExited` removes the floating addresses and
 ///    starts the cleanup, if there is one.
 /// 6. `finishRun` reports the end with the reason `check`. `raftd` then applies its ``ExitPolicy``,

@@ -76,13 +76,13 @@ extension GuardReport: GuardMessage {
         case .activating(let term): "activating \(term)"
         case .address(let isHeld): isHeld ? "address-held" : "address-released"
         case .started(let term, let process): "started \(term) \(process)"
-        case .cannotStart(let term, let number, let words):
-            "cannot-start \(term) \(number) \(encodedWord(words))"
+        case .cannotStart(let term, let number, let detail):
+            "cannot-start \(term) \(number) \(encodedWord(detail))"
         case .cleaning(let term): "cleaning \(term)"
         case .ended(let term, let end): "ended \(term) \(encodedWords(for: end))"
         case .crashed(let term, let end): "crashed \(term) \(encodedWords(for: end))"
         case .cannotEnd(let process, let number): "cannot-end \(process) \(number)"
-        case .lingers(let term, let words): "lingers \(term) \(encodedWord(words))"
+        case .lingers(let term, let detail): "lingers \(term) \(encodedWord(detail))"
         case .suspended(let process): "stopped \(process.map { "\($0)" } ?? "none")"
         case .checked(.passing): "passing"
         case .checked(.failing(let count, let failure, let output)):

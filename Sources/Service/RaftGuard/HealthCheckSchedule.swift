@@ -5,7 +5,7 @@ internal import Raft
 /// The guard calls `advance(at:)` to learn whether to start a check or to kill one that has timed
 /// out, and `recordCheckEnd(_:at:)` when the check's process has exited. Both methods return a
 /// result if `raftd` has to hear about it. Once `hasReachedFailureLimit` is true, the guard stops
-/// the service.
+/// the service. The exception is `--check-on all`, where the guard only reports the results.
 ///
 /// Failures do not count during a grace period after the start, which the first pass ends early.
 /// Suppose that peer 1 starts a server that needs 4.5 s to load, with the default settings: one
@@ -155,7 +155,9 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// Whether a check is running and was not killed.
     var isRunning: Bool { if case .running = phase { true } else { false } }
 
-    /// Whether the check has failed so many times in a row that the service must be stopped.
+    /// Whether the number of consecutive failed checks has reached the configured limit.
+    ///
+    /// The guard then stops the service, unless the check runs on all peers (`--check-on all`).
     var hasReachedFailureLimit: Bool { consecutiveFailures >= plan.failures }
 
     /// Returns whether it is time to start a check, or to kill one that has timed out.
@@ -208,8 +210,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
         -> HealthCheckResult?
     {
         guard !isDisabled else { return nil }
-        let hasPassEndedGrace = hasPassed && !keepsFullGracePeriod
-        let isInGrace = now < graceEndTime && !hasPassEndedGrace
+        let hasGraceEndedEarly = hasPassed && !keepsFullGracePeriod
+        let isInGrace = now < graceEndTime && !hasGraceEndedEarly
         // During the grace period, a failure is reported only to withdraw an earlier pass.
         if isInGrace, !isPassing { return nil }
         if wasMachineSuspended, excusedFailures < Self.maxExcusedFailures {

@@ -6,8 +6,8 @@ extension Store: StateMachine {
     ///
     /// The result is empty if the command is not a valid transaction.
     package mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        guard let request = StoreTransaction(command) else { return [] }
-        return apply(request, at: position).encoded
+        guard let transaction = StoreTransaction(command) else { return [] }
+        return apply(transaction, at: position).encoded
     }
 
     /// Encodes the whole store.

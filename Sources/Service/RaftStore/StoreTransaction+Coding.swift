@@ -44,7 +44,7 @@ extension StoreTransaction {
     }
 
     private static func read(_ reader: inout ByteReader) throws -> StoreTransaction {
-        let once: IdempotencyToken? =
+        let token: IdempotencyToken? =
             switch try reader.readNumber() {
             case 0: nil
             case 1: try IdempotencyToken(number: reader.readNumber(), since: reader.readIndex())
@@ -54,7 +54,7 @@ extension StoreTransaction {
         var conditions: [StoreCondition] = []
         for _ in try 0..<reader.readNumber() { conditions.append(try readCondition(&reader)) }
         return StoreTransaction(
-            idempotencyToken: once, term: term == .max ? nil : Term(term), conditions: conditions,
+            idempotencyToken: token, term: term == .max ? nil : Term(term), conditions: conditions,
             changes: try reader.readRemaining(readChange))
     }
 

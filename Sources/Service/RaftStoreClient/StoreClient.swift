@@ -101,8 +101,8 @@ package struct StoreClient {
             return false
         }
         let deadline = Instant.now + min(timeout / 4, .seconds(1))
-        let namesUnlistedLeader = leader.map { client.index(of: $0) == nil } ?? false
-        if !namesUnlistedLeader {
+        let isLeaderListed = leader.flatMap { client.index(of: $0) } != nil
+        if leader == nil || isLeaderListed {
             guard let due = searchTime, .now >= due else { return false }
             searchTime = nil
             if (try? client.findMovedPeers(until: deadline)) == true { return true }

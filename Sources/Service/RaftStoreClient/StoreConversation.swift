@@ -161,12 +161,12 @@ struct StoreConversation: Sendable {
     /// Unexpected replies are ignored.
     mutating func handle(_ event: PeerQuery.Event, at now: Instant) {
         switch event {
-        case .reply(.store(let report), let peer, let sequence):
+        case .reply(.store(let reply), let peer, let sequence):
             guard sequence >= firstSequence, sequence - firstSequence < UInt64(datagrams.count),
                 datagrams[Int(sequence - firstSequence)].peer == peer,
                 let slot = inFlight.firstIndex(of: Int(sequence - firstSequence))
             else { return }
-            handleReply(report, toSlot: slot, at: now)
+            handleReply(reply, toSlot: slot, at: now)
         case .unreachable(_, let peer):
             guard let slot = inFlight.firstIndex(where: { datagrams[$0].peer == peer }) else {
                 return
@@ -177,9 +177,9 @@ struct StoreConversation: Sendable {
     }
 
     /// Handles the reply to the datagram at position `slot` of `inFlight`.
-    private mutating func handleReply(_ report: StoreReply, toSlot slot: Int, at now: Instant) {
+    private mutating func handleReply(_ reply: StoreReply, toSlot slot: Int, at now: Instant) {
         let peer = datagrams[inFlight[slot]].peer
-        switch report {
+        switch reply {
         case .response(let piece):
             if response != nil { recordRoundTrip(ofSlot: slot, at: now) }
             lastProgressTime = now
@@ -194,7 +194,7 @@ struct StoreConversation: Sendable {
             if inFlight.isEmpty, nextUnsentIndex == datagrams.count { outcome = .declined }
         case .pending: lastPendingReplyTime = now
         case .notLeader, .busy, .unknownRequest, .undecided, .forbidden, .noStore:
-            handleRejection(ofSlot: slot, report, at: now)
+            handleRejection(ofSlot: slot, reply, at: now)
         }
     }
 
@@ -224,16 +224,15 @@ struct StoreConversation: Sendable {
     ///
     /// During a search for the leader, that peer is asked again after a short backoff. Otherwise
     /// the conversation ends.
-    private mutating func handleRejection(ofSlot slot: Int, _ report: StoreReply?, at now: Instant)
-    {
+    private mutating func handleRejection(ofSlot slot: Int, _ reply: StoreReply?, at now: Instant) {
         let index = inFlight[slot]
         guard isSearching, response == nil else { return outcome = .declined }
-        datagrams[index].refusal = report
+        datagrams[index].refusal = reply
         datagrams[index].attempt = 1
         datagrams[index].nextSendTime = now + Self.searchBackoff
         let refusals = datagrams.map(\.refusal)
-        if let report, refusals.allSatisfy({ $0 == .forbidden || $0 == .noStore }) {
-            outcome = .refused(report)
+        if let reply, refusals.allSatisfy({ $0 == .forbidden || $0 == .noStore }) {
+            outcome = .refused(reply)
         }
     }
 }

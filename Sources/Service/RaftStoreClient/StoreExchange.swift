@@ -189,14 +189,14 @@ package struct StoreExchange: Sendable {
     ///
     /// A change takes two requests, and the first only fetches the store's log position. When that
     /// position arrives, this method builds the transaction for the second request.
-    private mutating func handleResponse(_ answer: StoreResponse) {
+    private mutating func handleResponse(_ response: StoreResponse) {
         switch operation {
-        case .read(currentRequest): result = .success(answer)
+        case .read(currentRequest): result = .success(response)
         case .read: break
-        case .change where currentRequest.isChange: result = .success(answer)
+        case .change where currentRequest.isChange: result = .success(response)
         case .change(let term, let conditions, let changes):
             guard transaction == nil else { return }
-            guard case .position(let position) = answer else {
+            guard case .position(let position) = response else {
                 return result = .success(.notUnderstood)
             }
             transaction = StoreTransaction(

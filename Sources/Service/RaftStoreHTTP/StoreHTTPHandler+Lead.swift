@@ -46,14 +46,15 @@ extension StoreHTTPHandler {
         return [.asksToLead(hasReportedLeadRequest, run: run)]
     }
 
-    /// Responds to the waiting `POST /lead` requests, unless `answer` is `notYet`.
+    /// Responds to the waiting `POST /lead` requests, unless `permission` is `notYet`.
     ///
     /// A standby (a service without a lease) has no term yet. Once it is allowed to lead, all its
     /// requests are restricted to the granted term.
-    package mutating func respondToLeadRequests(with answer: PermissionToLead, at now: Instant) {
+    package mutating func respondToLeadRequests(with permission: PermissionToLead, at now: Instant)
+    {
         hasNewLeadRequest = false
         let response: Response
-        switch answer {
+        switch permission {
         case .notYet: return
         case .granted(let granted) where term == nil || term == granted:
             guard requests.values.contains(where: \.isLead) else { return }

@@ -210,27 +210,27 @@ package struct StoreHTTPHandler: Sendable {
     /// change has happened.
     ///
     /// - Parameters:
-    ///   - answers: The results from this peer's `ServiceServer`.
+    ///   - results: The results from this peer's `ServiceServer`.
     ///   - store: The current state of the store.
     ///   - now: The current time.
     /// - Returns: The requests for key listings, whose results must be passed to
     ///   ``sendListings(_:at:)``.
     package mutating func handleResults(
-        _ answers: [ClientResponse], from store: Store, at now: Instant
+        _ results: [ClientResponse], from store: Store, at now: Instant
     ) -> [ServiceInput] {
         var inputs: [ServiceInput] = []
-        for answer in answers {
-            switch answer.outcome {
+        for result in results {
+            switch result.outcome {
             case .applied(_, let response):
-                completeChange(answer.ticket, StoreOutcome(response), else: .unknown, at: now)
-            case .unknown: completeChange(answer.ticket, nil, else: .unknown, at: now)
+                completeChange(result.ticket, StoreOutcome(response), else: .unknown, at: now)
+            case .unknown: completeChange(result.ticket, nil, else: .unknown, at: now)
             case .refused, .busy:
-                completeChange(answer.ticket, nil, else: .busy, at: now)
-                for (number, _) in pendingReads(withTicket: answer.ticket) {
+                completeChange(result.ticket, nil, else: .busy, at: now)
+                for (number, _) in pendingReads(withTicket: result.ticket) {
                     respond(Response(term == nil ? .catchingUp : .fenced), to: number, at: now)
                 }
             case .readable:
-                for (number, read) in pendingReads(withTicket: answer.ticket) {
+                for (number, read) in pendingReads(withTicket: result.ticket) {
                     if let list = serveRead(read, to: number, from: store, at: now) {
                         inputs.append(list)
                     }

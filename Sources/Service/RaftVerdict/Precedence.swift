@@ -92,8 +92,9 @@ extension [Finding] {
     /// - If `paused` simply hid the outage, a service that is down would appear as a mere warning.
     /// - So the result is the single finding `paused`, raised to an outage.
     ///
-    /// If peer 2 were paused instead, both findings would remain, because pausing peer 2 does not
-    /// explain why the service is down on peer 1.
+    /// If the `paused` finding were about peer 2 instead, a former leader that has not yet heard of
+    /// peer 1, both findings would remain. A pause of peer 2 does not explain why the service is
+    /// down on peer 1.
     var rootCauses: [Finding] {
         func root(of index: Int) -> Int {
             firstIndex { $0.explains(self[index]) }.map(root) ?? index

@@ -44,9 +44,9 @@ struct StartPage {
     }
 
     /// Stores the state or the metrics that a query to one cluster has returned.
-    mutating func record(_ findings: ClusterWebsite.QueryResults, forClusterAt index: Int) {
-        views[index] = findings.view ?? views[index]
-        metrics[index] = findings.metrics ?? metrics[index]
+    mutating func record(_ results: ClusterWebsite.QueryResults, forClusterAt index: Int) {
+        views[index] = results.view ?? views[index]
+        metrics[index] = results.metrics ?? metrics[index]
     }
 
     /// Returns the response for a path, or `nil` if the data of some cluster is still missing.
@@ -133,8 +133,8 @@ extension StartPage {
     /// up to date. The start page is static, so the placeholder is replaced here by a fixed
     /// duration.
     private func headline(of row: MultiClusterOverview.Row, at now: Instant) -> StatusHeadline {
-        var watch = HeadlineBuilder(MachineNames(row.cluster.configuration))
-        var headline = watch.headline(for: row.view, at: now)
+        var builder = HeadlineBuilder(MachineNames(row.cluster.configuration))
+        var headline = builder.headline(for: row.view, at: now)
         for placeholder in ["since {since}", "for {for}"] where headline.text.hasSuffix(placeholder)
         {
             let duration = now - (headline.since ?? now)

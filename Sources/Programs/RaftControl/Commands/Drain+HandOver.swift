@@ -126,13 +126,13 @@ struct Drain {
     {
         var move = ServiceMoveTracker(awayFrom: ids, before: before, at: .now)
         try drainPeers(context.withDefaultTimeout(defaultTimeout).withFreshDeadline)
-        var wait = ExtendableDeadline(serviceContext)
+        var waitLimit = ExtendableDeadline(serviceContext)
         while true {
             let view = try currentView()
-            wait.extendIfNeeded(for: view)
+            waitLimit.extendIfNeeded(for: view)
             let status = move.update(with: view, at: .now)
             if status == .failed { throw undoDrain(before: before, failure: view) }
-            if status == .works || .now >= wait.deadline + CommandReport.probationPeriod {
+            if status == .works || .now >= waitLimit.deadline + CommandReport.probationPeriod {
                 return (status, view)
             }
             Poll.sleep(for: Self.pollInterval)
@@ -189,11 +189,11 @@ struct Drain {
     /// - Returns: The peer on which the service works, or `nil` if the time runs out or `host`
     ///   loses leadership again.
     private func bringServiceBack(to host: NodeID) throws -> NodeID? {
-        var wait = ExtendableDeadline(serviceContext)
+        var waitLimit = ExtendableDeadline(serviceContext)
         var hasLed = false
-        while .now < wait.deadline + CommandReport.probationPeriod {
+        while .now < waitLimit.deadline + CommandReport.probationPeriod {
             let view = try currentView()
-            wait.extendIfNeeded(for: view)
+            waitLimit.extendIfNeeded(for: view)
             if let leader = view.leaderReport?.id {
                 if view.reasonServiceMoveIsUnconfirmed(awayFrom: []) == nil { return leader }
                 if leader == host {

@@ -46,13 +46,13 @@ extension Command {
         var drain = Drain([id], context, client)
         let state = try context.fetchState(of: id, client)
         if !state.isLeader {
-            let report = try context.withFreshDeadline.sendAndThrowIfRefused(
+            let reply = try context.withFreshDeadline.sendAndThrowIfRefused(
                 .drain, to: id, client)
             // The peer may have become leader since it reported its state.
-            if report.leader != id {
+            if reply.leader != id {
                 let machines = MachineNames(client.configuration)
                 return try context.printOutcome(
-                    "\(machines.names([id])) is drained", report, machines)
+                    "\(machines.names([id])) is drained", reply, machines)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
@@ -72,9 +72,9 @@ extension Command {
     ) { context in
         let client = try context.makeClient()
         let id = try context.targetPeer(client)
-        let report = try context.sendAndThrowIfRefused(.undrain, to: id, client)
+        let reply = try context.sendAndThrowIfRefused(.undrain, to: id, client)
         let machines = MachineNames(client.configuration)
-        return try context.printOutcome("\(machines.names([id])) may lead", report, machines)
+        return try context.printOutcome("\(machines.names([id])) may lead", reply, machines)
     }
 }
 
@@ -94,12 +94,12 @@ extension CommandContext {
     /// Prints the outcome of a drain or undrain, followed by the current leader according to the
     /// peer's reply.
     fileprivate func printOutcome(
-        _ outcome: String, _ report: ControlReply, _ machines: MachineNames
+        _ outcome: String, _ reply: ControlReply, _ machines: MachineNames
     ) throws
         -> ExitStatus
     {
         let leader =
-            report.leader.map { "; \(machines.describe(.init(leader: $0, term: report.term)))" }
+            reply.leader.map { "; \(machines.describe(.init(leader: $0, term: reply.term)))" }
             ?? ""
         try console.write(outcome + leader + "\n")
         return .done

@@ -73,9 +73,9 @@ extension CommandContext {
             let isFirst = watch.knownRevision == nil
             let events: [KeyWatch.Event]
             do {
-                let answer = try (isFirst ? initialStore : pollingStore).read(
+                let response = try (isFirst ? initialStore : pollingStore).read(
                     .value(key, unless: watch.knownRevision))
-                events = watch.handleResponse(answer, at: .now)
+                events = watch.handleResponse(response, at: .now)
             } catch let problem as StoreProblem where problem.kind == .busy && !isFirst {
                 events = watch.handleTimeout(at: .now)
             }

@@ -72,25 +72,27 @@ extension Command {
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
             ])
     ) { context in
-        let founding = try InitRequest(context.arguments)
-        let machine = try Installation(founding.name, for: "init", isDryRun: context.isDryRun)
+        let request = try InitRequest(context.arguments)
+        let installation = try Installation(request.name, for: "init", isDryRun: context.isDryRun)
         let interruptions = try InterruptionMonitor()
         var executor = SetupExecutor(
-            installation: machine, context: context, interruptionMonitor: interruptions)
-        if machine.installedState.hasUnfinishedInit {
-            let facts = try machine.readMachineFacts(cluster: founding.name)
+            installation: installation, context: context, interruptionMonitor: interruptions)
+        if installation.installedState.hasUnfinishedInit {
+            let facts = try installation.readMachineFacts(cluster: request.name)
             let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
             if !context.isDryRun { context.console.printNotice("undoing an unfinished init") }
             try executor.run(undo)
             if context.isDryRun {
-                try founding.makeValidatedSetup(on: machine).requireSuitableUnits()
+                try request.makeValidatedSetup(on: installation).requireSuitableUnits()
                 context.console.printNotice(
                     "init would first undo an unfinished init, and then begin again")
-                return try context.reportDryRun(undo, machine.paths)
+                return try context.reportDryRun(undo, installation.paths)
             }
         }
-        if let blocker = machine.installedState.reasonToRefuseInit { throw CommandError(blocker) }
-        let setup = try founding.makeValidatedSetup(on: machine)
+        if let blocker = installation.installedState.reasonToRefuseInit {
+            throw CommandError(blocker)
+        }
+        let setup = try request.makeValidatedSetup(on: installation)
         let id = setup.id
         try setup.requireSuitableUnits()
         if let taken = setup.service.options.addresses.first(where: \.isAssignedWithLifetime) {
@@ -100,36 +102,36 @@ extension Command {
         executor.reservation = try setup.reservePortAndProbeOtherMachines(
             isForced: context.arguments.has(.force))
         for warning in setup.warnings { context.console.printNotice("warning: \(warning)") }
-        var trial = try machine.healthCheckTrial(of: setup.service, nil, context.arguments)
+        var trial = try installation.healthCheckTrial(of: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
         // not prove that it works.
         trial.knownChecks = []
         if trial.decision == .run {
-            let failure = try machine.runHealthCheck(
+            let failure = try installation.runHealthCheck(
                 of: setup.service, id: id, in: setup.configuration, nil)
             try interruptions.throwIfInterrupted()
             if let failure {
                 throw HealthCheckTrial.failedTrialError(failure, remedy: "Correct --check-command")
             }
         }
-        let facts = try machine.readMachineFacts(for: setup)
-        let plan = SetupPlan.initializing(founding, setup, on: facts)
+        let facts = try installation.readMachineFacts(for: setup)
+        let plan = SetupPlan.initializing(request, setup, on: facts)
         try executor.run(plan)
-        if context.isDryRun { return try context.reportDryRun(plan, machine.paths) }
+        if context.isDryRun { return try context.reportDryRun(plan, installation.paths) }
         for gate in facts.obsoleteGateDropInPaths(after: setup) {
             context.console.printNotice(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
         try context.console.write(
             lines: [
-                founding.timingSummary, founding.service.healthCheckScopeNotice,
-                founding.preferredMachineNotice(ownID: id),
+                request.timingSummary, request.service.healthCheckScopeNotice,
+                request.preferredMachineNotice(ownID: id),
             ]
             .compactMap(\.self))
-        let subject = founding.service.raftdArguments.isEmpty ? "leads" : "runs the service of"
+        let subject = request.service.raftdArguments.isEmpty ? "leads" : "runs the service of"
         try context.console.write(
-            lines: ["This machine \(subject) \(founding.name), as peer \(id). Next, type:", ""]
-                + founding.nextCommands(ownID: id).map { "  \($0)" })
+            lines: ["This machine \(subject) \(request.name), as peer \(id). Next, type:", ""]
+                + request.nextCommands(ownID: id).map { "  \($0)" })
         return .done
     }
 }
@@ -137,14 +139,14 @@ extension Command {
 extension InitRequest {
     /// Generates the cluster's key, and checks that this machine can run the first peer and the
     /// service.
-    fileprivate func makeValidatedSetup(on machine: Installation) throws -> ValidatedSetup {
-        let id = try machine.ownID(in: file, owner: nil)
+    fileprivate func makeValidatedSetup(on installation: Installation) throws -> ValidatedSetup {
+        let id = try installation.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
             throw CommandError("this machine is a witness; type init on one that runs the service")
         }
         let files = SharedClusterFiles(
             configuration: clusterFileText, keys: KeyFile.randomKeyLine(), service: service)
-        return try machine.validate(files, file, as: id, running: service)
+        return try installation.validate(files, file, as: id, running: service)
     }
 }
 
@@ -167,8 +169,9 @@ extension ValidatedSetup {
         let secondProbeTime = Instant.now + .milliseconds(600)
         try checkPortIsClosedElsewhere(isForced: isForced)
         for address in service.options.addresses {
-            guard let holder = try address.probeForAddressConflict() else { continue }
-            throw CommandError("another machine has \(address.address.hostText) already: \(holder)")
+            guard let hardwareAddress = try address.probeForAddressConflict() else { continue }
+            throw CommandError(
+                "another machine has \(address.address.hostText) already: \(hardwareAddress)")
         }
         _ = try Poll.wait(for: [], until: secondProbeTime)
         if !isForced { try checkPortIsClosedElsewhere(isForced: false) }

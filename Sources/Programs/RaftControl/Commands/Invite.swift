@@ -56,17 +56,19 @@ extension Installation {
         let files = try readSharedFiles()
         let installedState = installedState
         var note = installedState.note ?? SetupNote()
-        let age = note.issueInvitationVersion(for: files, at: WallClock.millisecondsSince1970)
+        let version = note.issueInvitationVersion(for: files, at: WallClock.millisecondsSince1970)
         if note != installedState.note { try write(note) }
         return Invitation(
-            name: paths.name, files: files, clusterIDs: installedState.clusterIDs, version: age)
+            name: paths.name, files: files, clusterIDs: installedState.clusterIDs, version: version)
     }
 
     /// Reads the definition of the service from this machine's `raftd` systemd unit.
     ///
     /// A witness votes but never runs the service, so its unit does not define one. A witness
     /// instead uses the definition that it saved from its own invitation.
-    private func readServiceDefinition(in file: ClusterConfiguration, _ traces: InstalledState)
+    private func readServiceDefinition(
+        in file: ClusterConfiguration, _ installedState: InstalledState
+    )
         throws
         -> ServiceDefinition
     {
@@ -80,7 +82,7 @@ extension Installation {
                     + "and the key file that it names", status: .badConfiguration)
         }
         guard !line.serviceArguments.isEmpty else {
-            return try savedServiceDefinition(in: file, traces)
+            return try savedServiceDefinition(in: file, installedState)
         }
         do throws(UsageError) {
             return try ServiceDefinition(line)
@@ -96,14 +98,16 @@ extension Installation {
     ///
     /// - Throws: `CommandError` if this machine has left the cluster, or is a witness that does not
     ///   know the service.
-    private func savedServiceDefinition(in file: ClusterConfiguration, _ traces: InstalledState)
+    private func savedServiceDefinition(
+        in file: ClusterConfiguration, _ installedState: InstalledState
+    )
         throws
         -> ServiceDefinition
     {
-        let savedArguments = traces.note?.serviceArguments ?? []
-        let isWitness = traces.owner.flatMap(file.peer)?.priority == 0
+        let savedArguments = installedState.note?.serviceArguments ?? []
+        let isWitness = installedState.owner.flatMap(file.peer)?.priority == 0
         let mayHaveService = !savedArguments.isEmpty || isWitness
-        guard !traces.hasDropIn, mayHaveService else {
+        guard !installedState.hasDropIn, mayHaveService else {
             return try ServiceDefinition(savedArguments)
         }
         throw CommandError(

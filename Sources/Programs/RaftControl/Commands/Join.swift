@@ -69,18 +69,18 @@ extension CommandContext {
     fileprivate func install(_ invitation: Invitation, _ view: ClusterView?) throws
         -> (SetupOutcome, SetupPlan)
     {
-        let machine = try Installation(invitation.name, for: "join", isDryRun: isDryRun)
-        if let blocker = machine.installedState.reasonToReject(invitation) {
+        let installation = try Installation(invitation.name, for: "join", isDryRun: isDryRun)
+        if let blocker = installation.installedState.reasonToReject(invitation) {
             throw CommandError(blocker)
         }
-        let setup = try machine.validate(invitation.files)
-        try verifyNewHealthCheck(of: setup, on: machine, view)
-        let facts = try machine.readMachineFacts(for: setup)
+        let setup = try installation.validate(invitation.files)
+        try verifyNewHealthCheck(of: setup, on: installation, view)
+        let facts = try installation.readMachineFacts(for: setup)
         var outcome = SetupOutcome(
-            installing: setup, over: try? machine.readSharedFiles(), on: facts, view)
+            installing: setup, over: try? installation.readSharedFiles(), on: facts, view)
         if facts.peer == nil { outcome.isChanged = true }
         let plan = SetupPlan.joining(invitation, setup, on: facts)
-        try SetupExecutor(installation: machine, context: self).run(plan)
+        try SetupExecutor(installation: installation, context: self).run(plan)
         return (outcome, plan)
     }
 
@@ -89,24 +89,26 @@ extension CommandContext {
     /// Nothing is run if this machine already knows the check. The trial is also skipped if it
     /// cannot work here, for example because the service does not run on this machine.
     private func verifyNewHealthCheck(
-        of setup: ValidatedSetup, on machine: Installation, _ view: ClusterView?
+        of setup: ValidatedSetup, on installation: Installation, _ view: ClusterView?
     ) throws {
         guard setup.service.options.check != nil else { return }
         var report = view?.report(of: setup.id)
         // A busy leader may have missed the first, short query. Ask again, or the health check
         // would go untested.
-        if report == nil, try machine.peerProcessID() != nil {
+        if report == nil, try installation.peerProcessID() != nil {
             let secondView = try? makeClient().view(until: .now + .seconds(2)) {
                 $0.report(of: setup.id) != nil
             }
             report = secondView?.report(of: setup.id)
         }
-        guard try machine.healthCheckTrial(of: setup.service, report, arguments).decision == .run,
-            let failure = try machine.runHealthCheck(
+        guard
+            try installation.healthCheckTrial(of: setup.service, report, arguments).decision
+                == .run,
+            let failure = try installation.runHealthCheck(
                 of: setup.service, id: setup.id, in: setup.configuration, report)
         else { return }
         var remedy =
-            "Correct it on the inviting machine with raftctl update \(machine.paths.name) "
+            "Correct it on the inviting machine with raftctl update \(installation.paths.name) "
             + "--check-command COMMAND, and invite again"
         if report == nil {
             remedy += ". If the check works on the leader, repair or stop the service here instead"

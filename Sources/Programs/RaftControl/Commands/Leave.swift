@@ -40,25 +40,25 @@ extension Command {
             throw baseContext.arguments.usageError("--force needs --undo")
         }
         let name = try baseContext.arguments.instanceName()
-        let machine = try Installation(name, for: "leave", isDryRun: baseContext.isDryRun)
-        let installedState = machine.installedState
+        let installation = try Installation(name, for: "leave", isDryRun: baseContext.isDryRun)
+        let installedState = installation.installedState
         var context = baseContext
-        context.configurationPath = machine.paths.clusterFile
+        context.configurationPath = installation.paths.clusterFile
         let cluster = (try? context.loadConfiguration())?.cluster ?? name
         let hasClusterFiles =
             installedState.hasConfiguration || installedState.hasDropIn
             || installedState.note != nil
-        guard hasClusterFiles || !machine.leaseGatedUnits(of: cluster).isEmpty else {
+        guard hasClusterFiles || !installation.leaseGatedUnits(of: cluster).isEmpty else {
             throw CommandError("this machine has no cluster \(name)")
         }
         let view = try? context.makeClient().view(until: .now + .seconds(1))
-        let executor = SetupExecutor(installation: machine, context: context, view: view)
+        let executor = SetupExecutor(installation: installation, context: context, view: view)
         guard isUndo else { return try executor.leave(cluster) }
         try context.checkUndoIsAllowed(installedState, view)
         let canRevertInit = installedState.note?.undoCommands != nil || installedState.record == nil
         if installedState.hasUnfinishedInit, canRevertInit {
             let plan = SetupPlan.undoingInit(
-                on: try machine.readMachineFacts(cluster: name), data: .setAside)
+                on: try installation.readMachineFacts(cluster: name), data: .setAside)
             return try executor.run(plan, thenPrint: ["This machine is as it was before init."])
         }
         return try executor.leaveAndUndoSetup(cluster)
@@ -68,8 +68,8 @@ extension Command {
 extension CommandContext {
     /// Throws if it is unsafe to run `leave --undo` on this machine, for example because the
     /// cluster has other members.
-    func checkUndoIsAllowed(_ traces: InstalledState, _ view: ClusterView?) throws {
-        if let blocker = traces.reasonToRefuseUndo(view, isForced: arguments.has(.force)) {
+    func checkUndoIsAllowed(_ installedState: InstalledState, _ view: ClusterView?) throws {
+        if let blocker = installedState.reasonToRefuseUndo(view, isForced: arguments.has(.force)) {
             throw CommandError(blocker)
         }
     }

@@ -43,8 +43,8 @@ extension Command {
         // within two of its rounds of messages. So a new cluster counts as settled only after 500
         // ms without a blocker.
         var unblockedSince = Instant.now
-        var wait = ExtendableDeadline(context, while: [.stopping])
-        while isWaiting, .now < wait.deadline {
+        var waitLimit = ExtendableDeadline(context, while: [.stopping])
+        while isWaiting, .now < waitLimit.deadline {
             if status.waitingFor.isEmpty {
                 let awaitsSilentPeer = status.hasSilentPeer && .now < graceEnd
                 let mayHearOlderCluster =
@@ -52,7 +52,8 @@ extension Command {
                 if !awaitsSilentPeer, !mayHearOlderCluster { break }
             } else {
                 if .now > graceEnd {
-                    wait.extendIfNeeded(for: try client.leader(until: .now + queryTimeout / 4).view)
+                    waitLimit.extendIfNeeded(
+                        for: try client.leader(until: .now + queryTimeout / 4).view)
                 }
                 unblockedSince = .now
             }

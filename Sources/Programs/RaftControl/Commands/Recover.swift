@@ -54,15 +54,15 @@ extension Command {
             guard .now < limit else { throw CommandError("nothing was changed: \(blocker)") }
             Poll.sleep(for: .milliseconds(50))
         }
-        let (leadership, view) = try client.leader(until: context.deadline)
-        guard let leadership else {
+        let (agreedLeader, view) = try client.leader(until: context.deadline)
+        guard let agreedLeader else {
             throw CommandError(
                 "the recovery has begun, and needs all remaining peers; type it again when they "
                     + "answer: \(context.healthSummary(of: view))")
         }
         try context.write(
-            leadership, client,
-            as: "the members are \(remaining.sorted().commaSeparated); \(leadership)")
+            agreedLeader, client,
+            as: "the members are \(remaining.sorted().commaSeparated); \(agreedLeader)")
         return .done
     }
 }

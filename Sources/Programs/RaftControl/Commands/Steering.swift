@@ -16,8 +16,8 @@ extension CommandContext {
     func waitForSuccessor(_ client: ClusterClient, where isWanted: (LeaderAndTerm) -> Bool) throws
         -> LeaderAndTerm?
     {
-        var wait = ExtendableDeadline(self, while: [.stopping])
-        return try wait.waitForLeader(using: client) { found, _ in isWanted(found) }.leadership
+        var waitLimit = ExtendableDeadline(self, while: [.stopping])
+        return try waitLimit.waitForLeader(using: client) { found, _ in isWanted(found) }.leadership
     }
 
     /// Sends one control request to a peer, and returns its reply, which may be a refusal.
@@ -65,9 +65,9 @@ extension CommandContext {
     func sendAndThrowIfRefused(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
         -> ControlReply
     {
-        let report = try sendControlRequest(query, to: id, client)
-        guard report.isAccepted else { throw client.refusalError(report, from: id, "refuses") }
-        return report
+        let reply = try sendControlRequest(query, to: id, client)
+        guard reply.isAccepted else { throw client.refusalError(reply, from: id, "refuses") }
+        return reply
     }
 }
 
@@ -75,9 +75,9 @@ extension ClusterClient {
     /// Returns the error for a control request that a peer has refused.
     ///
     /// `verb` describes the refusal in the message, as in "peer 2 does not hand over".
-    func refusalError(_ report: ControlReply, from id: NodeID, _ verb: String) -> CommandError {
+    func refusalError(_ reply: ControlReply, from id: NodeID, _ verb: String) -> CommandError {
         let host = configuration.peer(id)?.address.host ?? "-"
-        return CommandError("peer \(id) \(verb): \(report.refusalMessage(peerHost: host))")
+        return CommandError("peer \(id) \(verb): \(reply.refusalMessage(peerHost: host))")
     }
 }
 

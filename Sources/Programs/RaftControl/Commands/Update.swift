@@ -23,22 +23,12 @@ extension Command {
     /// machine's files.
     ///
     /// The command changes only the machine that it runs on, and prints the commands that carry the
-    /// change to the other machines. For example, `raftctl update web --floating-ip 10.0.1.98/24`
-    /// goes through these steps:
-    ///
-    /// 1. `Raftctl.runCommand(_:on:)` parses the command line, and calls the closure below.
-    /// 2. `Installation` locks out other setup commands, and reads the current cluster file, key
-    ///    file and service into `SharedClusterFiles`.
-    /// 3. The closure queries the peers for their state. It continues even if none replies, because
-    ///    an update needs no majority.
-    /// 4. `CommandContext.applyUpdate(to:on:_:)` applies the options to the files in memory,
-    ///    validates the result, and reads the state of the machine into `MachineFacts`.
-    /// 5. `SetupPlan.updating(to:on:)` turns these into a list of steps, and `SetupExecutor`
-    ///    carries them out.
-    /// 6. `Rollout` works out which commands the operator must run next.
+    /// change to the other machines. It continues even if no peer replies, because an update needs
+    /// no majority. See `SetupPlan` for a walk through its stages, most of which run in
+    /// `CommandContext.applyUpdate(to:on:_:)`.
     ///
     /// If no option asks for a change, `CommandContext.rewriteOutdatedGateDropIns(on:_:_:)` runs
-    /// instead of steps 4 to 6.
+    /// instead.
     static let update = Command(
         syntax: CommandSyntax(
             "update", "change the machines, the timing or the service of a cluster",
@@ -66,12 +56,12 @@ extension Command {
     ) { baseContext in
         let arguments = baseContext.arguments
         try arguments.validateRemovedSettings()
-        let machine = try Installation(
+        let installation = try Installation(
             arguments.instanceName(), for: "update", isDryRun: baseContext.isDryRun)
-        let oldFiles = try machine.readSharedFiles()
+        let oldFiles = try installation.readSharedFiles()
 
         var context = baseContext
-        context.configurationPath = machine.paths.clusterFile
+        context.configurationPath = installation.paths.clusterFile
         let client = try context.makeClient()
         try client.followLocalRedirects()
         let view = try client.view(
@@ -81,11 +71,11 @@ extension Command {
         let listsMachines = arguments.operands.count > 1
         let givesCommand = arguments.trailingArguments != nil
         if listsMachines || givesCommand || changingFlags.contains(where: arguments.has) {
-            return try context.applyUpdate(to: oldFiles, on: machine, view)
+            return try context.applyUpdate(to: oldFiles, on: installation, view)
         }
-        let currentSettings = ["raftctl update", machine.paths.name] + oldFiles.shellArguments
+        let currentSettings = ["raftctl update", installation.paths.name] + oldFiles.shellArguments
         return try context.rewriteOutdatedGateDropIns(
-            on: machine, view, currentSettings.joined(separator: " "))
+            on: installation, view, currentSettings.joined(separator: " "))
     }
 }
 
@@ -130,20 +120,21 @@ extension CommandContext {
     ///
     /// - Throws: `CommandError` if the health check runs and fails.
     private func tryNewHealthCheck(
-        of setup: ValidatedSetup, replacing oldService: ServiceDefinition, on machine: Installation,
+        of setup: ValidatedSetup, replacing oldService: ServiceDefinition,
+        on installation: Installation,
         _ view: ClusterView
     ) throws -> [String] {
         let service = setup.files.service
         let report = view.report(of: setup.id)
-        var trial = try machine.healthCheckTrial(of: service, report, arguments)
+        var trial = try installation.healthCheckTrial(of: service, report, arguments)
         trial.knownChecks = [oldService.options.check].compactMap(\.self)
-        let hasPeer =
-            try report?.command != nil && machine.peerProcess(running: service.options) != nil
-        trial.hasPeerEnvironment = hasPeer
+        let hasMatchingPeer =
+            try report?.command != nil && installation.peerProcess(running: service.options) != nil
+        trial.hasPeerEnvironment = hasMatchingPeer
         // With `--check-on all`, every machine runs the health check, so a follower can test it
         // too.
         let canTestHere = trial.isServiceRunning || service.options.checkScope == .all
-        trial.isServiceRunning = hasPeer && canTestHere
+        trial.isServiceRunning = hasMatchingPeer && canTestHere
         var lines: [String]
         switch trial.decision {
         case .notNew: return []
@@ -152,10 +143,10 @@ extension CommandContext {
             if !trial.isWaived, !trial.isServiceRunning {
                 lines.append(
                     HealthCheckTrial.adviceForDeferredTrial(
-                        cluster: machine.paths.name, oldCheck: oldService.options.check))
+                        cluster: installation.paths.name, oldCheck: oldService.options.check))
             }
         case .run:
-            if let failure = try machine.runHealthCheck(
+            if let failure = try installation.runHealthCheck(
                 of: service, id: setup.id, in: loadConfiguration(), report)
             {
                 throw HealthCheckTrial.failedTrialError(failure, remedy: "Correct --check-command")
@@ -172,47 +163,21 @@ extension CommandContext {
     /// was. `view` is the state of the cluster before the update.
     fileprivate func applyUpdate(
         to old: SharedClusterFiles, on installation: Installation, _ view: ClusterView
-    )
-        throws -> ExitStatus
-    {
+    ) throws -> ExitStatus {
         let installedState = installation.installedState
-        let oldFile = try loadConfiguration()
-
-        // Apply the options to a copy of the files in memory.
-        var files = old
-        var layout = ClusterFileEditor(old.configuration)
-        layout.isSameMachine = { !$0.comparableAddresses.isDisjoint(with: $1.comparableAddresses) }
-        files.configuration =
-            try layout.text(applying: arguments, installedState.record) ?? old.configuration
-        files.service = try old.service.applying(arguments)
+        let oldConfiguration = try loadConfiguration()
+        let files = try applyingOptions(to: old, installedState)
 
         // Check that this machine and the cluster can use the new files.
         let setup = try installation.validate(files)
-        let file = setup.configuration
-        let service = setup.files.service
         let facts = try installation.readMachineFacts(for: setup)
-        let formerID = try installation.ownID(in: oldFile, owner: installedState.owner)
+        let formerID = try installation.ownID(in: oldConfiguration, owner: installedState.owner)
         // An earlier update may still be waiting for a restart of the peer.
-        let pending = SetupOutcome(of: formerID, in: oldFile, on: facts, view)
-        if file.peers != oldFile.peers,
-            let problem = file.file.validationError(against: installedState.record)
-        {
-            throw CommandError(problem)
-        }
-        if let path = facts.overridingDropIn,
-            try ServiceDefinition(setup.execStart).resolvingUnitAliases != setup.service
-        {
-            throw CommandError(
-                "\(path) overrides the service; rename it to 10-local.conf, and type this again")
-        }
-        // The validation above assumes that a busy port belongs to the running peer, so a new port
-        // needs its own check.
-        if let port = file.peer(pending.id)?.address.port,
-            let oldPort = oldFile.peer(pending.id)?.address.port,
-            port != oldPort, !pending.restartKeys.contains("peers")
-        {
-            try installation.checkPortIsUsable(port)
-        }
+        let earlierOutcome = SetupOutcome(of: formerID, in: oldConfiguration, on: facts, view)
+        try setup.checkMembershipChange(from: oldConfiguration, installedState)
+        try setup.checkServiceIsNotOverridden(on: facts)
+        try installation.checkNewPort(
+            in: setup.configuration, replacing: oldConfiguration, earlierOutcome)
         try setup.requireSuitableUnits(except: old.service.resolvingUnitAliases.options.units)
         try setup.checkAddressesAreFree(except: old.service, view)
         let healthCheckLines = try tryNewHealthCheck(
@@ -224,28 +189,43 @@ extension CommandContext {
         try SetupExecutor(installation: installation, context: self).run(plan)
 
         // Work out the commands that carry the change to the other machines.
-        let isServiceNew = service != old.service.resolvingUnitAliases || pending.isServiceOutdated
-        let peersToRestart = file.peers.filter { peer in
-            guard peer.id != outcome.id else { return outcome.needsRestart }
-            let report = view.report(of: peer.id)
-            let willRunService = peer.priority != 0
-            let runsServiceNow = report?.priority != 0
-            let getsNewService = willRunService && isServiceNew
-            let changesWitnessRole = willRunService != runsServiceNow
-            let awaitsRestart = report?.restartKeys != nil
-            let changesAddress = oldFile.peer(peer.id)?.address != peer.address
-            return getsNewService || changesWitnessRole || awaitsRestart || changesAddress
-        }
+        let isServiceNew =
+            setup.files.service != old.service.resolvingUnitAliases
+            || earlierOutcome.isServiceOutdated
+        let peersToRestart = setup.peersToRestart(
+            replacing: oldConfiguration, isServiceNew: isServiceNew, outcome, view)
         let rollout = Rollout(
-            name: installation.paths.name, ownID: outcome.id, view: view, file: file,
-            peersNeedingRestart: peersToRestart.map(\.id),
-            isCheckWaived: arguments.has(.untriedCheck))
+            name: installation.paths.name, ownID: outcome.id, view: view, file: setup.configuration,
+            peersNeedingRestart: peersToRestart, isCheckWaived: arguments.has(.untriedCheck))
 
         // Print what has changed, and what is left to do.
         let differences = outcome.isChanged ? outcome.differences : ["Nothing differs."]
         let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
         var lines = (differences + healthCheckLines + warnings).map(\.printable)
         if isDryRun { lines += plan.preview(installation.paths) }
+        lines += remainingWorkLines(after: outcome, rollout)
+        if isDryRun { lines.append(Self.endOfDryRun) }
+        return try printSetupResult(outcome, lines)
+    }
+
+    /// Returns a copy of the files with the options of `raftctl update` applied, without writing
+    /// anything.
+    private func applyingOptions(to old: SharedClusterFiles, _ installedState: InstalledState)
+        throws -> SharedClusterFiles
+    {
+        var files = old
+        var editor = ClusterFileEditor(old.configuration)
+        editor.isSameMachine = { !$0.comparableAddresses.isDisjoint(with: $1.comparableAddresses) }
+        files.configuration =
+            try editor.text(applying: arguments, installedState.record) ?? old.configuration
+        files.service = try old.service.applying(arguments)
+        return files
+    }
+
+    /// Returns the lines that tell the operator what to do after an update, including warnings
+    /// about peers that are down.
+    private func remainingWorkLines(after outcome: SetupOutcome, _ rollout: Rollout) -> [String] {
+        var lines: [String] = []
         if !outcome.wasPeerRunning {
             lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
         }
@@ -257,16 +237,59 @@ extension CommandContext {
                 "There is no majority. Recover only if the silent machines are off, or the service runs twice."
             )
         }
-        if outcome.isChanged || outcome.needsRestart || view.membersDifferFromFile {
+        if outcome.isChanged || outcome.needsRestart || rollout.view.membersDifferFromFile {
             lines += [isDryRun ? "You would then type:" : "Next, type:", ""]
             lines += rollout.commands.map { "  \($0)" }
         }
-        if isDryRun { lines.append(Self.endOfDryRun) }
-        return try printSetupResult(outcome, lines)
+        return lines
     }
 }
 
 extension ValidatedSetup {
+    /// Throws if the list of peers has changed, and the new peers can never become the cluster's
+    /// members.
+    fileprivate func checkMembershipChange(
+        from oldConfiguration: ClusterConfiguration, _ installedState: InstalledState
+    ) throws {
+        if configuration.peers != oldConfiguration.peers,
+            let problem = configuration.file.validationError(against: installedState.record)
+        {
+            throw CommandError(problem)
+        }
+    }
+
+    /// Throws if another systemd drop-in would make the peer run a different service than the one
+    /// in this setup.
+    fileprivate func checkServiceIsNotOverridden(on facts: MachineFacts) throws {
+        if let path = facts.overridingDropIn,
+            try ServiceDefinition(execStart).resolvingUnitAliases != service
+        {
+            throw CommandError(
+                "\(path) overrides the service; rename it to 10-local.conf, and type this again")
+        }
+    }
+
+    /// Returns the peers for which a reload is not enough to apply this setup.
+    ///
+    /// `outcome` decides for this machine's peer. The other peers are judged by their reports in
+    /// `view`.
+    fileprivate func peersToRestart(
+        replacing oldConfiguration: ClusterConfiguration, isServiceNew: Bool,
+        _ outcome: SetupOutcome, _ view: ClusterView
+    ) -> [NodeID] {
+        configuration.peers.filter { peer in
+            guard peer.id != outcome.id else { return outcome.needsRestart }
+            let report = view.report(of: peer.id)
+            let willBeWitness = peer.priority == 0
+            let isWitnessNow = report?.priority == 0
+            let getsNewService = !willBeWitness && isServiceNew
+            let changesWitnessRole = willBeWitness != isWitnessNow
+            let awaitsRestart = report?.restartKeys != nil
+            let changesAddress = oldConfiguration.peer(peer.id)?.address != peer.address
+            return getsNewService || changesWitnessRole || awaitsRestart || changesAddress
+        }.map(\.id)
+    }
+
     /// Throws if a new floating address is already in use, on this machine or on another one.
     ///
     /// Addresses that the cluster itself uses are not checked. These are the addresses in `old`,
@@ -281,22 +304,38 @@ extension ValidatedSetup {
                 $0.split(separator: " ").map(String.init)
             }
         let runsService = service == files.service
-        // A witness votes but never runs the service. It may be on another network, where it cannot
-        // test the address.
         for address in files.service.options.addresses
         where !clusterAddresses.contains(address.host) {
+            // A witness votes but never runs the service. It may be on another network, where it
+            // cannot test the address.
             guard runsService || address.problem == nil else { continue }
             guard
-                let holder = address.isAssignedLocally
+                let conflictingMachine = address.isAssignedLocally
                     ? "this machine"
                     : try address.probeForAddressConflict().map({ "another machine (\($0))" })
             else { continue }
-            throw CommandError("\(holder) has \(address.host) already")
+            throw CommandError("\(conflictingMachine) has \(address.host) already")
         }
     }
 }
 
 extension Installation {
+    /// Throws if the update moves this machine's peer to a port that the peer cannot use.
+    ///
+    /// `validate(_:)` assumes that a busy port belongs to the running peer, so a new port needs its
+    /// own check. `earlierOutcome` describes the peer before this update.
+    fileprivate func checkNewPort(
+        in configuration: ClusterConfiguration, replacing oldConfiguration: ClusterConfiguration,
+        _ earlierOutcome: SetupOutcome
+    ) throws {
+        if let port = configuration.peer(earlierOutcome.id)?.address.port,
+            let oldPort = oldConfiguration.peer(earlierOutcome.id)?.address.port,
+            port != oldPort, !earlierOutcome.restartKeys.contains("peers")
+        {
+            try checkPortIsUsable(port)
+        }
+    }
+
     /// Throws if the peer could not bind the UDP port, because the port is in use or requires root
     /// privileges.
     fileprivate func checkPortIsUsable(_ port: UInt16) throws {

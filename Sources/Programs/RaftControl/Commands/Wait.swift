@@ -58,9 +58,9 @@ extension Command {
         let isHere = context.arguments.has(.here)
         let localIDs =
             try isHere ? context.localPeerIDs(client, named: namedID, suggesting: "--here ID") : nil
-        var wait = ExtendableDeadline(context, while: [.stopping])
+        var waitLimit = ExtendableDeadline(context, while: [.stopping])
         while true {
-            let (leadership, view) = try wait.waitForLeader(using: client) { found, view in
+            let (agreedLeader, view) = try waitLimit.waitForLeader(using: client) { found, view in
                 guard found.leader != excludedID else { return false }
                 if let termToExceed, found.term <= Term(termToExceed) { return false }
                 guard let localIDs else { return true }
@@ -68,16 +68,16 @@ extension Command {
                     && view.report(of: found.leader)?.holdsLease == true
                     && client.isLocalPeer(found.leader)
             }
-            guard let leadership else {
+            guard let agreedLeader else {
                 let problem =
                     isHere ? "this machine's peer does not lead after" : "no new leader within"
-                let waited = wait.extendedTimeout.inWords
+                let waited = waitLimit.extendedTimeout.inWords
                 throw CommandError("\(problem) \(waited): \(view.verdict)")
             }
-            if isHere, try !client.hasLease(leadership.leader, until: wait.deadline) {
+            if isHere, try !client.hasLease(agreedLeader.leader, until: waitLimit.deadline) {
                 continue
             }
-            try context.write(leadership, client)
+            try context.write(agreedLeader, client)
             return .done
         }
     }
@@ -92,11 +92,11 @@ extension CommandContext {
                 "--ready is about the whole cluster, so it excludes \(other.name)")
         }
         let client = try makeClient()
-        var wait = ExtendableDeadline(self)
-        var deadline: Instant { wait.deadline }
+        var waitLimit = ExtendableDeadline(self)
+        var deadline: Instant { waitLimit.deadline }
         func examine(until limit: Instant) throws -> ClusterView {
             try client.pollClusterHealth(until: limit, settlingTime: timeout) {
-                wait.extendIfNeeded(for: $0)
+                waitLimit.extendIfNeeded(for: $0)
                 return $0.verdict.isReady
             }.view
         }
@@ -114,7 +114,8 @@ extension CommandContext {
             try client.fetchMembershipChangeBlocker(into: &view, until: .now + .milliseconds(500))
             let missing = view.verdict.rolloutBlockers.map(view.verdict.text)
             for line in missing.dropFirst() { console.printNotice(line) }
-            throw CommandError("not ready after \(wait.extendedTimeout.inWords): \(missing[0])")
+            throw CommandError(
+                "not ready after \(waitLimit.extendedTimeout.inWords): \(missing[0])")
         }
         try write(agreedLeader, client)
         if !isJSON {

@@ -16,11 +16,11 @@ internal import RaftStore
 /// 3. The `Command` that the user has named runs with that context. With `--all`,
 ///    `ClusterDirectory` runs it for every cluster on the machine instead.
 ///
-/// Each command is a static property of `Command` in the folder `Commands`, with its help text and
-/// its action side by side. For example, `raftctl update` is `Command.update` in `Update.swift`.
-/// Most commands query the peers through a `ClusterClient`. The store commands use a `StoreAccess`.
-/// The commands `init`, `join`, `update` and `leave` change this machine through the code in the
-/// folder `Setup`.
+/// Each command is a static property of `Command`, with its help text and its action side by side.
+/// For example, `raftctl update` is `Command.update` in `Commands/Update.swift`. All commands are
+/// in that folder, except for `serve`, which is in the folder `Serve`. Most commands query the
+/// peers through a `ClusterClient`. The store commands use a `StoreAccess`. The commands `init`,
+/// `join`, `update` and `leave` change this machine through the code in the folder `Setup`.
 ///
 /// A command reports a failure by throwing. ``run(_:)`` prints the error, and maps it to an exit
 /// status.

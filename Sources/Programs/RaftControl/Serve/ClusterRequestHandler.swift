@@ -227,11 +227,11 @@ extension ClusterRequestHandler {
     /// The timers change all the time, so they are sent periodically rather than after every
     /// change. The cluster's health verdict is sent along with them if it has changed.
     private mutating func publishElectionTimers(
-        of view: ClusterView, _ asked: [Instant?], at now: Instant
+        of view: ClusterView, _ requestTimes: [Instant?], at now: Instant
     ) {
         if let lastSent = timersSentAt, now - lastSent < maximumResultAge { return }
         timersSentAt = now
-        publishReplyAges(asked, at: now)
+        publishReplyAges(requestTimes, at: now)
         publishEvent("timers", view.timersEventJSON, at: now)
         let verdict = view.verdictEventJSON
         guard verdict != lastVerdict else { return }
@@ -246,9 +246,9 @@ extension ClusterRequestHandler {
     /// these ages. Each age is measured from when the request was sent, not from when the reply
     /// arrived. That way the page never shows an old lease as lasting beyond the next leader's
     /// first reply.
-    private mutating func publishReplyAges(_ asked: [Instant?], at now: Instant) {
-        guard !asked.isEmpty else { return }
-        let ages = asked.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
+    private mutating func publishReplyAges(_ requestTimes: [Instant?], at now: Instant) {
+        guard !requestTimes.isEmpty else { return }
+        let ages = requestTimes.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
         publishEvent("answers", "[\(ages.joined(separator: ","))]", at: now)
     }
 

@@ -65,33 +65,33 @@ extension Command {
     /// Runs `raftctl serve --all`, which serves every cluster on this machine.
     ///
     /// A cluster that the server cannot connect to is listed as a problem on the start page.
-    static func serveAll(_ services: ClusterDirectory, _ context: CommandContext) throws
+    static func serveAll(_ directory: ClusterDirectory, _ context: CommandContext) throws
         -> ExitStatus
     {
-        let hosts = try allowedHostNames(context, services.clusters.map(\.configuration))
+        let hosts = try allowedHostNames(context, directory.clusters.map(\.configuration))
         var sites: [ClusterWebsite] = []
         var served: [ClusterDirectory.LoadedCluster] = []
         var problems: [String] = []
-        for service in services.clusters {
+        for cluster in directory.clusters {
             var clusterContext = context
-            clusterContext.configurationPath = service.path
+            clusterContext.configurationPath = cluster.path
             do {
                 let client = try clusterContext.makeClient()
                 try findLocalPeer(client, clusterContext)
                 let site = ClusterWebsite(
-                    client, named: service.name, hosts: hosts, timeout: clusterContext.timeout)
+                    client, named: cluster.name, hosts: hosts, timeout: clusterContext.timeout)
                 site.context = clusterContext
                 sites.append(site)
-                served.append(service)
+                served.append(cluster)
             } catch {
-                problems.append("\(service.name): \("\(error)".printable)")
+                problems.append("\(cluster.name): \("\(error)".printable)")
             }
         }
-        _ = services.exitStatus(printingErrors: problems)
+        _ = directory.exitStatus(printingErrors: problems)
         guard !sites.isEmpty else { return .badConfiguration }
         let listener = try openListener(context)
         let address = listener.localAddress
-        let page = StartPage(served, problems: services.problems + problems)
+        let page = StartPage(served, problems: directory.problems + problems)
         var server = try WebServer(sites, startPage: page, listener, hosts: hosts)
         return try run(&server, at: address, context)
     }

@@ -37,21 +37,30 @@ struct HealthCheckTrial {
 
     /// The health check commands that are already in use on this machine, and therefore need no
     /// trial.
+    ///
+    /// For `join`, these are the installed check and the check of the running peer. `update` counts
+    /// only the installed check, and `init` counts none.
     var knownChecks: [String] = []
 
     /// Whether the operator has skipped the trial with `--untried-check`.
     var isWaived = false
-    /// Whether the service runs on this machine, so that a correct health check would pass here.
+    /// Whether a correct health check would pass on this machine, which normally means that the
+    /// service runs here.
+    ///
+    /// `update` also requires `hasPeerEnvironment`. It accepts a follower if every machine runs the
+    /// check (`--check-on all`).
     var isServiceRunning = false
 
     /// The floating addresses that are currently assigned to this machine, without their prefix
     /// lengths.
     var presentAddresses: [String] = []
 
-    /// Whether a peer on this machine is already running the service.
+    /// Whether this machine's peer is running and is configured with the same service, as the
+    /// leader or as a follower.
     ///
     /// Some health checks depend on that peer, because they read its `RAFT_` environment variables
-    /// or call `raftctl`.
+    /// or call `raftctl`. Only `update` sets this property, so the other commands never try such a
+    /// check.
     var hasPeerEnvironment = false
 
     var decision: Decision {

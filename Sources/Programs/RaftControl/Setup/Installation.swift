@@ -91,8 +91,8 @@ final class Installation {
 
     /// Reads the effective `ExecStart=` line of the peer's systemd unit, with all drop-ins applied.
     func execStartLine() throws -> ExecStartLine {
-        let peerUnit = try CompletedProcess("systemctl", ["cat", paths.peerUnit])
-        guard peerUnit.hasSucceeded, let line = ExecStartLine(unit: peerUnit.output) else {
+        let systemctlCat = try CompletedProcess("systemctl", ["cat", paths.peerUnit])
+        guard systemctlCat.hasSucceeded, let line = ExecStartLine(unit: systemctlCat.output) else {
             throw CommandError(
                 "\(paths.peerUnit) is missing, or does not start raftd; install the package, and see "
                     + "systemctl cat \(paths.peerUnit)", status: .badConfiguration)

@@ -77,7 +77,10 @@ struct InstalledState {
             ? "\(paths.defaultKeyFile) exists already; move it away, or use raftctl join" : nil
     }
 
-    /// The reason why this machine cannot issue invitations, or `nil` if it can.
+    /// The reason why `invite` and `update` cannot use this machine's files, which is that its
+    /// setup is unfinished or missing.
+    ///
+    /// It is `nil` if the setup is complete.
     var reasonToRefuseInvite: String? {
         if let unfinishedCommand = note?.unfinishedCommand {
             return

@@ -128,11 +128,13 @@ extension Invitation {
         guard format == Self.format else {
             throw CommandError("the invitation is from a later version; upgrade this machine")
         }
-        guard let name = json["name"]?.text, name.isInstanceName, let file = json["file"]?.text,
-            let words = json["arguments"]?.texts, let histories = json["histories"]?.numbers,
+        guard let name = json["name"]?.text, name.isInstanceName,
+            let clusterFileText = json["file"]?.text,
+            let serviceArguments = json["arguments"]?.texts,
+            let clusterIDs = json["histories"]?.numbers,
             let changed = json["changed"]?.timestamp, let issued = json["issued"]?.timestamp
         else { throw damaged }
-        guard let service = try? ServiceDefinition(words) else {
+        guard let service = try? ServiceDefinition(serviceArguments) else {
             throw CommandError(
                 "the invitation has flags that this version rejects; it is altered, or this machine "
                     + "needs an upgrade")
@@ -140,8 +142,8 @@ extension Invitation {
         self.init(
             name: name,
             files: SharedClusterFiles(
-                configuration: file, keys: json["keys"]?.text, service: service),
-            clusterIDs: histories, version: Version(changedAt: changed, issuedAt: issued))
+                configuration: clusterFileText, keys: json["keys"]?.text, service: service),
+            clusterIDs: clusterIDs, version: Version(changedAt: changed, issuedAt: issued))
         guard json["sha256"]?.text == checksum else { throw damaged }
     }
 

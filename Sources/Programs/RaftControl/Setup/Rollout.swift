@@ -29,8 +29,11 @@ struct Rollout {
     /// The new cluster file.
     let file: ClusterConfiguration
 
-    /// The peers that must restart even if the heartbeat interval and the election timeout stay the
-    /// same.
+    /// The peers that are known to need a restart, for example because their service or their
+    /// address changes.
+    ///
+    /// A peer that still uses the old heartbeat interval or election timeout is restarted whether
+    /// or not it is listed here.
     var peersNeedingRestart: [NodeID] = []
 
     /// Whether the operator has passed `--untried-check` to `update`, to accept a new health check
@@ -80,18 +83,21 @@ struct Rollout {
             .map { "raftctl invite \(name) | \(commandLine(on: $0, running: joinCommand))" }
         let lostHosts = lostMembers.map(quotedHost).joined(separator: ",")
         let subcommand = lostMembers.isEmpty ? "members --wait" : "recover --gone \(lostHosts)"
-        let members = Set(listedPeers) == Set(view.members) ? [] : ["\(raftctl) \(subcommand)"]
+        let membershipCommands =
+            Set(listedPeers) == Set(view.members) ? [] : ["\(raftctl) \(subcommand)"]
         let staying = answeringPeers.filter(listedPeers.contains)
         let steps =
             if !answeringPeers.contains(where: usesOldTimingSettings) {
-                members + rollingRestartCommands(staying.filter(peersNeedingRestart.contains))
+                membershipCommands
+                    + rollingRestartCommands(staying.filter(peersNeedingRestart.contains))
             } else if listedPeers.allSatisfy(view.members.contains) {
-                members + restartCommandsForNewTiming(staying, memberCount: listedPeers.count)
+                membershipCommands
+                    + restartCommandsForNewTiming(staying, memberCount: listedPeers.count)
             } else {
                 // A new peer starts with the new timing, so it can only join after the restarts.
                 restartCommandsForNewTiming(
                     answeringPeers.filter(view.members.contains), memberCount: view.members.count)
-                    + members
+                    + membershipCommands
             }
         let endsWithWait = steps.last?.hasSuffix(waitCommand) == true
         return invitations + steps + (endsWithWait ? [] : [waitCommand])

@@ -45,21 +45,24 @@ struct SetupExecutor {
             return
         }
         var undo = plan.undo
-        var failedStart: (any Error)?
+        var firstRestoreError: (any Error)?
         for step in plan.steps {
             do {
                 if step == .commit { undo = .nothing }
                 try perform(step)
             } catch {
-                // If one of the service's units cannot be restored, the cluster's files must still
-                // be removed, so that error is reported at the end.
+                // Only `leave --undo` and the undo of `init` have steps that restore the standalone
+                // service, and both remove the cluster. They must remove its files even if such a
+                // step fails, so that error is reported at the end.
                 guard step.restoresStandaloneService else {
                     throw try self.performUndo(undo, after: error)
                 }
-                failedStart = failedStart ?? error
+                firstRestoreError = firstRestoreError ?? error
             }
         }
-        if let failedStart { throw CommandError("\(paths.name) is removed, but: \(failedStart)") }
+        if let firstRestoreError {
+            throw CommandError("\(paths.name) is removed, but: \(firstRestoreError)")
+        }
     }
 
     /// Undoes a plan after a step has failed with `error`, and returns the error to report to the
@@ -112,8 +115,8 @@ struct SetupExecutor {
             _ = try? systemctl("reset-failed", paths.peerUnit)
         case .stopPeer: try systemctl("stop", paths.peerUnit)
         case .restartPeer: try restartPeer()
-        // A failure is harmless. If the peer has just exited, systemd restarts it with the new
-        // files.
+        // Errors are ignored. If the peer has just exited, systemd restarts it with the new files.
+        // If `systemctl show` fails, however, the peer keeps running without a reload.
         case .reloadPeer: _ = try? installation.peerProcessID()?.send(.hangUp)
         case .reloadSystemd: try systemctl("daemon-reload")
         case .stop(let unit): try systemctl("stop", unit)
@@ -156,6 +159,7 @@ struct SetupExecutor {
         try shell("chown \(file.owner) \(path.shellQuoted)")
     }
 
+    /// Runs a shell command, and throws its output as an error if it fails.
     private func runUndoCommand(_ command: String) throws {
         let run = try CompletedProcess("sh", ["-c", command])
         guard run.hasSucceeded else { throw CommandError(run.singleLineOutput) }

@@ -87,13 +87,13 @@ extension SetupNote {
     /// Parses the content of a note file, and returns `nil` if it is not a valid note.
     init?(_ bytes: [UInt8]) {
         guard let json = try? JSONParser.parseValue(bytes),
-            let histories = json["histories"]?.numbers, let digest = json["sha256"]?.text,
+            let clusterIDs = json["histories"]?.numbers, let digest = json["sha256"]?.text,
             let changed = json["changed"]?.timestamp, let issued = json["issued"]?.timestamp,
             let service = json["arguments"]?.texts
         else { return nil }
         self.init(
             unfinishedCommand: json["unfinished"]?.text.flatMap(UnfinishedCommand.init),
-            clusterIDs: histories,
+            clusterIDs: clusterIDs,
             version: .init(changedAt: changed, issuedAt: issued), digest: digest,
             serviceArguments: service,
             undoCommands: json["undo"]?.texts)

@@ -39,11 +39,11 @@ final class DatagramStore: StoreAccess {
                 "nothing was changed: if it bypasses RAFT_SOCKET, a standby needs --term with the term of "
                     + "raftctl lead, or --unfenced")
         }
-        let request = StoreTransaction(term: term, conditions: conditions, changes: changes)
-        if let problem = request.problem { throw problem }
-        let answer = try perform(
+        let transaction = StoreTransaction(term: term, conditions: conditions, changes: changes)
+        if let problem = transaction.problem { throw problem }
+        let response = try perform(
             .change(in: term, if: conditions, changes), changing: changes.first?.key)
-        guard case .outcome(let outcome) = answer else { throw StoreProblem.notUnderstood }
+        guard case .outcome(let outcome) = response else { throw StoreProblem.notUnderstood }
         if case .done(let revision) = outcome { return revision }
         throw outcome.problem ?? .notUnderstood
     }

@@ -52,20 +52,20 @@ package struct LeaderResources {
         let killTime = Instant.now + (units.wereAbandoned ? .zero : grace)
         ServiceManager.notify(ServiceNotification.extendTimeout(grace).text)
         units.spareLeftoverContainersFromKill()
-        var keeper = UnitController()
-        var events = keeper.stop().flatMap(units.perform)
-        while !keeper.isIdle {
+        var controller = UnitController()
+        var events = controller.stop().flatMap(units.perform)
+        while !controller.isIdle {
             let now = Instant.now
             guard now < killTime + Self.stopTimeout else {
                 throw SystemError(call: "stop", subject: "the unit", number: .timedOut)
             }
             if now < killTime, signals.hasStopSignal() { return }
-            var actions = now >= killTime ? keeper.kill(at: now) : []
-            for event in events + units.receive() { _ = keeper.handle(event, at: now) }
-            actions += keeper.advance(at: now)
+            var actions = now >= killTime ? controller.kill(at: now) : []
+            for event in events + units.receive() { _ = controller.handle(event, at: now) }
+            actions += controller.advance(at: now)
             events = actions.flatMap(units.perform)
-            guard events.isEmpty, !keeper.isIdle else { continue }
-            let next = (now + .milliseconds(50)).orEarlier(keeper.deadline)
+            guard events.isEmpty, !controller.isIdle else { continue }
+            let next = (now + .milliseconds(50)).orEarlier(controller.deadline)
             _ = try Poll.wait(for: units.descriptor.map { [$0] } ?? [], until: next)
         }
     }

@@ -21,10 +21,10 @@ struct LeaderChangeHook: ~Copyable {
     ///
     /// - Returns: `nil` if the hook has started. Otherwise, the input that tells the server not to
     ///   wait for the hook.
-    mutating func run(_ notice: LeaderChangeEvent) -> ServiceInput? {
+    mutating func run(_ event: LeaderChangeEvent) -> ServiceInput? {
         guard let command else { return .hookEnded }
         var environment = environment
-        for variable in notice.environmentVariables { environment[variable.name] = variable.value }
+        for variable in event.environmentVariables { environment[variable.name] = variable.value }
         var launch = LaunchConfiguration.shell(command, environment: environment)
         launch.dropsNetworkRights = dropsNetworkRights
         do throws(SystemError) {

@@ -114,10 +114,10 @@ private struct ServiceInspector: Sendable {
         let times = (Self.unitDirectories + dropIns).map(FileUtilities.modificationTime)
         guard times != modificationTimes else { return }
         // If systemd does not reply, the next inspection tries again.
-        guard let answers = try? unitNames.map({ try GatedUnit($0, cluster: cluster) }) else {
+        guard let currentUnits = try? unitNames.map({ try GatedUnit($0, cluster: cluster) }) else {
             return
         }
-        units = answers
+        units = currentUnits
         modificationTimes = times
     }
 

@@ -126,12 +126,12 @@ final class StoreSocket {
     ///
     /// - Returns: Inputs that ask the server to build such lists.
     func respond(
-        with answers: [ClientResponse], listings: [FinishedKeyListing] = [], from store: Store,
+        with results: [ClientResponse], listings: [FinishedKeyListing] = [], from store: Store,
         lead: PermissionToLead = .notYet, at now: Instant
     ) -> [ServiceInput] {
         service.respondToLeadRequests(with: lead, at: now)
         service.sendListings(listings, at: now)
-        let inputs = service.handleResults(answers, from: store, at: now)
+        let inputs = service.handleResults(results, from: store, at: now)
         // If sending fails with a system error, a client that waits too long gets an error
         // response.
         try? flushConnections(service.takeAnsweredConnections(), at: now)

@@ -57,7 +57,7 @@ struct StoreSocketDriver {
     /// The socket that should currently exist, and the time of the next check for its file.
     ///
     /// The value is `nil` if no socket is needed.
-    private var neededSocket: (scope: SocketLifetime, nextCheck: Instant)?
+    private var neededSocket: (lifetime: SocketLifetime, nextCheck: Instant)?
 
     /// Whether the most recent attempt to create the socket failed.
     private var hasFailed = false
@@ -131,22 +131,22 @@ struct StoreSocketDriver {
     /// - Returns: An input that tells the server if the socket has been restored or could not be
     ///   created. Repeated failures are reported only once.
     mutating func openIfNeeded(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
-        for scope in orders.compactMap(\.neededSocketLifetime) {
-            if neededSocket?.scope != scope { closeSocket() }
-            neededSocket = (scope, now)
+        for lifetime in orders.compactMap(\.neededSocketLifetime) {
+            if neededSocket?.lifetime != lifetime { closeSocket() }
+            neededSocket = (lifetime, now)
         }
-        guard let directory, let (scope, nextCheck) = neededSocket, now >= nextCheck else {
+        guard let directory, let (lifetime, nextCheck) = neededSocket, now >= nextCheck else {
             return []
         }
-        neededSocket = (scope, now + Self.checkInterval)
-        let path = "\(directory.path)/\(scope.name)"
+        neededSocket = (lifetime, now + Self.checkInterval)
+        let path = "\(directory.path)/\(lifetime.name)"
         var isSocketFileMissing: Bool { socket != nil && !FileUtilities.exists(path) }
         let needsRestoring = hasFailed || !directory.isIntact || isSocketFileMissing
         guard socket == nil || needsRestoring else { return [] }
         do throws(SystemError) {
             try directory.restore()
             try socket?.recreateSocketFile()
-            if socket == nil { socket = try StoreSocket(at: path, scope.service) }
+            if socket == nil { socket = try StoreSocket(at: path, lifetime.service) }
             hasFailed = false
             return needsRestoring ? [.socketRestored] : []
         } catch {
@@ -174,10 +174,10 @@ struct StoreSocketDriver {
     mutating func respondToClients(_ actions: ServiceActions, of server: ServiceServer<Store>)
         -> [ServiceInput]
     {
-        guard let scope = neededSocket?.scope else { return [] }
+        guard let lifetime = neededSocket?.lifetime else { return [] }
         var term = socket?.term
         var isRunOver = false
-        switch scope {
+        switch lifetime {
         case .leadership(let socketTerm): term = socketTerm
         case .standby(let runNumber): isRunOver = runNumber != server.runNumber
         }

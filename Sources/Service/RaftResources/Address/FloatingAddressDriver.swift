@@ -19,7 +19,9 @@ package final class FloatingAddressDriver {
     /// The addresses as they were last added, each with its interface and prefix length.
     private var held: [AddedAddress] = []
 
-    private typealias AddedAddress = (address: InterfaceAddress, place: FloatingAddress.Placement)
+    private typealias AddedAddress = (
+        address: InterfaceAddress, placement: FloatingAddress.Placement
+    )
 
     /// Opens the sockets that are needed to manage the given addresses.
     ///
@@ -31,14 +33,14 @@ package final class FloatingAddressDriver {
     package init(_ addresses: [FloatingAddress], announces: Bool) throws(ResourceError) {
         self.addresses = addresses
         routing = try ResourceError.wrappingSystemErrors(for: "--floating-ip", RoutingSocket.init)
-        let rights = FloatingAddress.capabilities
-        guard routing.mayChangeAddresses, let frames = try? EthernetSocket() else {
+        let capabilities = FloatingAddress.capabilities
+        guard routing.mayChangeAddresses, let socket = try? EthernetSocket() else {
             throw ResourceError(
                 "--floating-ip needs the rights to add and to announce an address: run raftd as "
-                    + "root, or give its unit AmbientCapabilities=\(rights) and "
-                    + "CapabilityBoundingSet=\(rights)")
+                    + "root, or give its unit AmbientCapabilities=\(capabilities) and "
+                    + "CapabilityBoundingSet=\(capabilities)")
         }
-        self.frames = announces ? frames : nil
+        self.frames = announces ? socket : nil
         interfaceWatch =
             announces
             ? try ResourceError.wrappingSystemErrors(for: "--floating-ip", InterfaceMonitor.init)
@@ -57,7 +59,7 @@ package final class FloatingAddressDriver {
         return zip(addresses, held).contains { floating, held in
             let present = (try? floating.readLocalAddresses(routing)) ?? []
             return !present.contains(held.address)
-                || (try? floating.findPlacement(among: present, routing)) != held.place
+                || (try? floating.findPlacement(among: present, routing)) != held.placement
         }
     }
 
@@ -92,7 +94,7 @@ package final class FloatingAddressDriver {
                 added.append((address, placement))
                 // If the interface has changed, for example by regaining its carrier, the
                 // neighbours may have missed the announcements.
-                isNew = isNew || known == nil || last?.place.interface != placement.interface
+                isNew = isNew || known == nil || last?.placement.interface != placement.interface
             }
         } catch {
             return .addressRefused("\(error)")

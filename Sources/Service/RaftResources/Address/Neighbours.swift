@@ -61,9 +61,10 @@ struct AddressResolutionFrames {
 
     /// Returns a broadcast ARP request for the address, with the given sender IP address.
     private func arpRequest(from sender: [UInt8]) -> [UInt8] {
-        let everybody = [UInt8](repeating: 0xFF, count: 6)
+        let broadcastAddress = [UInt8](repeating: 0xFF, count: 6)
         return [
-            everybody, ownHardwareAddress, [8, 6], [0, 1, 8, 0, 6, 4, 0, 1], ownHardwareAddress,
+            broadcastAddress, ownHardwareAddress, [8, 6], [0, 1, 8, 0, 6, 4, 0, 1],
+            ownHardwareAddress,
             sender, zeros(6), address,
         ]
         .flatMap(\.self)
@@ -100,7 +101,7 @@ extension FloatingAddress {
         guard let own = placement.interface.hardwareAddress else { return nil }
         let frames = AddressResolutionFrames(about: address, from: own)
         let index = placement.interface.index
-        let holder = try ResourceError.wrappingSystemErrors(for: host) {
+        let conflictingAddress = try ResourceError.wrappingSystemErrors(for: host) {
             () throws(SystemError) -> [UInt8]? in
             let socket = try EthernetSocket(receiving: frames.etherType, on: index)
             for _ in 0..<3 {
@@ -108,14 +109,16 @@ extension FloatingAddress {
                 let end = Instant.now + timeout / 3
                 while Instant.now < end {
                     _ = try Poll.wait(for: [socket.descriptor], until: end)
-                    if let holder = socket.receive().flatMap(frames.conflictingHardwareAddress) {
-                        return holder
+                    if let conflictingAddress = socket.receive().flatMap(
+                        frames.conflictingHardwareAddress)
+                    {
+                        return conflictingAddress
                     }
                 }
             }
             return nil
         }
-        return holder?.map(\.hexadecimal).joined(separator: ":")
+        return conflictingAddress?.map(\.hexadecimal).joined(separator: ":")
     }
 }
 

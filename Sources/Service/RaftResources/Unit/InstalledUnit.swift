@@ -55,11 +55,12 @@ package struct InstalledUnit: Hashable, Sendable {
                 "--unit needs cgroup.kill, which is missing or read-only here: use Linux 5.14 or "
                     + "later with cgroup v2, and no ProtectControlGroups= in the unit of raftd")
         }
-        let rules = UnitSettings(name, replies[2])
+        let settings = UnitSettings(name, replies[2])
         self.init(
-            name, controlGroup: rootGroup + Self.controlGroupPath(of: name, in: rules["Slice"].text)
+            name,
+            controlGroup: rootGroup + Self.controlGroupPath(of: name, in: settings["Slice"].text)
         )
-        self.settings = rules
+        self.settings = settings
     }
 
     private static func loadError(of unit: UnitName, inState state: String) -> ResourceError {

@@ -224,17 +224,17 @@ extension UnitDriver {
     ///
     /// A unit cannot become exempt once its stop has begun and its gate file is gone. Otherwise a
     /// killed unit would be spared as soon as its `ExecStop=` runs the Docker client.
-    private func updateDoNotKillMarkers(_ phases: [SystemdUnitState], isWatching: Bool) {
-        for (index, phase) in phases.enumerated() {
+    private func updateDoNotKillMarkers(_ states: [SystemdUnitState], isWatching: Bool) {
+        for (index, state) in states.enumerated() {
             let gate = gates[index]
-            if phase.hasEnded {
+            if state.hasEnded {
                 setSparedFromKill(false, gate)
             } else if isWatching, FileUtilities.exists(gate.path) {
                 let unit = observations[index]
                 if let isSpared = unit.mustSpareFromKill(unit.contents) {
                     setSparedFromKill(isSpared, gate)
                 }
-            } else if !phase.isInTransition, !phase.isExited, !groups[index].containsDockerClient {
+            } else if !state.isInTransition, !state.isExited, !groups[index].containsDockerClient {
                 // The unit has started again since it was spared.
                 setSparedFromKill(false, gate)
             }
@@ -261,16 +261,16 @@ extension UnitDriver {
                 groups[index] = ControlGroup(path: InstalledUnit.cgroupMountPoint + group)
             }
         }
-        let phases = entries.map { SystemdUnitState($0) }
+        let states = entries.map { SystemdUnitState($0) }
         let isWatching = exchanges.contains { call, _ in call == .property("SystemState") }
         observations = []
         for index in gates.indices where isWatching {
             let unit = gates[index].unit
-            var observation = UnitObservation(phases[index]) { value(.property($0, of: unit)) }
+            var observation = UnitObservation(states[index]) { value(.property($0, of: unit)) }
             observation.contents = observation.inspect(groups[index])
             observations.append(observation)
         }
-        updateDoNotKillMarkers(phases, isWatching: isWatching)
+        updateDoNotKillMarkers(states, isWatching: isWatching)
         let jobs = value(.listJobs).list.map {
             SystemdJobQueue.Job(
                 unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")

@@ -55,8 +55,8 @@ package struct UnitSettings: Hashable, Sendable {
     /// Returns the programs that a setting such as `ExecStart=` runs, including those inside `sh
     /// -c`.
     func parsedCommands(inSetting key: String) -> [SimpleCommand] {
-        var reader = ShellCommandParser()
-        return commandLines(inSetting: key).flatMap { reader.commands(in: $0) }
+        var parser = ShellCommandParser()
+        return commandLines(inSetting: key).flatMap { parser.commands(in: $0) }
     }
 
     /// Whether the unit's own commands have no effect, as with `ExecStart=/bin/true`.

@@ -79,11 +79,14 @@ struct CommandExitTracker: Hashable, Sendable {
         _ step: inout ServiceStep
     ) -> FailureReaction? {
         let length = step.now - run.startOrderTime
-        let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
-        if isChecked { failures.resetIfHealthy(afterRunOf: uptime(of: run, at: step.now)) }
+        // A run that has never passed its health check is not healthy, however long it lasted.
+        // A standby is exempt from that rule.
+        let mayCountAsHealthy = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
+        if mayCountAsHealthy { failures.resetIfHealthy(afterRunOf: uptime(of: run, at: step.now)) }
         lastCrashTime = nil
         let exitsBefore = exits
-        let next = run.isStopping ? nil : reaction(to: end, in: run.term, policy, at: step.now)
+        let failureReaction =
+            run.isStopping ? nil : reaction(to: end, in: run.term, policy, at: step.now)
         failures.recordRun(lasting: length, hasFailed: exits > exitsBefore)
         wasLastRunStandby = run.isStandby
         if wasLastRunStandby { standbyExits += exits - exitsBefore }
@@ -96,9 +99,11 @@ struct CommandExitTracker: Hashable, Sendable {
         loggedFailure = nil
         // If there is only a floating address and no service, the log already says that the address
         // was removed.
-        guard settings.plan.service != .nothing || end.reason != .ordered else { return next }
-        step.log(.commandEnded(settings, end, then: next))
-        return next
+        guard settings.plan.service != .nothing || end.reason != .ordered else {
+            return failureReaction
+        }
+        step.log(.commandEnded(settings, end, then: failureReaction))
+        return failureReaction
     }
 
     /// Returns how long the service has been up, counted from its start order or from the last
@@ -153,8 +158,9 @@ struct CommandExitTracker: Hashable, Sendable {
         if failure != loggedFailure { step.log(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure
         let policy = settings.isStandby ? .restart : settings.exitPolicy
-        let next = beginBackoff(policy, after: .init(.start, in: term), status: 127, at: step.now)
-        return wasStopping ? nil : next
+        let failureReaction = beginBackoff(
+            policy, after: .init(.start, in: term), status: 127, at: step.now)
+        return wasStopping ? nil : failureReaction
     }
 
     /// Starts the backoff after a failure, and returns the reaction that the exit policy calls for.

@@ -63,10 +63,10 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     /// Queues a change of leader for the hook.
     ///
     /// If two changes are already queued, the new change replaces the second one.
-    mutating func enqueue(_ notice: LeaderChangeEvent) {
+    mutating func enqueue(_ event: LeaderChangeEvent) {
         guard !isCancelled else { return }
         if pendingNotices.count == 2 { pendingNotices.removeLast() }
-        pendingNotices.append(notice)
+        pendingNotices.append(event)
     }
 
     /// Discards all queued and future changes of leader, and arranges for the running hook to be

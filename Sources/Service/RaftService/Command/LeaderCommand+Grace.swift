@@ -10,9 +10,9 @@ extension LeaderCommand {
     /// once the service has failed on this peer or on a follower, the grace period lasts its full
     /// time.
     ///
-    /// Suppose that a server passes one check, and then stalls for 30 s while it loads its data.
-    /// Peer 1 stops it after three failed checks. If the next leader did the same, the server would
-    /// never finish loading anywhere.
+    /// Suppose that a server runs with `--check-grace 1m` and passes one check. It then stalls for
+    /// 30 s while it loads its data, so peer 1 stops it after three failed checks. If the next
+    /// leader did the same, the server would never finish loading anywhere.
     mutating func updateHealthCheckGracePolicy(_ node: RaftNode, _ step: inout ServiceStep) {
         guard settings.plan.check != nil, settings.checkScope == .leader, guardState == .ready
         else {

@@ -30,7 +30,7 @@ internal import RaftServer
 /// 3. `finishRun` passes that end to `CommandExitTracker.recordEndOfRun`, which records a failure
 ///    in term 5, starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
 ///    would return `.restart`, and the service would start again on peer 1 after the backoff.
-/// 4. `ServiceServer.applyFailureReaction` calls `RaftServer.resign()`. Then
+/// 4. `ServiceServer.applyFailureReaction` calls `RaftServer.planResignation()`. Then
 ///    `ServiceServer.syncPeerAndService` tells the peer that `work` has ended, and that its
 ///    `fitness` now includes the failure.
 /// 5. The `RaftServer` transfers leadership to the fittest follower that ranks above peer 1, say
@@ -228,9 +228,9 @@ extension LeaderCommand {
     ) -> CommandExitTracker.FailureReaction? {
         lastStartCheck = step.now
         guard let run else {
-            let consequence = isWanted ? startIfPossible(node, &step) : nil
+            let reaction = isWanted ? startIfPossible(node, &step) : nil
             retryCleanupIfDue(before: isWanted && node.isLeader ? node.durable.term : nil, &step)
-            return consequence
+            return reaction
         }
         if run.state == .running {
             exitTracker.clearFailureIfHealthy(run, runningFor: step.now - phaseStartTime)

@@ -84,12 +84,12 @@ extension LogLine {
 
     static func commandEnded(
         _ settings: CommandSettings, _ end: CommandEnd,
-        then next: CommandExitTracker.FailureReaction?
+        then reaction: CommandExitTracker.FailureReaction?
     ) -> LogLine {
         let consequence =
-            switch next {
+            switch reaction {
             case nil: ""
-            case .restart(let pause): "; restarting in \(pause.milliseconds) ms"
+            case .restart(let backoff): "; restarting in \(backoff.milliseconds) ms"
             case .resign: "; hands over the leadership"
             case .exit: "; stops raftd as well"
             }
@@ -98,7 +98,7 @@ extension LogLine {
             fields.append(.number("status", UInt64(status)))
         }
         return LogLine(
-            next == nil || end.reason == .shutdown ? .info : .warning, "commandEnded", fields,
+            reaction == nil || end.reason == .shutdown ? .info : .warning, "commandEnded", fields,
             "\(settings.name) \(end.description(under: settings.plan))\(consequence)")
     }
 

@@ -2,13 +2,12 @@ internal import Raft
 package import RaftGuard
 package import RaftServer
 
-/// The actions that `raftd` must carry out after a step of its server, in the order in which the
-/// properties are declared.
+/// The actions that `raftd` must carry out after a step of its server.
 package struct ServiceActions: DeferrableActions {
     /// The orders for the guard, which is the separate process that runs the service.
     ///
-    /// They come first, because the guard must know about a lease before anybody relies on that
-    /// lease.
+    /// They are sent before any other action is carried out, because the guard must know about a
+    /// lease before anybody relies on that lease.
     package internal(set) var guardOrders: [GuardOrder] = []
 
     /// The actions of the Raft peer itself, such as sending datagrams.

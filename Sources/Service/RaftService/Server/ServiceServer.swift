@@ -89,8 +89,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         return finishStep(&step)
     }
 
-    /// Runs the first half of a step: handles the inputs, and then starts or stops the service or
-    /// extends its lease.
+    /// Handles the inputs of a step, lets the peer plan the step, and then starts or stops the
+    /// service or extends its lease.
     @_specialize(where Machine == Store)
     private mutating func beginStep(with inputs: [ServiceInput], _ step: inout ServiceStep) {
         for input in inputs {
@@ -125,8 +125,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         syncPeerAndCommand(&step)
     }
 
-    /// Runs the second half of a step, which advances the shutdown, replies to the store's clients
-    /// and updates the last will.
+    /// Completes a step by advancing the shutdown, replying to the store's clients and updating the
+    /// last will.
     @_specialize(where Machine == Store)
     private mutating func finishStep(_ step: inout ServiceStep) -> ServiceOutput {
         syncPeerAndCommand(&step)
@@ -226,10 +226,10 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     ///
     /// Does nothing if the peer is already handing over or stopping.
     private mutating func applyFailureReaction(
-        _ consequence: CommandExitTracker.FailureReaction?, _ step: inout ServiceStep
+        _ reaction: CommandExitTracker.FailureReaction?, _ step: inout ServiceStep
     ) {
         guard peer.wantsWork else { return }
-        switch consequence {
+        switch reaction {
         case nil, .restart: break
         case .resign: peer.resign()
         case .exit(let status): beginShutdown(status: status, &step)

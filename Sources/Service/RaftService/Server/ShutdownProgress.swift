@@ -84,9 +84,9 @@ extension ServiceServer {
         }
         if shutdown?.stage == .finalTasks {
             if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
-            if var wait = shutdown?.wait {
-                let keepsWaiting = wait.updateFromLeaderReply(on: &peer, &step)
-                shutdown?.wait = keepsWaiting ? wait : nil
+            if var delay = shutdown?.wait {
+                let keepsWaiting = delay.updateFromLeaderReply(on: &peer, &step)
+                shutdown?.wait = keepsWaiting ? delay : nil
                 if keepsWaiting { return }
             }
             guard notifier?.isDone ?? true, command?.delaysExit != true else { return }

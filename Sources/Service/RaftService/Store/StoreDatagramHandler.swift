@@ -126,11 +126,11 @@ struct StoreDatagramHandler: Hashable, Sendable {
             // port may be closed.
             request.client = client
             return .reply(.pending)
-        case (.answered(let answer), .request):
-            return .reply(.response(PayloadPiece(of: answer, at: 0)))
-        case (.answered(let answer), .response(let from)):
-            guard from < answer.count else { return .reply(.unknownRequest) }
-            return .reply(.response(PayloadPiece(of: answer, at: from)))
+        case (.answered(let response), .request):
+            return .reply(.response(PayloadPiece(of: response, at: 0)))
+        case (.answered(let response), .response(let from)):
+            guard from < response.count else { return .reply(.unknownRequest) }
+            return .reply(.response(PayloadPiece(of: response, at: from)))
         case (.undecided, _): return .reply(.undecided)
         }
     }
@@ -165,16 +165,16 @@ struct StoreDatagramHandler: Hashable, Sendable {
     ///
     /// Returns `nil` if the request has been forgotten.
     mutating func failRequest(
-        _ ticket: UInt64, with report: StoreReply
+        _ ticket: UInt64, with reply: StoreReply
     ) -> (client: ReplyRecipient, report: StoreReply)? {
         guard let index = index(ofTicket: ticket) else { return nil }
         let client = requests[index].client
-        if report == .undecided {
+        if reply == .undecided {
             requests[index].state = .undecided
         } else {
             requests.remove(at: index)
         }
-        return client.map { ($0, report) }
+        return client.map { ($0, reply) }
     }
 
     private func index(ofTicket ticket: UInt64) -> Int? {
@@ -200,7 +200,7 @@ extension StoreDatagramHandler.TrackedRequest {
     fileprivate var bytes: Int {
         switch state {
         case .incomplete(let pieces): pieces.totalBytes
-        case .answered(let answer): answer.count
+        case .answered(let response): response.count
         case .executing, .undecided: 0
         }
     }
@@ -212,8 +212,8 @@ extension StoreDatagramHandler.TrackedRequest {
     fileprivate func isEvictable(at now: Instant) -> Bool {
         switch state {
         case .incomplete, .executing: false
-        case .answered(let answer):
-            answer.count <= Limits.pieceBytes
+        case .answered(let response):
+            response.count <= Limits.pieceBytes
                 || lastDatagramTime + StoreDatagramHandler.minimumRetention <= now
         case .undecided: true
         }

@@ -31,10 +31,12 @@ struct StoreHealthMonitor: Hashable, Sendable {
 
     /// Returns whether to log that the store is full.
     ///
-    /// That is the case if one of these answers reports a full store, and the problem has not been
+    /// That is the case if one of these responses reports a full store, and the problem has not been
     /// logged recently.
-    mutating func shouldLogFullStore(given answers: [ClientResponse], at now: Instant) -> Bool {
-        guard now >= silentUntil, answers.contains(where: \.reportsFullStore) else { return false }
+    mutating func shouldLogFullStore(given responses: [ClientResponse], at now: Instant) -> Bool {
+        guard now >= silentUntil, responses.contains(where: \.reportsFullStore) else {
+            return false
+        }
         silentUntil = now + Self.fullStoreLogInterval
         return true
     }

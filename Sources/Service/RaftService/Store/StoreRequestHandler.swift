@@ -58,7 +58,7 @@ struct StoreRequestHandler: Hashable, Sendable {
             }
         switch datagramHandler.handleDatagram(datagram, from: client, unless: refusal, at: step.now)
         {
-        case .reply(let report): peer.reply(report, to: client, &step.peer)
+        case .reply(let reply): peer.reply(reply, to: client, &step.peer)
         case .execute(.change(let request), let ticket):
             peer.propose(
                 request.encoded, ticket: waitingClients.addWriter(.datagram(ticket)), &step.peer)
@@ -83,25 +83,24 @@ struct StoreRequestHandler: Hashable, Sendable {
             step.log(healthMonitor.checkCommitProgress(peer.node, at: step.now))
         }
         datagramHandler.removeExpiredRequests(at: step.now)
-        for answer in step.peer.responses {
-            switch waitingClients.removeClient(waitingFor: answer) {
+        for response in step.peer.responses {
+            switch waitingClients.removeClient(waitingFor: response) {
             case .socket(let ticket):
                 step.actions.responses.append(
-                    ClientResponse(ticket: ticket, outcome: answer.outcome))
+                    ClientResponse(ticket: ticket, outcome: response.outcome))
             case .datagram(let ticket):
                 let reply = makeReply(
-                    to: ticket, answer.outcome, peer.stateMachine?.store, at: step.now)
+                    to: ticket, response.outcome, peer.stateMachine?.store, at: step.now)
                 if let reply { peer.reply(reply.report, to: reply.client, &step.peer) }
             case nil: break
             }
         }
         guard waitingClients.canBeginListing, let store = peer.stateMachine?.store else { return }
-        let handler = datagramHandler
         let listing = waitingClients.beginListing { listing in
             switch listing {
             case .socket(let request) where request.isStale: true
             case .socket(let request): peer.node.isLeader && request.term == peer.node.durable.term
-            case .datagram(let ticket, _): handler.request(withTicket: ticket) != nil
+            case .datagram(let ticket, _): datagramHandler.request(withTicket: ticket) != nil
             }
         }
         step.actions.listingJob = listing.map { KeyListingJob(listing: $0, store: store) }
@@ -133,8 +132,10 @@ struct StoreRequestHandler: Hashable, Sendable {
     ) -> (client: ReplyRecipient, report: StoreReply)? {
         switch outcome {
         case .applied(_, let response):
-            let answer = StoreOutcome(response).map { StoreResponse.outcome($0) } ?? .notUnderstood
-            return datagramHandler.completeRequest(with: answer.encoded, ticket: ticket, at: now)
+            let storeResponse =
+                StoreOutcome(response).map { StoreResponse.outcome($0) } ?? .notUnderstood
+            return datagramHandler.completeRequest(
+                with: storeResponse.encoded, ticket: ticket, at: now)
         case .readable:
             guard let request = datagramHandler.request(withTicket: ticket), let store else {
                 return datagramHandler.failRequest(ticket, with: .noStore)

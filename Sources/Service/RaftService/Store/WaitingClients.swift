@@ -57,12 +57,12 @@ struct WaitingClients: Hashable, Sendable {
         return lastTicket
     }
 
-    /// Removes and returns the client that is waiting for this answer from the Raft peer.
+    /// Removes and returns the client that is waiting for this response from the Raft peer.
     ///
-    /// Returns `nil` if no client has the answer's ticket.
-    mutating func removeClient(waitingFor answer: ClientResponse) -> Client? {
-        guard let operation = operations.removeValue(forKey: answer.ticket) else { return nil }
-        if operation.isChange { outcomes[ChangeOutcome(answer.outcome), default: 0] += 1 }
+    /// Returns `nil` if no client has the response's ticket.
+    mutating func removeClient(waitingFor response: ClientResponse) -> Client? {
+        guard let operation = operations.removeValue(forKey: response.ticket) else { return nil }
+        if operation.isChange { outcomes[ChangeOutcome(response.outcome), default: 0] += 1 }
         return operation.client
     }
 

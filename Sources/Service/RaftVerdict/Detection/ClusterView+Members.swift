@@ -49,11 +49,11 @@ extension ClusterView {
         // A peer that has bootstrapped a cluster of its own and has log entries also lists the
         // older cluster's peer under a different cluster id. `splitClusterFindings` reports that
         // case, so such a peer is skipped here.
-        let heard = reports.filter(\.peersWithOtherClusterID.isEmpty).map {
+        let observations = reports.filter(\.peersWithOtherClusterID.isEmpty).map {
             ($0.id, $0.foreignPeer)
         }
         var found =
-            ForeignPeer.foreignPeerFindings(heard) + splitClusterFindings
+            ForeignPeer.foreignPeerFindings(observations) + splitClusterFindings
             + makeFindings(.waitsToJoin, where: \.isWaitingToJoin)
         if membersDifferFromFile { found.append(Finding(.otherMembers, members)) }
         if leaderReport?.isChangingMembers == true { found.append(Finding(.membersChanging)) }
@@ -97,14 +97,16 @@ extension ForeignPeer {
     /// Returns one finding for each kind of foreign peer that the given peers report.
     ///
     /// A foreign peer uses this cluster's name, but is not accepted as a member.
-    package static func foreignPeerFindings(_ heard: [(peer: NodeID, stranger: ForeignPeer?)])
+    package static func foreignPeerFindings(
+        _ observations: [(peer: NodeID, foreignPeer: ForeignPeer?)]
+    )
         -> [Finding]
     {
         let codes: [Finding.Code] = [.secondCluster, .memberHeard, .clusterExists]
         return zip([Kind.foreign, .member, .elder], codes).compactMap { kind, code in
-            let hearing = heard.filter { $0.stranger?.kind == kind }
-            guard let first = hearing.first?.stranger else { return nil }
-            return Finding(code, hearing.map(\.peer), detail: "\(first.id) at \(first.address)")
+            let matching = observations.filter { $0.foreignPeer?.kind == kind }
+            guard let first = matching.first?.foreignPeer else { return nil }
+            return Finding(code, matching.map(\.peer), detail: "\(first.id) at \(first.address)")
         }
     }
 }

@@ -70,10 +70,11 @@ extension ClusterView {
     /// The findings about network paths between members that are cut or are still being probed.
     package var pathFindings: [Finding] {
         let all = communicatingMembers
-        let trying = all.filter { report in
+        let probingPeers = all.filter { report in
             all.contains { report.membersBeingProbed.contains($0.id) }
         }
-        return cutPathFindings(among: all) + makeFindings(.pathsUntried, where: trying.contains)
+        return cutPathFindings(among: all)
+            + makeFindings(.pathsUntried, where: probingPeers.contains)
     }
 
     /// Returns a finding if a broken network path would prevent a majority once the given peers are

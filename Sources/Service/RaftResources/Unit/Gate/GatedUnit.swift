@@ -128,8 +128,8 @@ extension GatedUnit {
             let reply = try systemd.sendAndWait([call], until: limit)[0]
             return reply.kind == .reply ? reply.body[0] : .list([])
         }
-        let rules = UnitSettings(gate.unit, try result(of: .properties(of: gate.unit)))
-        var unit = GatedUnit(gate: gate, settings: rules)
+        let settings = UnitSettings(gate.unit, try result(of: .properties(of: gate.unit)))
+        var unit = GatedUnit(gate: gate, settings: settings)
         unit.automounts = .ofThisMachine
 
         // systemd leaves this deprecated setting out of the list of all properties.
@@ -142,7 +142,7 @@ extension GatedUnit {
             unit.isGateDirectoryPrivate = mode & 0o001 == 0
         }
 
-        let required = rules.requiredServices
+        let required = settings.requiredServices
         guard !required.isEmpty else { return unit }
         unit.brokenRequirement = try result(of: .listUnits(required)).list
             .map { RequiredUnit(name: $0[0].text, loadState: $0[2].text) }

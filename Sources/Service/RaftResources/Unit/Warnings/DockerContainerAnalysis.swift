@@ -15,14 +15,14 @@ struct DockerContainerAnalysis {
     init(of unit: UnitSettings, readFile: @escaping (String) -> String?) {
         self.unit = unit
         self.readFile = readFile
-        var reader = ShellCommandParser(readFile: readFile)
-        reader.directory = unit.workingDirectory.resolved(in: "/")
-        for variable in unit["Environment"].list { reader.recordAssignment(variable.text) }
-        for file in unit["EnvironmentFiles"].list { reader.readVariables(from: file[0].text) }
+        var parser = ShellCommandParser(readFile: readFile)
+        parser.directory = unit.workingDirectory.resolved(in: "/")
+        for variable in unit["Environment"].list { parser.recordAssignment(variable.text) }
+        for file in unit["EnvironmentFiles"].list { parser.readVariables(from: file[0].text) }
         for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
             let programs = unit.commandLines(inSetting: key).flatMap { words in
-                var reader = reader
-                return reader.commands(in: words)
+                var parser = parser
+                return parser.commands(in: words)
             }
             let found = programs.compactMap { DockerCommand($0) }
             commands += found

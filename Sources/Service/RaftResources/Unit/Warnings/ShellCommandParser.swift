@@ -87,9 +87,9 @@ struct ShellCommandParser {
             isShell || Self.isShellScript(script)
         else { return [command] }
         // The nested parser reads no further scripts, because a script may call itself.
-        let reader = ShellCommandParser(
+        let parser = ShellCommandParser(
             directory: directory, variables: variables, isWrapped: isWrapped)
-        return [command] + reader.commands(inScript: script)
+        return [command] + parser.commands(inScript: script)
     }
 
     /// Records the variables of a file such as `/etc/default/app`.
@@ -110,14 +110,14 @@ struct ShellCommandParser {
     }
 
     private func commands(inScript script: String, execsLast: Bool = false) -> [SimpleCommand] {
-        var reader = self
+        var parser = self
         let lines = Self.tokenize(script).filter { !$0.isEmpty }
         return lines.indices.flatMap { index in
             let isLast = index == lines.count - 1
             let isImplicitExec = execsLast && isLast
             let replacesShell = lines[index].contains("exec") || isImplicitExec
-            reader.isWrapped = isWrapped || !replacesShell
-            return reader.commands(in: lines[index])
+            parser.isWrapped = isWrapped || !replacesShell
+            return parser.commands(in: lines[index])
         }
     }
 
