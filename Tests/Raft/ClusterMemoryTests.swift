@@ -18,7 +18,8 @@ struct ClusterMemoryTests {
         ] as [([UInt64], [UInt64], MembershipMismatch?)])
     func members(_ known: [UInt64], _ configured: [UInt64], _ mismatch: MembershipMismatch?) {
         let memory = ClusterMemory(members: known.map { NodeID($0) })
-        #expect(memory.mismatch(with: Membership(configured.map { NodeID($0) })) == mismatch)
+        #expect(
+            memory.membershipMismatch(with: Membership(configured.map { NodeID($0) })) == mismatch)
     }
 
     @Test(

@@ -146,7 +146,7 @@ struct AcknowledgementTests {
 
     private func receiveWithoutSaving(_ message: Message, _ follower: inout Scenario) -> Outcome {
         follower.stepWithoutDisk(
-            .received(message, from: 1, sequence: follower.node.sequence(at: follower.now)))
+            .received(message, from: 1, sequence: follower.node.sequenceNumber(at: follower.now)))
     }
 
     @Test("a follower acknowledges each batch of new entries once the batch is on its disk")

@@ -18,7 +18,7 @@ struct IncarnationTests {
     /// Delivers a reply to a request that the earlier incarnation sent at the current clock
     /// reading.
     private func replay(_ answer: Message, to peer: inout Scenario) -> Outcome {
-        let sequence = earlier.node.sequence(at: peer.now)
+        let sequence = earlier.node.sequenceNumber(at: peer.now)
         return peer.step(.received(answer, from: 1, sequence: sequence))
     }
 
@@ -74,7 +74,7 @@ struct IncarnationTests {
     func epochs() {
         let one = Scenario(seed: 1).node
         let other = Scenario(seed: 2).node
-        #expect(one.sequence(at: asked) != other.sequence(at: asked))
+        #expect(one.sequenceNumber(at: asked) != other.sequenceNumber(at: asked))
     }
 
     @Test(
@@ -84,8 +84,9 @@ struct IncarnationTests {
         let incarnation = Incarnation(epoch: epoch)
         for reading in [0, 1, 1 << 40, 1 << 53 - 1] as [UInt64] {
             let instant = Instant(microseconds: reading)
-            #expect(incarnation.sequence(at: instant) < 1 << 53)
-            #expect(incarnation.instant(of: incarnation.sequence(at: instant)) == instant)
+            #expect(incarnation.sequenceNumber(at: instant) < 1 << 53)
+            #expect(
+                incarnation.requestSendTime(of: incarnation.sequenceNumber(at: instant)) == instant)
         }
     }
 

@@ -221,17 +221,18 @@ struct PersistenceTests {
     }
 
     private func acknowledgement(by peer: NodeID, of leader: Scenario) -> Event {
-        .received(.appended(true, 5), from: peer, sequence: leader.node.sequence(at: leader.now))
+        .received(
+            .appended(true, 5), from: peer, sequence: leader.node.sequenceNumber(at: leader.now))
     }
 
     private func request(_ message: Message, of voter: Scenario) -> Event {
-        .received(message, from: 1, sequence: voter.node.sequence(at: voter.now))
+        .received(message, from: 1, sequence: voter.node.sequenceNumber(at: voter.now))
     }
 
     private func vote(of peer: NodeID, for node: Scenario) -> Event {
         .received(
             .voted(true, node.node.durable.term), from: peer,
-            sequence: node.node.sequence(at: node.now))
+            sequence: node.node.sequenceNumber(at: node.now))
     }
 
     /// Starts an election in the next term without completing the save.
@@ -244,7 +245,8 @@ struct PersistenceTests {
             else { continue }
             return node.stepWithoutDisk(
                 .received(
-                    .preVoted(true, term), from: 1, sequence: node.node.sequence(at: node.now)))
+                    .preVoted(true, term), from: 1, sequence: node.node.sequenceNumber(at: node.now)
+                ))
         }
     }
 }

@@ -50,7 +50,7 @@ struct ReadinessTests {
     func failingOrder() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], priorities: [1: 4, 2: 3, 3: 2])
         let all: [Fitness] = [
-            .unable(.check, since: 1), Fitness(failure: .init(.run, in: 4)),
+            .unableToRunService(.check, since: 1), Fitness(failure: .init(.run, in: 4)),
             Fitness(failure: .init(.run, in: 3)), Fitness(.warming),
         ]
         for (peer, fitness) in zip(leader.node.others, all) {

@@ -58,8 +58,10 @@ struct RollbackTests {
     @Test("a peer saves the ids of its cluster's members as soon as it follows a leader")
     func members() {
         var memory = started
-        #expect(memory.update(from: peer.node, at: peer.now) == nil)
+        #expect(memory.updateMemory(from: peer.node, at: peer.now) == nil)
         #expect(
-            memory.update(from: Scenario.following(1).node, at: peer.now)?.members == [0, 1, 2])
+            memory.updateMemory(from: Scenario.following(1).node, at: peer.now)?.members == [
+                0, 1, 2,
+            ])
     }
 }

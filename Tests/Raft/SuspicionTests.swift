@@ -27,7 +27,7 @@ struct SuspicionTests {
     func verifies() {
         var voter = Scenario.following(1, timing: Timing())
         let request = Envelope(
-            to: 1, sequence: voter.node.sequence(at: voter.now), message: .probe(5))
+            to: 1, sequence: voter.node.sequenceNumber(at: voter.now), message: .probe(5))
         let outcome = voter.receive(.preVote(6, for: 2), from: 2)
         #expect(Set(outcome.messages) == Set(voter.reply(.preVoted(false, 5), to: 2) + [request]))
         #expect(outcome.messages.count == 2)

@@ -120,7 +120,7 @@ extension AppendEntries.Reply: WireObject {
 extension Fitness: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         self.init()
-        hasFailedLately = try fields.flagIfPresent("failedLately")
+        mustNotPreempt = try fields.flagIfPresent("failedLately")
         if fields.contains("ready") { readiness = try fields.flag("ready") ? .ready : .warming }
         guard let name = try fields.textIfPresent("failing") else { return }
         // A later release may send a reason that this one does not know.
@@ -128,7 +128,7 @@ extension Fitness: WireObject {
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
-        fields.writeIfSet(hasFailedLately, "failedLately")
+        fields.writeIfSet(mustNotPreempt, "failedLately")
         if readiness != .cold { fields.write(readiness == .ready, "ready") }
         fields.writeIfPresent(reason?.rawValue, "failing")
         try fields.writeIfPresent(failure?.term, "failedTerm")

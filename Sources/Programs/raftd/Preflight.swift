@@ -158,7 +158,7 @@ struct Preflight {
     /// peer last saved.
     private mutating func checkForOutdatedMemberList(_ memory: ClusterMemory) {
         let membership = runOptions.configuration.membership
-        guard memory.mismatch(with: membership) != nil,
+        guard memory.membershipMismatch(with: membership) != nil,
             !ClusterConfiguration.hasMembershipRecord(in: runOptions.daemonOptions.directory)
         else { return }
         report.add(

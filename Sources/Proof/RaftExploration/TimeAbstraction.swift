@@ -110,13 +110,14 @@ struct TimeAbstraction {
     func sequenceNumbers(for message: InFlightMessage, to state: PeerState) -> [UInt64] {
         let node = state.node
         guard case .rpc(let rpc, _) = message.content, rpc.isReply else {
-            return [node.sequence(at: Self.now)]
+            return [node.sequenceNumber(at: Self.now)]
         }
-        let otherIncarnationBit = node.sequence(at: Self.now) ^ Self.otherIncarnationBit
+        let otherIncarnationBit = node.sequenceNumber(at: Self.now) ^ Self.otherIncarnationBit
         guard message.incarnation == state.incarnation else { return [otherIncarnationBit] }
         let ages = node.isLeader ? followerContactAges : leaderContactAges
-        return ages.map { node.sequence(at: Self.now - $0) } + [
-            node.sequence(at: .zero), node.sequence(at: Self.nearFuture), otherIncarnationBit,
+        return ages.map { node.sequenceNumber(at: Self.now - $0) } + [
+            node.sequenceNumber(at: .zero), node.sequenceNumber(at: Self.nearFuture),
+            otherIncarnationBit,
         ]
     }
 

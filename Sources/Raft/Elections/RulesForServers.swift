@@ -87,7 +87,7 @@ extension RaftNode {
                 from: follower, cause: cause, transfer: transfer, at: step.now))
         // "Send RequestVote RPCs to all other servers"
         sendVoteRequests(&step)
-        checkElectionResult(&step)
+        endElectionIfDecided(&step)
     }
 
     /// Sends a vote request to every peer that has not replied yet, and schedules a retry.
@@ -117,14 +117,14 @@ extension RaftNode {
         candidate.campaign.recordVote(reply.isGranted, from: peer, after: step.now - sendTime)
         if !reply.isGranted { candidate.shortenElectionTimeout(failedElections, step.now) }
         role = .candidate(candidate)
-        checkElectionResult(&step)
+        endElectionIfDecided(&step)
     }
 
     /// Ends the election if this candidate has won it or can no longer win it.
     ///
     /// A candidate that has a majority still waits until its own vote is on its disk.
     /// `handleVoteSaved` then sets `hasSavedVote`, and calls this method again.
-    mutating func checkElectionResult(_ step: inout Step) {
+    mutating func endElectionIfDecided(_ step: inout Step) {
         guard let candidate = role.candidate else { return }
         // "If votes received from majority of servers: become leader"
         switch candidate.campaign.result(in: membership) {

@@ -10,7 +10,7 @@ extension RaftNode {
         if recovery?.shouldProbeInReturn(peer, at: step.now) ?? false {
             self.sendProbe(peer, &step)
         }
-        if probe.isLeaderLate, probe.term == durable.term { verifyLeader(&step) }
+        if probe.isLeaderLate, probe.term == durable.term { probeLeaderIfTrusted(&step) }
     }
 
     mutating func sendProbe(_ peer: NodeID, isLeaderLate: Bool = false, _ step: inout Step) {
@@ -96,7 +96,7 @@ extension RaftNode {
     ///
     /// This is called when another peer seems to have lost the leader, because it reports a late
     /// heartbeat or asks for a vote.
-    mutating func verifyLeader(_ step: inout Step) {
+    mutating func probeLeaderIfTrusted(_ step: inout Step) {
         if case .trusting = role.follower?.failureDetector { probeLeader(&step) }
     }
 
@@ -106,7 +106,7 @@ extension RaftNode {
     /// During that time, this peer may request and grant pre-votes, because they change nothing. It
     /// neither votes nor starts an election.
     mutating func handleConnectionRefused(by peer: NodeID, _ step: inout Step) {
-        resetReceiveFailureDetector(&step)
+        resetInboundSilenceDetector(&step)
         handleRefusedTransfer(by: peer, &step)
         stopExpectingVote(from: peer, &step)
         recovery?.refusingPeers.insert(peer)
@@ -160,15 +160,15 @@ extension RaftNode {
     ///
     /// The leader replaces its detector whenever a message arrives. The detector is off if probing
     /// is turned off, or if the other peers are too few to elect a new leader.
-    func makeReceiveFailureDetector(at now: Instant) -> FailureDetector {
+    func makeInboundSilenceDetector(at now: Instant) -> FailureDetector {
         guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
     }
 
     /// Restarts a leader's failure detector, because a message or a refused connection shows that
     /// the leader can still receive.
-    mutating func resetReceiveFailureDetector(_ step: inout Step) {
-        let detector = makeReceiveFailureDetector(at: step.now)
+    mutating func resetInboundSilenceDetector(_ step: inout Step) {
+        let detector = makeInboundSilenceDetector(at: step.now)
         role.leader?.failureDetector = detector
     }
 

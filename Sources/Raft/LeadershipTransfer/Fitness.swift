@@ -76,7 +76,7 @@ package struct Fitness: Hashable, Sendable {
     ///
     /// This is set if the service has recently failed on this peer or is expected not to start. It
     /// is also set while the peer's machine is booting or its disk is full.
-    package var hasFailedLately = false
+    package var mustNotPreempt = false
 
     package init(_ readiness: Readiness = .cold, failure: Failure? = nil) {
         self.readiness = readiness
@@ -87,7 +87,7 @@ package struct Fitness: Hashable, Sendable {
     ///
     /// The readiness is set to `warming` for the sake of peers that run earlier releases. They
     /// ignore the failure, and read only the readiness.
-    package static func unable(_ reason: Reason, since term: Term = .zero) -> Fitness {
+    package static func unableToRunService(_ reason: Reason, since term: Term = .zero) -> Fitness {
         Fitness(.warming, failure: Failure(reason, in: term))
     }
 

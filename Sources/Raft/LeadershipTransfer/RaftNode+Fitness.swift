@@ -46,14 +46,14 @@ extension RaftNode {
     {
         successors(at: now)
             .filter { isSuitable($0, fitness(of: $0)) && hasSuccessorThatKeepsUp($0, at: now) }
-            .filter { fitness(of: $0).failure == nil || !awaitsFirstReplies(at: now) }
+            .filter { fitness(of: $0).failure == nil || !awaitsFirstFollowerReplies(at: now) }
             .min { fitness(of: $0).rank < fitness(of: $1).rank }
     }
 
     /// Returns whether this leader has just been elected, and some follower has not replied yet.
     ///
     /// That follower may turn out to be the fittest successor.
-    package func awaitsFirstReplies(at now: Instant) -> Bool {
+    package func awaitsFirstFollowerReplies(at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
         return now < leader.electionTime + timing.heartbeatInterval * 3
             && leader.followers.contains { $0.lastAnsweredSendTime == nil }
@@ -89,7 +89,7 @@ extension RaftNode {
     /// It should if it would run the service better than the candidate. This happens only once,
     /// because the peer uses up its turn to campaign (its election slot). The candidate's next
     /// request therefore gets a reply.
-    func shouldCampaign(before request: RequestVote, at now: Instant) -> Bool {
+    func shouldCampaign(insteadOfAnswering request: RequestVote, at now: Instant) -> Bool {
         guard advertisedFitness.rank < request.fitness.rank, let follower = role.follower else {
             return false
         }

@@ -116,7 +116,7 @@ extension RaftNode {
         case .storage(let storage):
             self.storage = storage
             if storage != .writable { role.follower?.preVote = nil }
-        case .probing(let isProbing): setProbing(isProbing, &step)
+        case .probing(let isProbing): setLeaderProbing(isProbing, &step)
         case .bootstrap(let isAllowed): setBootstrapAllowed(isAllowed, &step)
         case .quarantined(let mustQuarantine):
             // A sole member has no leader to wait for, but its election timer may have just been
@@ -137,7 +137,7 @@ extension RaftNode {
             installSnapshot(snapshot, &step)
             resetProgress { _ in true }
         }
-        if request.mayCauseWrite { alignStateWithRecord(&step) }
+        if request.mayCauseWrite { updateTermAndRightsFromRecord(&step) }
         return finishStep(&step, since: before)
     }
 
@@ -179,7 +179,7 @@ extension RaftNode {
         others = next.members.filter { $0 != id }
         let all = others + learners
         heartbeats.updateRoundCount(followers: all.count, timing)
-        if !all.starts(with: previousPeers) { heartbeats.alignRounds() }
+        if !all.starts(with: previousPeers) { heartbeats.postponeEarlierRound() }
         if !hasSameQuorums {
             restartCampaign(&step)
             role.follower?.postRestartProbing?.missing = others
@@ -193,7 +193,7 @@ extension RaftNode {
         if wantedToLead, !wantsToLead { loseElection(&step) }
         guard var leader = role.leader else { return }
         leader.followers = all.map { leader[$0] ?? newProgress(of: $0) }
-        if !hasSameQuorums { leader.failureDetector = makeReceiveFailureDetector(at: step.now) }
+        if !hasSameQuorums { leader.failureDetector = makeInboundSilenceDetector(at: step.now) }
         role = .leader(leader)
         let hasLostTransferTarget = leader.transfer.map { !others.contains($0.target) } ?? false
         guard next.contains(id), !hasLostTransferTarget else {
@@ -219,11 +219,11 @@ extension RaftNode {
         role.follower?.timer.slot = slot
     }
 
-    private mutating func setProbing(_ isProbing: Bool, _ step: inout Step) {
+    private mutating func setLeaderProbing(_ isProbing: Bool, _ step: inout Step) {
         timing.isProbing = isProbing
         heartbeats.updateRoundCount(followers: others.count + learners.count, timing)
         if !isProbing { role.follower?.failureDetector = .off }
-        resetReceiveFailureDetector(&step)
+        resetInboundSilenceDetector(&step)
     }
 
     /// Steps down if this peer is the leader, and abandons any election that it has started.

@@ -1,5 +1,5 @@
 /// The result of comparing this peer's membership record with the record of another peer.
-package enum RecordPrecedence: Hashable, Sendable {
+package enum MembershipRecordPrecedence: Hashable, Sendable {
     /// This peer should adopt the other peer's record.
     case adoptTheirs
     /// The other peer should adopt this peer's record.
@@ -92,7 +92,9 @@ extension RaftNode {
 
     /// Compares the membership record of `peer` with this peer's own record, and returns which one
     /// should prevail.
-    package func precedence(of theirs: MembershipRecord, at peer: NodeID) -> RecordPrecedence {
+    package func precedence(of theirs: MembershipRecord, at peer: NodeID)
+        -> MembershipRecordPrecedence
+    {
         guard let own = record else {
             // A peer with log entries never joins a cluster whose record does not list its disk.
             return theirs[id]?.disk == disk || !hasEntries ? .adoptTheirs : .differentClusters
@@ -171,7 +173,7 @@ extension RaftNode {
     /// Updates this peer's term and voting rights to those that its membership record requires.
     ///
     /// Nothing changes while the disk is not writable.
-    mutating func alignStateWithRecord(_ step: inout Step) {
+    mutating func updateTermAndRightsFromRecord(_ step: inout Step) {
         guard let record, storage == .writable else { return }
         if awaitsRecordSave {
             guard roster?.savedClusterID == record.clusterID else { return }

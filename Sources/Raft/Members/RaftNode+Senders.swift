@@ -22,7 +22,7 @@ extension RaftNode {
     ) {
         recordDisk(of: peer, disk: header?.disk, &step)
         guard admits(message, from: peer, header), storageAllowsHandling(message) else { return }
-        if let header { confirmSavedVersion(header, of: peer, in: message.term) }
+        if let header { trackSavedRecordVersion(header, of: peer, in: message.term) }
         dispatch(message, from: peer, &step)
     }
 
@@ -112,7 +112,7 @@ extension RaftNode {
     ///
     /// The report is ignored if the follower is already in a later term than the record. The
     /// follower may have voted in that later term while it still used the previous record.
-    private mutating func confirmSavedVersion(
+    private mutating func trackSavedRecordVersion(
         _ header: MembershipHeader, of peer: NodeID, in term: Term
     ) {
         guard isLeader, let version = header.version, !header.isUnsaved, term <= version.term,

@@ -72,8 +72,8 @@ public struct AppendEntries: Hashable, Sendable {
         /// The usual reason is that the service failed recently on the follower. A follower also
         /// sets this if it expects the service not to start, is booting, or has a full disk.
         public var hasFailedLately: Bool {
-            get { fitness.hasFailedLately }
-            set { fitness.hasFailedLately = newValue }
+            get { fitness.mustNotPreempt }
+            set { fitness.mustNotPreempt = newValue }
         }
 
         /// How well the service would work on the follower if the follower were the leader.

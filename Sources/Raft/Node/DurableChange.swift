@@ -58,7 +58,7 @@ public struct DurableChange: Hashable, Sendable {
 
     /// Whether this change affects the file `state`, which holds everything that a change can save
     /// except the snapshot and the log.
-    package var changesStateRecord: Bool {
+    package var changesStateFile: Bool {
         state != nil || isDrained != nil || promiseDuration != nil || isPaused != nil
     }
 
@@ -187,7 +187,9 @@ extension DurableChange {
     /// kept in memory.
     ///
     /// The stand-in records only the first log index that the changes rewrite.
-    static func placeholder(for changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
+    static func placeholderWithoutEntries(
+        for changes: ArraySlice<DurableChange>, numbered number: Int?
+    ) -> Self {
         let start = changes.compactMap(\.firstRewrittenIndex).min()
         var placeholder = DurableChange(
             state: nil, log: start.map { LogChange(start: $0, entries: []) })

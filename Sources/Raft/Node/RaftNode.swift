@@ -227,10 +227,14 @@ public struct RaftNode: Hashable, Sendable {
     }
 
     /// Returns the sequence number of a request that this peer sends at `instant`.
-    package func sequence(at instant: Instant) -> UInt64 { incarnation.sequence(at: instant) }
+    package func sequenceNumber(at instant: Instant) -> UInt64 {
+        incarnation.sequenceNumber(at: instant)
+    }
 
     /// Returns the time at which this peer sent the request with the given sequence number.
-    package func instant(of sequence: UInt64) -> Instant { incarnation.instant(of: sequence) }
+    package func requestSendTime(of sequence: UInt64) -> Instant {
+        incarnation.requestSendTime(of: sequence)
+    }
 
     /// The time at which the caller should next send ``Event/clockAdvanced``.
     public var deadline: Instant {
@@ -238,7 +242,7 @@ public struct RaftNode: Hashable, Sendable {
             switch role {
             case .follower(let follower): follower.deadline
             case .candidate(let candidate): candidate.deadline
-            case .leader(let leader): leader.deadline(heartbeat: heartbeats.deadline)
+            case .leader(let leader): leader.nextTimerDeadline(heartbeat: heartbeats.deadline)
             }
         return next.orEarlier(recovery?.requests.nextSendTime).orEarlier(earlierPromise?.deadline)
     }
@@ -250,7 +254,7 @@ public struct RaftNode: Hashable, Sendable {
 
     /// Returns whether this peer is the leader, or has heard from its leader within the minimum
     /// election timeout.
-    package func hearsLeader(at now: Instant) -> Bool {
+    package func hasRecentLeaderContact(at now: Instant) -> Bool {
         guard leader != nil else { return false }
         let lastContact = role.follower?.lastContact ?? now
         return now < lastContact + timing.electionTimeout.lowerBound
@@ -292,7 +296,7 @@ public struct RaftNode: Hashable, Sendable {
         case .firstRunVouched: grantVotingRightsVouchedByOperator(&step)
         case .promisesForgotten:
             resetVotingRightsAfterRollback(&step)
-            alignStateWithRecord(&step)
+            updateTermAndRightsFromRecord(&step)
         case .persisted(let change): handlePersisted(change, &step)
         case .proposed(let command): propose([command], &step)
         case .proposedTogether(let commands): propose(commands, &step)

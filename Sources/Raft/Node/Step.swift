@@ -40,18 +40,18 @@ struct Step {
     /// It is `nil` if the reply must be ignored. That is the case if the request is too old,
     /// appears to lie in the future, or was sent before this peer restarted.
     var requestSendTime: Instant? {
-        let instant = incarnation.instant(of: sequence)
+        let instant = incarnation.requestSendTime(of: sequence)
         return oldestValidSendTime <= instant && instant <= now ? instant : nil
     }
 
     /// Adds a request to the output, with a sequence number that encodes the current time.
     mutating func send(_ request: Message, to peer: NodeID) {
-        let sequence = incarnation.sequence(at: now)
+        let sequence = incarnation.sequenceNumber(at: now)
         output.requests.append(Envelope(to: peer, sequence: sequence, message: request))
     }
 
     /// Prepares this step to reply to a request that arrived in an earlier step.
-    mutating func prepareReply(to request: HeldRequest) {
+    mutating func prepareReply(to request: RequestAwaitingReply) {
         sequence = request.sequence
         holdTime = now - request.arrival
     }

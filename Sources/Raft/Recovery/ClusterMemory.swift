@@ -48,7 +48,7 @@ extension ClusterMemory {
     /// Suppose that a cluster grew from three peers to five, and that peers 1 and 2 restart with
     /// the old cluster file. They are a majority of the three peers in that file, while peers 3, 4
     /// and 5 are a majority of the five. Each group could elect its own leader.
-    package func mismatch(with membership: Membership) -> MembershipMismatch? {
+    package func membershipMismatch(with membership: Membership) -> MembershipMismatch? {
         guard !members.isEmpty else { return nil }
         let removed = members.count { !membership.contains($0) }
         let added = membership.members.count - (members.count - removed)

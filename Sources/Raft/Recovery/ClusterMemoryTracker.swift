@@ -198,12 +198,12 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     /// it should be saved now.
     ///
     /// A new set of members is saved immediately. Other changes are saved after ``saveDelay``.
-    package mutating func update(from node: RaftNode, at now: Instant) -> ClusterMemory? {
+    package mutating func updateMemory(from node: RaftNode, at now: Instant) -> ClusterMemory? {
         if node.isLeader { ledTerm = node.durable.term }
         let rememberedTerm = memory.leadership?.term ?? .zero
         if node.isLeader, rememberedTerm < node.durable.term {
             _ = memory.recordLeadership(
-                .init(of: node.id, in: node.durable.term, sequence: node.sequence(at: now)))
+                .init(of: node.id, in: node.durable.term, sequence: node.sequenceNumber(at: now)))
         }
         if node.leader != nil { memory.updateMembers(node.membership) }
         guard memory != saved else { return nil }

@@ -65,7 +65,7 @@ package struct LogRepair: Hashable, Sendable {
         let lifetime = max(Self.minimumReplyLifetime, node.timing.electionTimeout.upperBound)
         rounds.removeAll { now - $0.sendTime > lifetime }
         replies = replies.filter { now - $0.value.round.sendTime <= lifetime }
-        let round = ProbeRound(sequence: node.sequence(at: now), sendTime: now)
+        let round = ProbeRound(sequence: node.sequenceNumber(at: now), sendTime: now)
         rounds.append(round)
         var probe = Probe(term: node.durable.term)
         probe.isLogDamaged = true

@@ -42,7 +42,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
     ///
     /// Call this when followers may have changed groups. Otherwise a follower that moved to the
     /// earlier group would receive its next heartbeat too soon.
-    mutating func alignRounds() { postpone(until: next.max() ?? .zero) }
+    mutating func postponeEarlierRound() { postpone(until: next.max() ?? .zero) }
 
     var rounds: Range<Int> { next.indices }
 
@@ -55,7 +55,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
     func round(forFollowerAt index: Int) -> Int { index % next.count }
 
     /// Schedules the next heartbeats of a round that was sent just now.
-    mutating func scheduleNext(_ round: Int, at now: Instant, _ period: Duration) {
+    mutating func scheduleNextHeartbeats(_ round: Int, at now: Instant, _ period: Duration) {
         let other = next[next.count - 1 - round]
         let excess = max(other - now - period.half, .zero)
         let drift = next.count == 1 ? .zero : min(excess, HeartbeatSchedule.longestDrift)

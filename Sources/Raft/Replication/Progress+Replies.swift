@@ -46,7 +46,7 @@ extension Progress {
             handleMatch(min(match, last), sentAt: sent)
             window.recordDelivery(previousInFlight - inFlight, of: previousInFlight, timing)
         } else if reply.isSuccess {
-            handleLegacySuccess(sentAt: sent)
+            handleSuccessWithoutMatchIndex(sentAt: sent)
         } else {
             handleRejection(reply.conflict, sentAt: sent)
         }
@@ -100,7 +100,7 @@ extension Progress {
     /// report its match index.
     ///
     /// The leader can infer the match index only from a reply to its most recent request.
-    private mutating func handleLegacySuccess(sentAt sent: Instant) {
+    private mutating func handleSuccessWithoutMatchIndex(sentAt sent: Instant) {
         switch mode {
         case .probe(let request?) where sent >= request.firstSendTime:
             guard sent > request.firstSendTime || !request.isAmbiguous else { return }

@@ -50,7 +50,7 @@ extension RaftNode {
             let conflict = log.firstConflict(before: request.previous.index, committed: commitIndex)
             return replyToAppendEntries(false, conflict: conflict, to: peer, &step)
         }
-        let request = appendBufferedEntries(request)
+        let request = extendWithBufferedEntries(request)
         let hasNewEntries = appendMissingEntries(request.entries, &step)
         let matchIndex = max(role.follower?.following?.matchIndex ?? .zero, request.last)
         role.follower?.following?.matchIndex = matchIndex
@@ -85,7 +85,7 @@ extension RaftNode {
 
     /// Returns the request extended by any buffered entries that continue it, and removes those
     /// entries from the buffer.
-    private mutating func appendBufferedEntries(_ request: AppendEntries) -> AppendEntries {
+    private mutating func extendWithBufferedEntries(_ request: AppendEntries) -> AppendEntries {
         guard let earlyEntries = role.follower?.following?.earlyEntries, !earlyEntries.isEmpty
         else { return request }
         var request = request

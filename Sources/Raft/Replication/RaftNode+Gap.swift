@@ -1,5 +1,5 @@
 /// A request from the leader whose reply the follower has postponed.
-struct HeldRequest: Hashable, Sendable {
+struct RequestAwaitingReply: Hashable, Sendable {
     let sequence: UInt64
     let arrival: Instant
 
@@ -18,7 +18,7 @@ struct HeldRequest: Hashable, Sendable {
 struct ReplicationGap: Hashable, Sendable {
     /// The most recent request that arrived out of order, which the follower answers when it
     /// reports the loss.
-    var request: HeldRequest
+    var request: RequestAwaitingReply
 
     /// The time at which the missing request is considered lost.
     var deadline: Instant
@@ -44,7 +44,7 @@ extension RaftNode {
     mutating func waitForMissingRequest(isInSnapshot: Bool, _ step: inout Step) {
         let deadline = role.follower?.following?.gap?.deadline ?? step.now + reorderingAllowance
         role.follower?.following?.gap = ReplicationGap(
-            request: HeldRequest(of: step), deadline: deadline, isInSnapshot: isInSnapshot)
+            request: RequestAwaitingReply(of: step), deadline: deadline, isInSnapshot: isInSnapshot)
     }
 
     /// Closes the current gap, because the missing request has arrived.

@@ -13,7 +13,7 @@ extension RaftNode {
                 leaseFreeFrom: earliestLeaseStart(for: candidate, at: step.now),
                 followers: (others + learners).map(newProgress),
                 isCaretaker: !wantsToLead && !reclaimsLeadership,
-                failureDetector: makeReceiveFailureDetector(at: step.now)))
+                failureDetector: makeInboundSilenceDetector(at: step.now)))
         reserveNextTermIfDrained()
         step.observe(
             .leadershipWon(
@@ -30,7 +30,7 @@ extension RaftNode {
     /// follower lacks.
     mutating func sendHeartbeats(_ step: inout Step) {
         for round in heartbeats.rounds where heartbeats.isDue(round, at: step.now) {
-            heartbeats.scheduleNext(round, at: step.now, timing.heartbeatPeriod)
+            heartbeats.scheduleNextHeartbeats(round, at: step.now, timing.heartbeatPeriod)
             let followers = role.leader?.followers.map(\.peer) ?? []
             for index in followers.indices where heartbeats.round(forFollowerAt: index) == round {
                 replicate(to: followers[index], asHeartbeat: true, &step)
@@ -59,7 +59,7 @@ extension RaftNode {
             step.send(.appendEntries(message), to: peer)
         }
         dropOutdatedSnapshotTransfer(to: &follower, at: step.now)
-        if let snapshot = neededSnapshot(of: follower) {
+        if let snapshot = snapshotToSend(to: follower) {
             let pieces = follower.nextPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)
             // A follower that already has the snapshot's last entry says so in its reply. A

@@ -4,7 +4,7 @@ struct DeferredReply: Hashable, Sendable {
     /// The latest request that is waiting for this reply.
     ///
     /// One reply answers all of the waiting requests.
-    let request: HeldRequest
+    let request: RequestAwaitingReply
 
     /// The index of the last entry that the reply will acknowledge.
     let last: LogIndex
@@ -44,7 +44,8 @@ extension RaftNode {
             unsavedChanges.last?.state == nil
         else { return unsavedChanges.append(change) }
         unsavedChanges.append(
-            .placeholder(for: [unsavedChanges.removeLast(), change], numbered: change.number))
+            .placeholderWithoutEntries(
+                for: [unsavedChanges.removeLast(), change], numbered: change.number))
     }
 
     /// Assigns a unique number to a change, and tracks the change until it is saved.
@@ -75,7 +76,8 @@ extension RaftNode {
         if change.isWithoutLog, saved.contains(where: { $0.log != nil }) {
             // The disk was full, so the entries are still unsaved. That can last for days, so
             // remember only where they start instead of keeping a copy.
-            unsavedChanges.insert(.placeholder(for: saved, numbered: change.number), at: 0)
+            unsavedChanges.insert(
+                .placeholderWithoutEntries(for: saved, numbered: change.number), at: 0)
         }
         if durable.vote != nil, saved.contains(where: { $0.state != nil }), !isSavingVote {
             handleVoteSaved(&step)
@@ -96,7 +98,7 @@ extension RaftNode {
                 follower.timer.deadline, step.now + timing.electionTimeout.lowerBound)
         case .candidate:
             role.candidate?.hasSavedVote = true
-            checkElectionResult(&step)
+            endElectionIfDecided(&step)
         case .leader: break
         }
     }
@@ -112,7 +114,8 @@ extension RaftNode {
         let waitingSince = following.deferredReply?.waitingSince ?? step.now
         let isLate = step.now - waitingSince >= timing.heartbeatInterval.half
         role.follower?.following?.deferredReply = DeferredReply(
-            request: HeldRequest(of: step), last: max(last, following.deferredReply?.last ?? last),
+            request: RequestAwaitingReply(of: step),
+            last: max(last, following.deferredReply?.last ?? last),
             waitingSince: isLate ? step.now : waitingSince)
         if isLate { acknowledge(upTo: last, to: following.leader, &step) }
     }

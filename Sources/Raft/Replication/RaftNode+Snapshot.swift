@@ -36,7 +36,7 @@ extension RaftNode {
     ///
     /// A transfer that is in progress keeps its snapshot, even if the leader has taken a newer one
     /// since.
-    func neededSnapshot(of follower: Progress) -> Snapshot? {
+    func snapshotToSend(to follower: Progress) -> Snapshot? {
         if case .snapshot(let transfer) = follower.mode { return transfer.snapshot }
         return follower.next <= log.base.index ? snapshot : nil
     }

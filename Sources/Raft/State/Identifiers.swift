@@ -103,12 +103,12 @@ struct Incarnation: Hashable, Sendable {
 
     init(epoch: UInt64) { self.epoch = epoch & Incarnation.sequenceMask }
 
-    func sequence(at instant: Instant) -> UInt64 {
+    func sequenceNumber(at instant: Instant) -> UInt64 {
         (epoch &+ instant.microseconds) & Incarnation.sequenceMask
     }
 
     /// Returns the time at which this peer sent the request with the given sequence number.
-    func instant(of sequence: UInt64) -> Instant {
+    func requestSendTime(of sequence: UInt64) -> Instant {
         Instant(microseconds: (sequence &- epoch) & Incarnation.sequenceMask)
     }
 }

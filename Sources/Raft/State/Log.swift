@@ -134,14 +134,14 @@ public struct Log: Hashable, Sendable {
     /// The entry at `index`, or `nil` if that entry was discarded or does not exist yet.
     public subscript(index: LogIndex) -> LogEntry? {
         guard index > base.index, index <= last.index else { return nil }
-        return entries[offset(after: index.previous)]
+        return entries[arrayOffset(after: index.previous)]
     }
 
     package func suffix(after index: LogIndex) -> ArraySlice<LogEntry> {
-        index >= last.index ? [] : entries[offset(after: max(index, base.index))...]
+        index >= last.index ? [] : entries[arrayOffset(after: max(index, base.index))...]
     }
 
-    private func offset(after index: LogIndex) -> Int { Int(index.number - base.index.number) }
+    private func arrayOffset(after index: LogIndex) -> Int { Int(index.number - base.index.number) }
 
     /// Adds an entry to the end of the log.
     public mutating func append(_ entry: LogEntry) {
@@ -154,7 +154,7 @@ public struct Log: Hashable, Sendable {
     /// Discards the entries up to and including `index`, which a snapshot has replaced.
     mutating func removeAll(through index: LogIndex) {
         guard let last = self[index] else { return }
-        let count = offset(after: index)
+        let count = arrayOffset(after: index)
         bytes -= entries[..<count].reduce(0) { $0 + $1.bytes }
         entries.removeFirst(count)
         base = last.position
@@ -164,7 +164,7 @@ public struct Log: Hashable, Sendable {
     public mutating func removeAll(from index: LogIndex) {
         precondition(index > base.index, "what a snapshot has is never deleted")
         guard index <= last.index else { return }
-        let start = offset(after: index.previous)
+        let start = arrayOffset(after: index.previous)
         bytes -= entries[start...].reduce(0) { $0 + $1.bytes }
         entries.removeSubrange(start...)
     }

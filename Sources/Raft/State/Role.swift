@@ -273,7 +273,7 @@ public struct Leader: Hashable, Sendable {
 
     /// Returns the next time at which one of this leader's timers expires, which is no later than
     /// `heartbeat`.
-    func deadline(heartbeat: Instant) -> Instant {
+    func nextTimerDeadline(heartbeat: Instant) -> Instant {
         followers.reduce(heartbeat) { $0.orEarlier($1.resendAt) }
             .orEarlier(failureDetector.deadline).orEarlier(transfer?.deadline)
     }

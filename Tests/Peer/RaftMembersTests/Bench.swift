@@ -86,7 +86,7 @@ struct Bench {
         save(
             node.receive(
                 message, from: NodeID(id), digest.membershipHeader,
-                sequence: node.sequence(at: now),
+                sequence: node.sequenceNumber(at: now),
                 at: now, using: &generator))
     }
 

@@ -47,7 +47,8 @@ struct EarlierPromiseTests {
             term: Term(isEmpty ? 0 : 4), isLeader: false, isEmpty: isEmpty, lastLog: .zero,
             isLeaderless: true)
         rig.hear(
-            .probeReply(reply), from: peer, sequence: rig.server.node.sequence(at: asked ?? rig.now)
+            .probeReply(reply), from: peer,
+            sequence: rig.server.node.sequenceNumber(at: asked ?? rig.now)
         )
     }
 

@@ -131,7 +131,7 @@ struct QueryTests {
             rig.hear(
                 .probeReply(
                     Probe.Reply(term: Term(4), isLeader: true, isEmpty: false, lastLog: .zero)),
-                from: 2, sequence: rig.server.node.sequence(at: rig.now))
+                from: 2, sequence: rig.server.node.sequenceNumber(at: rig.now))
             rig.heartbeat(from: 2, term: 4)
         }
         #expect(asked?.beganEarlier == true)

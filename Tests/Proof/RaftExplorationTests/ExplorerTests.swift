@@ -66,7 +66,7 @@ struct ExplorerTests {
                 .probeReply(
                     Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)), nil),
             incarnation: state.incarnation)
-        let now = state.node.sequence(at: TimeAbstraction.now)
+        let now = state.node.sequenceNumber(at: TimeAbstraction.now)
         #expect(generator.timeAbstraction.sequenceNumbers(for: reply, to: state).contains(now))
         let lost = try #require(generator.outcomes(of: .wipe, to: state, timedAs: []).first)
         state = lost.state

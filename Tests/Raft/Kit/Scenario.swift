@@ -95,7 +95,7 @@ struct Scenario {
     ) -> Outcome {
         let output = node.receive(
             message, from: peer, header ?? node.record?.membershipHeader(of: peer),
-            sequence: node.sequence(at: asked ?? now), at: now, using: &generator)
+            sequence: node.sequenceNumber(at: asked ?? now), at: now, using: &generator)
         return saving(outcome(of: output))
     }
 
@@ -182,7 +182,7 @@ struct Scenario {
     mutating func receive(
         _ message: Message, from peer: NodeID, asked: Instant? = nil
     ) -> Outcome {
-        step(.received(message, from: peer, sequence: node.sequence(at: asked ?? now)))
+        step(.received(message, from: peer, sequence: node.sequenceNumber(at: asked ?? now)))
     }
 
     /// Lets time pass, and calls the peer once at the end of it.
@@ -208,12 +208,12 @@ struct Scenario {
 
     /// Returns the expected reply to `peer`, with the request's sequence number.
     func reply(_ message: Message, to peer: NodeID) -> [Envelope] {
-        [Envelope(to: peer, sequence: node.sequence(at: now), message: message)]
+        [Envelope(to: peer, sequence: node.sequenceNumber(at: now), message: message)]
     }
 
     /// Returns the expected request to each of the given peers, with the current sequence number.
     func requests(_ message: Message, to peers: [NodeID]) -> [Envelope] {
-        peers.map { Envelope(to: $0, sequence: node.sequence(at: now), message: message) }
+        peers.map { Envelope(to: $0, sequence: node.sequenceNumber(at: now), message: message) }
     }
 }
 

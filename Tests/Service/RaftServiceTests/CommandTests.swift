@@ -202,7 +202,7 @@ struct CommandTests {
         #expect(rig.state()?.command?.state == .cannotStart)
         #expect(rig.state()?.command?.reason == "app.service is masked")
         #expect(rig.server.peer.fitness.reason == .start)
-        #expect(rig.server.peer.fitness.hasFailedLately)
+        #expect(rig.server.peer.fitness.mustNotPreempt)
 
         rig.take(.inspected(ServiceInspection()))
         #expect(rig.state()?.command?.state == .idle)

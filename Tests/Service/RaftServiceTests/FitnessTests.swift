@@ -66,7 +66,7 @@ struct FitnessTests {
         "after three failed health checks, the leader releases the address and hands over to a healthy follower"
     )
     func handOverAfterThreeFailures() {
-        var rig = addressHolder(followers: [2: .unable(.check), 3: Fitness(.ready)])
+        var rig = addressHolder(followers: [2: .unableToRunService(.check), 3: Fitness(.ready)])
         rig.take([failure(1), failure(2)])
         #expect(rig.state()?.command?.state == .failingCheck)
         rig.take(failure(3))
@@ -79,7 +79,7 @@ struct FitnessTests {
         "a leader whose health check fails keeps the floating address until a follower's check passes"
     )
     func noHealthyFollower() {
-        var rig = addressHolder(followers: [2: .unable(.check), 3: Fitness(.warming)])
+        var rig = addressHolder(followers: [2: .unableToRunService(.check), 3: Fitness(.warming)])
         rig.take(failure(3))
         rig.leadOn(for: .seconds(2))
         #expect(rig.state()?.command?.state == .failingCheck)
@@ -92,7 +92,9 @@ struct FitnessTests {
         "a leader refuses to transfer leadership to a peer whose health check fails",
         arguments: [nil, NodeID(2)])
     func transferToFailingPeer(target: NodeID?) {
-        var rig = addressHolder(followers: [2: .unable(.check), 3: .unable(.check)])
+        var rig = addressHolder(followers: [
+            2: .unableToRunService(.check), 3: .unableToRunService(.check),
+        ])
         #expect(
             rig.ask(.transfer(to: target))
                 == .transfer(

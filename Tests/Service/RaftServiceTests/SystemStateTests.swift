@@ -121,7 +121,7 @@ import Testing
             rig.take(.systemStateChanged(state))
             rig.heartbeat(from: 2)
             var expected = Fitness()
-            expected.hasFailedLately = isHeldBack
+            expected.mustNotPreempt = isHeldBack
             let replies = rig.sent.compactMap { sent -> AppendEntries.Reply? in
                 if case .appendEntriesReply(let reply) = sent.message { reply } else { nil }
             }

@@ -48,8 +48,8 @@ private let pinnedStrings: [Strings] = [
     Strings(ElectionCause.self, ["start", "timeout", "silent", "refused", "deposed", "handover"]),
     Strings(
         Fitness.Reason.self, ["run", "start", "check", "stuck", "noService", "network", "drained"]),
-    Strings(NodeInspection.LeaderHealth.self, ["off", "trusting", "probing", "suspecting"]),
-    Strings(NodeInspection.RoleName.self, ["follower", "candidate", "leader"]),
+    Strings(NodeStateSummary.LeaderHealth.self, ["off", "trusting", "probing", "suspecting"]),
+    Strings(NodeStateSummary.RoleName.self, ["follower", "candidate", "leader"]),
     Strings(LogLevel.self, ["error", "warning", "info", "debug"]),
     Strings(
         MembershipRecord.Member.Status.self,

@@ -93,7 +93,7 @@ struct ClusterHealthMonitor: Hashable, Sendable {
         _ node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration,
         _ step: inout ServerStep
     ) {
-        guard !node.hearsLeader(at: step.now), !node.isRemoved else {
+        guard !node.hasRecentLeaderContact(at: step.now), !node.isRemoved else {
             leaderlessPeriod = nil
             return
         }

@@ -24,7 +24,7 @@ struct DistantFollowerDetector: Hashable, Sendable {
         _ message: Message, from peer: NodeID, sequence: UInt64, _ node: RaftNode, at now: Instant
     ) {
         guard case .appendEntriesReply(let reply) = message, reply.term == node.durable.term,
-            case let sent = node.instant(of: sequence), sent <= now
+            case let sent = node.requestSendTime(of: sequence), sent <= now
         else { return }
         let old = followers[peer] ?? FollowerLatency()
         let roundTrip = now - sent - reply.held

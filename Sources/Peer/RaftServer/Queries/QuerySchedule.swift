@@ -96,7 +96,8 @@ extension RaftServer {
         to peer: NodeID, at endpoint: SocketAddress? = nil, _ step: inout ServerStep
     ) {
         let probe = Message.probe(Probe(term: node.durable.term))
-        let envelope = Envelope(to: peer, sequence: node.sequence(at: step.now), message: probe)
+        let envelope = Envelope(
+            to: peer, sequence: node.sequenceNumber(at: step.now), message: probe)
         send(envelope, to: endpoint, &step)
     }
 }

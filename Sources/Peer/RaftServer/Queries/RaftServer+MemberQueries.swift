@@ -132,7 +132,7 @@ extension RaftServer {
     /// session, not in the regular session for that id.
     private mutating func announceCluster(_ target: PeerEndpoint, _ step: inout ServerStep) {
         let probe = Datagram.peer(
-            from: node.id, to: target.id, sequence: node.sequence(at: step.now),
+            from: node.id, to: target.id, sequence: node.sequenceNumber(at: step.now),
             fillInNonRaftFields(
                 .probe(Probe(term: node.durable.term)), to: target.id, at: step.now),
             configuration: advertisedConfiguration)

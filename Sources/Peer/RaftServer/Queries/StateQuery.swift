@@ -42,7 +42,7 @@ extension RaftServer {
     )
         -> StateQuery?
     {
-        let sequence = last?.sequence ?? node.sequence(at: step.now)
+        let sequence = last?.sequence ?? node.sequenceNumber(at: step.now)
         guard var bytes = try? codec.encode(.query(.state, sequence: sequence)) else { return last }
         var query = StateQuery(sequence: sequence, sendTime: step.now)
         if let ring = authentication.authenticator?.ring, !node.isEmpty {

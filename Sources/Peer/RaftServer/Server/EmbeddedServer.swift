@@ -136,8 +136,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         peer.workState = work.state
         var fitness = Fitness(isWarming ? .warming : .cold, failure: attempts?.failures.last)
         let unpreferredUntil = attempts?.failures.unpreferredUntil ?? now
-        fitness.hasFailedLately = now < unpreferredUntil
-        peer.fitness = work.state == .stuck ? .unable(.stuck) : fitness
+        fitness.mustNotPreempt = now < unpreferredUntil
+        peer.fitness = work.state == .stuck ? .unableToRunService(.stuck) : fitness
     }
 
     /// Whether the state machine is so far behind that the leader's work could not start at once on

@@ -133,5 +133,5 @@ extension ServerOutput {
 }
 
 extension DurableChange {
-    @usableFromInline var holdsActions: Bool { changesStateRecord }
+    @usableFromInline var holdsActions: Bool { changesStateFile }
 }

@@ -37,7 +37,9 @@ struct HandOverTracker: Hashable, Sendable {
     /// stopped hands over and exits. A peer that reports that it is not ready yet is ignored for
     /// now, because it may have handed over without running anything.
     mutating func hasPeerHandedOverWithoutFailure(_ node: RaftNode, at now: Instant) -> Bool {
-        guard !formerLeaders.isEmpty, !node.awaitsFirstReplies(at: now) else { return false }
+        guard !formerLeaders.isEmpty, !node.awaitsFirstFollowerReplies(at: now) else {
+            return false
+        }
         formerLeaders.removeAll { node.fitness(of: $0).failure != nil }
         return formerLeaders.contains { node.fitness(of: $0).readiness != .warming }
     }

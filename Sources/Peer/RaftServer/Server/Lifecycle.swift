@@ -88,7 +88,7 @@ extension RaftServer {
         step.log(authentication.startupLogLines)
         step.log(.removalNotice(for: node))
         if node.abstains(because: .outdatedClusterFile),
-            let mismatch = settings.memory.mismatch(with: node.membership)
+            let mismatch = settings.memory.membershipMismatch(with: node.membership)
         {
             step.log(.clusterFileMayBeOutdated(settings.memory.members, node, mismatch))
         }
@@ -192,7 +192,7 @@ extension RaftServer {
     private mutating func completeResignation(_ step: inout ServerStep) {
         let successor = node.fittestSuccessor(at: step.now) { $1.rank < fitness.rank }
         // A follower that has not replied yet may be fitter, so decide in a later step.
-        if successor == nil, node.awaitsFirstReplies(at: step.now) { return }
+        if successor == nil, node.awaitsFirstFollowerReplies(at: step.now) { return }
         lifecycle = .running
         // Some follower could take over, but none is fitter and keeps up, so keep leading.
         if successor == nil, canHandOver(at: step.now) { return }

@@ -147,7 +147,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             _ = node.reconfigure(reconfiguration, at: now, using: &generator)
         }
         node.restoreEarlierLeasePromise(savedTimeout: settings.promiseDuration, at: now)
-        if settings.record == nil, let mismatch = settings.memory.mismatch(with: node.membership) {
+        if settings.record == nil,
+            let mismatch = settings.memory.membershipMismatch(with: node.membership)
+        {
             node.suspendVoting(for: mismatch, at: now)
         }
     }
@@ -275,7 +277,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         guard repair == nil else { return }
         updateClusterHealth(&step)
         if let change = electionTimeoutSaver.changeToSave(for: node) { step.save(change) }
-        step.output.actions.memory = memoryKeeper.update(from: node, at: step.now)
+        step.output.actions.memory = memoryKeeper.updateMemory(from: node, at: step.now)
     }
 
     /// Copies the state of the step's random number generator back into the caller's generator.
@@ -384,7 +386,7 @@ extension RaftServer {
             announceLeader(
                 nil, because: leaderHistory.leaderLossCause ?? ElectionCause.timeout.rawValue, &step
             )
-        } else if !clusterHealth.hasNamedLeader, node.hearsLeader(at: step.now) {
+        } else if !clusterHealth.hasNamedLeader, node.hasRecentLeaderContact(at: step.now) {
             announceLeader(node.leader, because: node.cause?.rawValue, &step)
         }
     }

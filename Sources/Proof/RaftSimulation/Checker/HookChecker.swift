@@ -53,7 +53,8 @@ struct HookChecker: Sendable {
     /// The loss is detected from the peer's log lines.
     mutating func trackLeaderContact(of node: RaftNode, _ log: [LogLine], at now: Instant) {
         let hasChanged =
-            knowsLeader ? log.contains { $0.event == "leaderless" } : node.hearsLeader(at: now)
+            knowsLeader
+            ? log.contains { $0.event == "leaderless" } : node.hasRecentLeaderContact(at: now)
         if hasChanged {
             recordLeaderChange(to: knowsLeader ? nil : node.leader, in: node.durable.term)
         }

@@ -22,7 +22,7 @@ extension SimulatedCluster {
         }
         guard duration > 0 else { return endWrite(of: change, at: index, after: 0) }
         peers[index].writeInProgress = change
-        if change.changesStateRecord {
+        if change.changesStateFile {
             peers[index].stallCount += 1
             exemptCommandIfUnsupervised(of: index)
             checker.hooks[index].waiveTimeLimit()
@@ -81,7 +81,7 @@ extension SimulatedCluster {
     private mutating func randomFlushDuration(of change: DurableChange, at index: Int) -> Int64? {
         let flush =
             settings.flushDuration
-            + (change.changesStateRecord ? settings.extraVoteFlushDuration : 0)
+            + (change.changesStateFile ? settings.extraVoteFlushDuration : 0)
             + remainingDiskStall(of: index)
         if rollForDiskFault(.failingDisk, inTenThousand: 8) { return nil }
         if rollForDiskFault(.fullDisk, inTenThousand: 2) {

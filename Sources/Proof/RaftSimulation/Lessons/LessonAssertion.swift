@@ -23,7 +23,7 @@ struct LessonAssertion: Sendable {
 
     /// Asserts that a peer's current state satisfies a predicate.
     private static func stateMatches(
-        of peer: Int, _ text: String, _ holds: @escaping @Sendable (NodeInspection) -> Bool
+        of peer: Int, _ text: String, _ holds: @escaping @Sendable (NodeStateSummary) -> Bool
     ) -> LessonAssertion {
         LessonAssertion(text: "peer \(peer) \(text)") { scene in
             scene.state(of: peer).map { holds($0.inspection) } == true ? scene.time : nil
@@ -33,7 +33,7 @@ struct LessonAssertion: Sendable {
     // MARK: Elections
 
     /// Asserts that a peer has this role in this term.
-    static func `is`(_ peer: Int, _ role: NodeInspection.RoleName, in term: UInt64)
+    static func `is`(_ peer: Int, _ role: NodeStateSummary.RoleName, in term: UInt64)
         -> LessonAssertion
     {
         stateMatches(of: peer, "is a \(role) in term \(term)") {

@@ -128,7 +128,7 @@ struct Recorder: Sendable {
 
 extension Recording.RecordedPeerState {
     init(of node: RaftNode, _ clock: SimulatedClock, at now: TrueTime) {
-        inspection = NodeInspection(of: node, at: clock.instant(at: now))
+        inspection = NodeStateSummary(of: node, at: clock.instant(at: now))
         votes = inspection.votes
         electionDeadline = inspection.electionDeadline.map { clock.time(of: $0) }
         lease = inspection.lease.map {

@@ -41,7 +41,7 @@ extension Recording {
             let y = y(of: index)
             elements.append(
                 #"<line class="\#(style)" x1="\#(first)" x2="\#(last)" y1="\#(y)" y2="\#(y)"/>"#)
-            guard style == NodeInspection.RoleName.leader.rawValue else { return }
+            guard style == NodeStateSummary.RoleName.leader.rawValue else { return }
             elements.append(#"<text x="\#(first)" y="\#(y - 8)">\#(term)</text>"#)
         }
         for event in events where event.peer == index {
@@ -65,7 +65,7 @@ extension Recording.Event {
         switch cause {
         case .world(.killed), .world(.lostPower), .world(.diskFailed): nil
         case .world(.paused): "stopped"
-        case .world(.started), .world(.resumed): NodeInspection.RoleName.follower.rawValue
+        case .world(.started), .world(.resumed): NodeStateSummary.RoleName.follower.rawValue
         case .world: before
         case .datagram, .input: state?.inspection.role.rawValue ?? before
         }

@@ -66,8 +66,8 @@ package struct Recording: Hashable, Sendable {
     /// A peer's state at one moment, with its deadlines converted from its own clock to true
     /// simulation time.
     struct RecordedPeerState: Hashable, Sendable {
-        let inspection: NodeInspection
-        var votes: NodeInspection.Votes?
+        let inspection: NodeStateSummary
+        var votes: NodeStateSummary.Votes?
         var electionDeadline: TrueTime?
         var lease: Range<TrueTime>?
 

@@ -186,7 +186,7 @@ extension ScriptedCluster {
 
     /// Injects a message as if the sender had just sent it.
     mutating func deliver(_ message: Message, from sender: Int, to receiver: Int) {
-        let sequence = node(receiver).sequence(at: cluster.clock(index(receiver)))
+        let sequence = node(receiver).sequenceNumber(at: cluster.clock(index(receiver)))
         let envelope = Envelope(to: id(receiver), sequence: sequence, message: message)
         let bytes = SimulationCodec.bytes(of: envelope, from: id(sender))
         let source = cluster.network.addresses[index(sender)]

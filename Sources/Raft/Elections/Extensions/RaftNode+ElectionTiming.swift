@@ -63,7 +63,7 @@ extension RaftNode {
     mutating func probeLeaderOrScheduleElection(
         after refusal: VoteRefusal, of request: RequestVote, _ step: inout Step
     ) {
-        if case .leaderIsAlive = refusal { verifyLeader(&step) }
+        if case .leaderIsAlive = refusal { probeLeaderIfTrusted(&step) }
         guard case .logBehind = refusal, request.lastLog < log.last,
             !isLeaderAlive(at: step.now), let follower = role.follower, follower.preVote == nil
         else { return }
@@ -126,7 +126,7 @@ extension RaftNode {
     mutating func stopExpectingVote(from leader: NodeID, _ step: inout Step) {
         guard role.candidate?.transfer?.leader == leader else { return }
         role.candidate?.campaign.suspectedLeader = leader
-        checkElectionResult(&step)
+        endElectionIfDecided(&step)
     }
 
     /// Returns the range for the random delay between a lost election and the next attempt.

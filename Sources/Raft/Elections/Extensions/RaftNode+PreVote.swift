@@ -60,7 +60,7 @@ extension RaftNode {
         if let refusal {
             step.observe(.preVoteRefused(peer, request.term, refusal))
             probeLeaderOrScheduleElection(after: refusal, of: request, &step)
-        } else if shouldCampaign(before: request, at: step.now) {
+        } else if shouldCampaign(insteadOfAnswering: request, at: step.now) {
             return startPreVote(&step)
         } else {
             yieldToCompetingPreVote(request, &step)

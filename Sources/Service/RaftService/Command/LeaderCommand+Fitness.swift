@@ -29,12 +29,12 @@ extension LeaderCommand {
         var fitness =
             fitnessIfUnable
             ?? Fitness(readiness(on: peer, at: now), failure: exitTracker.failures.last)
-        fitness.hasFailedLately = now < exitTracker.failures.unpreferredUntil
+        fitness.mustNotPreempt = now < exitTracker.failures.unpreferredUntil
         // A peer that expects its start to fail never preempts the leader. It still leads as a last
         // resort, because the start may work after all.
         if startBlocker != nil, !settings.isStandby {
             fitness.failure = fitness.failure ?? Fitness.Failure(.start)
-            fitness.hasFailedLately = true
+            fitness.mustNotPreempt = true
         }
         return fitness
     }
@@ -45,14 +45,14 @@ extension LeaderCommand {
     /// The cause is a network problem, a process that cannot be killed, or a failing health check.
     /// The value is `nil` if none of these applies.
     private var fitnessIfUnable: Fitness? {
-        guard networkProblem == nil else { return .unable(.network) }
-        guard work != .stuck else { return .unable(.stuck) }
+        guard networkProblem == nil else { return .unableToRunService(.network) }
+        guard work != .stuck else { return .unableToRunService(.stuck) }
         // A single failed check keeps a peer from getting the service, but is not enough to move a
         // running service away.
         guard let machineHealthCheck, case .failing(let count, _, _) = machineHealthCheck.result,
             run == nil || count >= failureLimit
         else { return nil }
-        return .unable(.check, since: machineHealthCheck.lastPassingTerm)
+        return .unableToRunService(.check, since: machineHealthCheck.lastPassingTerm)
     }
 
     /// How many health checks must fail in a row before the service is moved.

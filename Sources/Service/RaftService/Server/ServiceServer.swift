@@ -215,10 +215,10 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     private func fitness(at now: Instant) -> Fitness {
         var fitness =
             command?.fitness(on: peer, at: now)
-            ?? (peer.lacksCommand ? .unable(.noService) : Fitness())
+            ?? (peer.lacksCommand ? .unableToRunService(.noService) : Fitness())
         // While the machine boots, the service may depend on a unit that is still starting. This
         // flag only prevents preemption, and leaders that run earlier releases respect it too.
-        if systemState == .starting, now < bootDeadline { fitness.hasFailedLately = true }
+        if systemState == .starting, now < bootDeadline { fitness.mustNotPreempt = true }
         return fitness
     }
 

@@ -1,7 +1,7 @@
 /// A read-only summary of a ``RaftNode``, which the simulator records to show a run step by step.
 ///
 /// It contains the "State" box of Figure 2, the timers and the votes.
-package struct NodeInspection: Hashable, Sendable {
+package struct NodeStateSummary: Hashable, Sendable {
     /// The role of a peer, which is "one of three states: leader, follower, or candidate" (§5.1).
     package enum RoleName: String, Hashable, Sendable { case follower, candidate, leader }
 
