@@ -88,13 +88,13 @@ struct LastWillTests {
     func count() {
         var one = Peer(1)
         var two = Peer(2)
-        #expect(one.authenticator.sessionCount(with: 2) == 0)
+        #expect(one.authenticator.startedSessionCount(with: 2) == 0)
         establishSession(&one, &two)
-        #expect(one.authenticator.sessionCount(with: 2) == 1)
+        #expect(one.authenticator.startedSessionCount(with: 2) == 1)
         _ = exchange(one.sign(1, to: two), from: &one, to: &two)
-        #expect(one.authenticator.sessionCount(with: 2) == 1)
+        #expect(one.authenticator.startedSessionCount(with: 2) == 1)
         two = Peer(2, incarnation: 1)
         establishSession(&one, &two, at: 100)
-        #expect(one.authenticator.sessionCount(with: 2) == 2)
+        #expect(one.authenticator.startedSessionCount(with: 2) == 2)
     }
 }

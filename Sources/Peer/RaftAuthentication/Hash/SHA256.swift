@@ -75,7 +75,7 @@ package struct SHA256: Sendable {
 
 extension SHA256 {
     /// Returns the hash state after the first block of a message has been processed.
-    fileprivate static func state(after block: [UInt8]) -> SIMD8<UInt32> {
+    fileprivate static func hashState(afterFirstBlock block: [UInt8]) -> SIMD8<UInt32> {
         var state = initialState
         compress(block.span, &state)
         return state
@@ -134,8 +134,8 @@ struct HMAC: Hashable, Sendable {
     init(key: [UInt8]) {
         let short = key.count > SHA256.blockBytes ? SHA256.digest(of: key).bytes : key
         let padded = short + repeatElement(0, count: SHA256.blockBytes - short.count)
-        inner = SHA256.state(after: padded.map { $0 ^ 0x36 })
-        outer = SHA256.state(after: padded.map { $0 ^ 0x5c })
+        inner = SHA256.hashState(afterFirstBlock: padded.map { $0 ^ 0x36 })
+        outer = SHA256.hashState(afterFirstBlock: padded.map { $0 ^ 0x5c })
     }
 
     /// Returns the authentication code of a message, which is H(K ⊕ opad, H(K ⊕ ipad, message)).

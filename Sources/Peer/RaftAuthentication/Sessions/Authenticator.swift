@@ -178,7 +178,7 @@ extension Authenticator {
     }
 
     /// Returns the number of sessions with a peer that have begun so far.
-    package func sessionCount(with peer: UInt64) -> UInt64 {
+    package func startedSessionCount(with peer: UInt64) -> UInt64 {
         index(of: peer).map { peers[$0].sessionCount } ?? 0
     }
 

@@ -58,7 +58,7 @@ extension Signature {
     /// Returns `nil` if the datagram does not end with an `"auth"` member of exactly the right
     /// layout. This does not verify the signature.
     init?(endOf datagram: [UInt8]) {
-        let count = Self.unpaddedCount(datagram)
+        let count = Self.lengthWithoutPadding(datagram)
         guard count > Self.byteCount else { return nil }
         var reader = SignatureReader(rest: datagram[(count - Self.byteCount)..<count])
         guard reader.consume(Self.memberPrefix), let letter = reader.rest.popFirst(),
@@ -96,7 +96,7 @@ extension Signature {
     static func append(
         _ claims: Claims, to datagram: [UInt8], keyID: KeyID, using key: HMAC
     ) -> [UInt8] {
-        let count = unpaddedCount(datagram)
+        let count = lengthWithoutPadding(datagram)
         precondition(count > 2, "an object with members")
         precondition(datagram[count - 1] == UInt8(ascii: "}"), "an object with members")
         var bytes: [UInt8] = []
@@ -121,7 +121,7 @@ extension Signature {
     }
 
     /// Returns the size of a datagram without its trailing JSON white space (RFC 8259 §2).
-    private static func unpaddedCount(_ datagram: [UInt8]) -> Int {
+    private static func lengthWithoutPadding(_ datagram: [UInt8]) -> Int {
         let isContent = { (byte: UInt8) in
             byte != 0x20 && byte != 0x09 && byte != 0x0a && byte != 0x0d
         }

@@ -143,7 +143,8 @@ struct PeerAuthentication: Hashable, Sendable {
     /// A datagram that was signed in advance must be signed again when the result changes.
     func signingKeyAndSession(with peer: NodeID) -> SigningKeyAndSession? {
         authenticator.map {
-            SigningKeyAndSession(key: $0.signingKeyID, sessions: $0.sessionCount(with: peer.number))
+            SigningKeyAndSession(
+                key: $0.signingKeyID, sessions: $0.startedSessionCount(with: peer.number))
         }
     }
 
