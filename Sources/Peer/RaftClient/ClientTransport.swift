@@ -110,7 +110,7 @@ package struct ClientTransport: ~Copyable {
         }
         let signed = requests.sign(bytes, to: index)
         send(signed, to: index)
-        if let receiver = outdatedControlAddress(of: index),
+        if let receiver = oldAddressOfControlRequest(to: index),
             controlRequests[index]?.sequence == sequence
         {
             _ = send(signed, at: receiver)
@@ -123,7 +123,7 @@ package struct ClientTransport: ~Copyable {
     /// A new name lookup can change a peer's address while a control request, such as Drain, is
     /// unanswered. The request is never sent to a second address. So the client must keep using the
     /// old address until the reply arrives.
-    private func outdatedControlAddress(of index: Int) -> SocketAddress? {
+    private func oldAddressOfControlRequest(to index: Int) -> SocketAddress? {
         controlRequests[index]?.receiver.flatMap {
             peerAddresses.addresses(of: index).contains($0) ? nil : $0
         }
@@ -236,7 +236,7 @@ extension ClientTransport {
     private mutating func handleDatagram(_ datagram: RaftPOSIX.Datagram) {
         guard !datagram.isTruncated else { return }
         let source = datagram.source
-        let former = controlRequests.keys.filter { outdatedControlAddress(of: $0) == source }
+        let former = controlRequests.keys.filter { oldAddressOfControlRequest(to: $0) == source }
             .sorted()
         for index in peerAddresses.indices(of: source) + former {
             switch requests.receive(datagram.bytes, from: index) {

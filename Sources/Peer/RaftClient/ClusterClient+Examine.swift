@@ -42,7 +42,7 @@ extension ClusterClient {
             }
         }
         var last = view(of: query)
-        last.markUnconfirmedPathsAsCut(of: query, since: start)
+        last.markUnansweredProbesAsFailed(of: query, since: start)
         return (last, query.targets.map(\.roundTrip))
     }
 
@@ -77,7 +77,7 @@ extension ClusterView {
     /// Probes between the leader and another peer count as failed at once, because heartbeats have
     /// already failed on that connection. This matters if a slow peer has left the client no time
     /// for several round trips.
-    package mutating func markUnconfirmedPathsAsCut(of query: PeerQuery, since start: Instant) {
+    package mutating func markUnansweredProbesAsFailed(of query: PeerQuery, since start: Instant) {
         let slowestRoundTrip = query.targets.compactMap(\.roundTrip).max() ?? .zero
         let probeDuration = .milliseconds(200) + slowestRoundTrip * 3
         for (index, target) in query.targets.enumerated() {

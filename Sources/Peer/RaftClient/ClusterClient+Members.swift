@@ -80,9 +80,9 @@ extension ClusterClient {
     ///
     /// Peers on this machine are kept even if the new file omits them, because one of them may
     /// still be the leader.
-    package func switchTo(file: ClusterConfiguration) throws {
+    package func switchToClusterFile(_ file: ClusterConfiguration) throws {
         let here = try localPeerIndices().map { configuration.peers[$0] }
-        try setConfiguration(file.including(here))
+        try setConfiguration(file.addingMissingPeers(here))
     }
 
     /// Removes former members from the client's configuration, and returns whether it removed any.
@@ -95,9 +95,9 @@ extension ClusterClient {
         guard let members = view.newestMembershipReport?.members else { return false }
         let kept = configuration.peers.indices.filter { index in
             members.contains(configuration.peers[index].id) || index == designatedLocalPeer
-                || transport.peerAddresses.isPinned(index)
+                || transport.peerAddresses.isPinnedToLocalAddress(index)
         }
-        let narrower = configuration.withoutAddedPeers.including(
+        let narrower = configuration.withoutAddedPeers.addingMissingPeers(
             kept.map { configuration.peers[$0] })
         return narrower != configuration && (try? setConfiguration(narrower)) != nil
     }
@@ -119,7 +119,7 @@ extension ClusterConfiguration {
     /// Returns this configuration with the given peers added.
     ///
     /// Peers whose ids it already has are skipped.
-    func including(_ others: [Peer]) -> Self {
+    func addingMissingPeers(_ others: [Peer]) -> Self {
         others.filter { peer($0.id) == nil }.reduce(self) {
             $0.adding($1.id, at: $1.address, priority: $1.priority)
         }

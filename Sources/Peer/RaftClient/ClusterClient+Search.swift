@@ -29,7 +29,7 @@ extension ClusterClient {
     /// an unsolicited reply.
     ///
     /// - Returns: The indices of the peers that got a new address.
-    func findMovedPeers(in event: PeerQuery.Event, of queries: [PeerQuery]) -> [Int] {
+    func recordMovedPeers(reportedIn event: PeerQuery.Event, for queries: [PeerQuery]) -> [Int] {
         guard case .reply(.state(let report), let sender, let sequence) = event,
             queries.contains(where: { $0.isAwaitingReply(sequence, from: sender) })
         else { return [] }

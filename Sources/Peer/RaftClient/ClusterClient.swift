@@ -49,7 +49,7 @@ package final class ClusterClient {
     /// The caller must restart any query that is in progress.
     package func setConfiguration(_ other: ClusterConfiguration) throws(SystemError) {
         let localPeer = designatedLocalPeer.map { configuration.peers[$0] }
-        let other = other.including(localPeer.map { [$0] } ?? [])
+        let other = other.addingMissingPeers(localPeer.map { [$0] } ?? [])
         let known = transport.peerAddresses
         transport = try ClientTransport(other, keys)
         transport.peerAddresses.copyLearnedAddresses(from: known)
@@ -61,7 +61,7 @@ package final class ClusterClient {
     /// Switches to other keys.
     ///
     /// The caller must restart any query that is in progress.
-    package func use(keys other: KeyRing?) throws(SystemError) {
+    package func replaceKeys(_ other: KeyRing?) throws(SystemError) {
         let old = keys
         keys = other
         do { try setConfiguration(configuration) } catch {
@@ -110,7 +110,7 @@ package final class ClusterClient {
         let instants = queries.map(\.deadline) + [limit]
         let events = try transport.receive(
             until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output)
-        let found = events.flatMap { findMovedPeers(in: $0, of: queries) }
+        let found = events.flatMap { recordMovedPeers(reportedIn: $0, for: queries) }
         for index in queries.indices {
             for event in events { queries[index].handle(event, at: .now) }
             for peer in found { queries[index].askAgain(peer, at: .now) }

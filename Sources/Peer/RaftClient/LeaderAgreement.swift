@@ -52,7 +52,7 @@ extension ClusterView {
         guard reports.count >= quorum else { return .tooFewReplies(reports.count) }
         if let conflict = multipleLeadersInOneTerm { return conflict }
         let named = reports.compactMap(\.leaderAndTerm)
-        if let agreed = reports.agreedLeader(namedBy: quorum) {
+        if let agreed = reports.agreedLeader(quorum: quorum) {
             return .leader(agreed, peers: named.count { $0 == agreed })
         }
         guard !named.isEmpty else { return .noLeaderKnown }
@@ -105,7 +105,7 @@ extension Sequence<StateReport> {
     /// - Parameter count: A majority of all members, and not just of those that replied, so that
     ///   the smaller side of a partition never agrees on a leader.
     /// - Returns: The leader, or `nil` if the reports do not agree on one.
-    package func agreedLeader(namedBy count: Int) -> LeaderAndTerm? {
+    package func agreedLeader(quorum count: Int) -> LeaderAndTerm? {
         filter(\.isLeader).compactMap(\.leaderAndTerm)
             .filter { candidate in self.count { $0.leaderAndTerm == candidate } >= count }
             .max { $0.term < $1.term }

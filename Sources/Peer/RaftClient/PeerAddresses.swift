@@ -233,7 +233,7 @@ extension PeerAddresses {
 
     func hasAlternateAddress(_ index: Int) -> Bool { entries[index].alternateAddress != nil }
 
-    func isPinned(_ index: Int) -> Bool { entries[index].isPinned }
+    func isPinnedToLocalAddress(_ index: Int) -> Bool { entries[index].isPinned }
 
     /// Returns whether a peer's latest reply came from an address of this machine.
     func lastReplyWasLocal(_ index: Int) -> Bool {

@@ -167,7 +167,7 @@ package struct PeerQuery: Sendable {
     private mutating func handle(_ reply: Reply, from index: Int, at now: Instant) {
         if case .state(let report) = reply, report.isShortened, !targets[index].needsLongReplies {
             targets[index].needsLongReplies = true
-            return schedule(targets[index].query, index, at: now)
+            return scheduleRequest(targets[index].query, to: index, at: now)
         }
         let received = ReceivedReply(
             reply: reply, arrivalTime: now, requestTime: targets[index].firstSendTime)
@@ -182,7 +182,7 @@ package struct PeerQuery: Sendable {
                 targets[index].replies = []
                 return handle(.tooManyPages, of: index, at: now)
             }
-            schedule(query, index, at: now)
+            scheduleRequest(query, to: index, at: now)
         } else {
             scheduleNextPollOrStop(index, now)
         }
@@ -233,10 +233,10 @@ package struct PeerQuery: Sendable {
             targets[index].nextSendTime = nil
             return
         }
-        schedule(targets[index].query, index, at: now + pollInterval)
+        scheduleRequest(targets[index].query, to: index, at: now + pollInterval)
     }
 
-    private mutating func schedule(_ query: Query, _ index: Int, at instant: Instant) {
+    private mutating func scheduleRequest(_ query: Query, to index: Int, at instant: Instant) {
         lastSequence += 1
         targets[index].query = query
         targets[index].sequence = lastSequence

@@ -76,7 +76,7 @@ extension Cluster {
         let ids = ids ?? runningIDs
         let earlierTerm = term ?? .zero
         return try wait(for: "a leader that peers \(ids) agree on", upTo: limit) { reports in
-            let found = ids.compactMap { reports[$0] }.agreedLeader(namedBy: ids.count)
+            let found = ids.compactMap { reports[$0] }.agreedLeader(quorum: ids.count)
             guard let found, found.term > earlierTerm else { return nil }
             return found
         }

@@ -30,7 +30,7 @@ extension Cluster {
         var agreement: (leadership: LeaderAndTerm, start: Instant)?
         let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
             reports -> LeaderAndTerm? in
-            let agreed = reports.values.agreedLeader(namedBy: ids.count)
+            let agreed = reports.values.agreedLeader(quorum: ids.count)
             if agreed != agreement?.leadership { agreement = agreed.map { ($0, .now) } }
             guard let agreement, Instant.now - agreement.start >= duration else { return nil }
             return agreement.leadership

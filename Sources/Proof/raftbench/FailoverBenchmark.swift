@@ -182,7 +182,7 @@ extension Cluster {
         let round = try poll(for: .seconds(30), asking: survivors, every: .milliseconds(1)) {
             reports in
             let others = survivors.compactMap { reports[$0] }
-            guard let new = others.agreedLeader(namedBy: majority), new.term > old.term else {
+            guard let new = others.agreedLeader(quorum: majority), new.term > old.term else {
                 return nil as FailoverBenchmark.Round?
             }
             return FailoverBenchmark.Round(

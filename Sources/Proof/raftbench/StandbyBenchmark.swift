@@ -88,7 +88,7 @@ struct StandbyBenchmark {
     private func waitUntilServiceIsReady() throws -> (LeaderAndTerm, ProcessID) {
         let found = try cluster.poll(for: .seconds(120), every: .milliseconds(50)) {
             reports -> (LeaderAndTerm, ProcessID)? in
-            guard let leadership = reports.values.agreedLeader(namedBy: cluster.ids.count),
+            guard let leadership = reports.values.agreedLeader(quorum: cluster.ids.count),
                 reports.values.allSatisfy({ $0.command?.standby != .warming }),
                 let answer = queryService(on: leadership.leader), answer.term == leadership.term
             else { return nil }

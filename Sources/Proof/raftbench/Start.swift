@@ -51,7 +51,7 @@ private func measureLaunch(of cluster: Cluster) throws -> (duration: Duration, t
     let start = Instant.now
     try cluster.startAll()
     let found = try cluster.poll(for: .seconds(30), every: .milliseconds(1)) { reports in
-        reports.values.agreedLeader(namedBy: cluster.ids.count)
+        reports.values.agreedLeader(quorum: cluster.ids.count)
     }
     guard let found else { throw Timeout("new peers have not agreed within 30 seconds") }
     return (Instant.now - start, found.term)

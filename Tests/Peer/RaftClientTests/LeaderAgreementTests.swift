@@ -61,7 +61,7 @@ struct LeaderAgreementTests {
     )
     func newest() throws {
         let reports = try view([.leads(4), .leads(5)]).reports
-        #expect(reports.agreedLeader(namedBy: 1) == leadership(2, 5))
-        #expect(reports.agreedLeader(namedBy: 2) == nil)
+        #expect(reports.agreedLeader(quorum: 1) == leadership(2, 5))
+        #expect(reports.agreedLeader(quorum: 2) == nil)
     }
 }

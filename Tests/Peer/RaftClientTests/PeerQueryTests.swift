@@ -127,7 +127,7 @@ struct PeerQueryTests {
                 at: instant(index == 2 ? 400 : 1))
         }
         var view = query.view(of: try cluster(of: 3), at: instant(500))
-        view.markUnconfirmedPathsAsCut(of: query, since: instant(0))
+        view.markUnansweredProbesAsFailed(of: query, since: instant(0))
         #expect(view.reports.map(\.silentMembers) == [[NodeID(3)], [], [NodeID(1)]])
         #expect(view.reports.map(\.membersBeingProbed) == [[], [NodeID(3)], [NodeID(2)]])
     }

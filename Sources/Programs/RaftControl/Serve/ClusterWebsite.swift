@@ -203,14 +203,14 @@ final class ClusterWebsite {
         if let file = try? ClusterConfiguration.load(context.configurationPath),
             file.cluster == client.configuration.cluster,
             file != client.configuration.withoutAddedPeers,
-            (try? client.switchTo(file: file)) != nil
+            (try? client.switchToClusterFile(file)) != nil
         {
             resetQueries()
         }
         // A client without keys stays without them. That way it can read the state of every peer,
         // even while keys are being introduced.
         if client.isSigning, let keys = try? context.loadKeys(for: client.configuration),
-            keys != client.keys, (try? client.use(keys: keys)) != nil
+            keys != client.keys, (try? client.replaceKeys(keys)) != nil
         {
             resetQueries()
         }
@@ -310,7 +310,7 @@ final class ClusterWebsite {
             guard scheduler.deliverResult(of: .state, isKnown: isKnown, at: now) != nil else {
                 return nil
             }
-            view.markUnconfirmedPathsAsCut(of: round.query, since: round.startedAt)
+            view.markUnansweredProbesAsFailed(of: round.query, since: round.startedAt)
             _ = handler.answerStateRequests(view: view, at: now)
             return view
         }

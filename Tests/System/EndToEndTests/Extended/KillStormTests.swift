@@ -81,7 +81,7 @@ private struct KillStorm {
         let cluster = cluster
         return try cluster.poll(for: .milliseconds(600)) { reports in
             recordTraffic(reports)
-            return reports.values.agreedLeader(namedBy: 3)?.leader
+            return reports.values.agreedLeader(quorum: 3)?.leader
         }
     }
 
