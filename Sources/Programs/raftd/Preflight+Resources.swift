@@ -62,7 +62,7 @@ extension Preflight {
         report.add(
             .doubtful,
             "\(floating.host) is this machine's name server, so the peers may not find each other after a "
-                + "power cut; add \(names.map(\.host).listed(with: "and")) to /etc/hosts, or use addresses"
+                + "power cut; add \(names.map(\.host).joinedAsList(with: "and")) to /etc/hosts, or use addresses"
         )
     }
 

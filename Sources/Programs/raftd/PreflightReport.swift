@@ -18,7 +18,7 @@ struct PreflightReport {
     }
 
     mutating func add(_ mark: Checklist.Mark, _ text: String) {
-        checklist.add(mark, text)
+        checklist.addLine(mark, text)
         switch mark {
         case .good: break
         case .doubtful: warnings.append(text.printable)
@@ -30,5 +30,5 @@ struct PreflightReport {
     ///
     /// The JSON output omits this warning, because `raftctl join` and `raftctl update` expect the
     /// peer to be running.
-    mutating func addAlreadyRunningWarning(_ text: String) { checklist.add(.doubtful, text) }
+    mutating func addAlreadyRunningWarning(_ text: String) { checklist.addLine(.doubtful, text) }
 }

@@ -105,7 +105,7 @@ struct RunOptions {
         let unsignedWarning = configuration.ineffectiveSettingWarning(keyFile: options.keyFile)
         warnings =
             [unsignedWarning, capabilityWarning].compactMap(\.self)
-            + arguments.conflicts(except: ServiceOptions.repeatableFlags).map {
+            + arguments.conflictingValueMessages(except: ServiceOptions.repeatableFlags).map {
                 "\($0); the last one counts"
             }
         options.warnings = toleratedErrors + warnings

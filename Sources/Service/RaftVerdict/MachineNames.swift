@@ -55,7 +55,7 @@ package struct MachineNames {
 
     /// Lists the peers' machines with the given conjunction, as in `db-1, db-2 or db-3`.
     package func joinedNames(_ ids: [NodeID], conjunction: String) -> String {
-        ids.map(name).listed(with: conjunction)
+        ids.map(name).joinedAsList(with: conjunction)
     }
 
     /// Lists the peers for use in a sentence, as in `db-1 and db-3`.
@@ -68,7 +68,9 @@ package struct MachineNames {
     /// Lists the peers as alternatives, as in `db-1 or db-3` or `peer 1 or peer 3`.
     ///
     /// The names are the same as in ``names(_:)``.
-    func namesJoinedByOr(_ ids: [NodeID]) -> String { ids.map { names([$0]) }.listed(with: "or") }
+    func namesJoinedByOr(_ ids: [NodeID]) -> String {
+        ids.map { names([$0]) }.joinedAsList(with: "or")
+    }
 
     /// Describes a leader and its term, as in `db-2 leads term 4` or `peer 2 leads term 4`.
     package func describe(_ leadership: LeaderAndTerm) -> String {

@@ -130,7 +130,7 @@ extension ParsedArguments {
 
     /// Rebuilds the command-line arguments for the given flags, so that they can be passed to
     /// another program.
-    package func commandLine(for flags: [Flag]) -> [String] {
+    package func reconstructedArguments(for flags: [Flag]) -> [String] {
         flags.flatMap { flag in
             values(flag).flatMap { value -> [String] in
                 guard flag.takesValue else { return [flag.name] }
@@ -145,12 +145,12 @@ extension ParsedArguments {
     /// Returns a message for each flag that was given more than once with different values.
     ///
     /// The flags in `repeatable` are exempt.
-    package func conflicts(except repeatable: [Flag] = []) -> [String] {
+    package func conflictingValueMessages(except repeatable: [Flag] = []) -> [String] {
         flagNames.compactMap { name in
             guard let given = values[name], Set(given).count > 1,
                 !repeatable.contains(where: { $0.name == name })
             else { return nil }
-            return "\(name) has several values: \(given.map(\.printable).listed(with: "and"))"
+            return "\(name) has several values: \(given.map(\.printable).joinedAsList(with: "and"))"
         }
     }
 

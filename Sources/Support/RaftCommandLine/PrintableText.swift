@@ -70,7 +70,7 @@ extension UInt8 {
 
 extension [String] {
     /// Joins the words into a list for a sentence, such as `a`, `a or b` or `a, b or c`.
-    package func listed(with conjunction: String) -> String {
+    package func joinedAsList(with conjunction: String) -> String {
         guard let last, count > 1 else { return joined() }
         return "\(dropLast().joined(separator: ", ")) \(conjunction) \(last)"
     }
@@ -94,7 +94,7 @@ package struct Checklist: Hashable, Sendable {
     package init() {}
 
     /// Adds a line, after redacting secret keys and escaping invisible characters in its text.
-    package mutating func add(_ mark: Mark, _ text: String) {
+    package mutating func addLine(_ mark: Mark, _ text: String) {
         lines.append("\(mark.rawValue) \(text.printable)")
         if mark == .bad { hasPassed = false }
     }

@@ -73,7 +73,8 @@ extension ProgramSyntax {
         let isAllowed = word.map { operand.choices.isEmpty || operand.choices.contains($0) }
         let isValid = isAllowed ?? operand.isOptional
         guard isValid else {
-            let choices = operand.choices.isEmpty ? "" : ": \(operand.choices.listed(with: "or"))"
+            let choices =
+                operand.choices.isEmpty ? "" : ": \(operand.choices.joinedAsList(with: "or"))"
             let found = word.map { ", not \($0.printable)" } ?? ""
             throw UsageError("\(subject) needs \(operand.name)\(choices)\(found)", command: subject)
         }

@@ -91,8 +91,8 @@ extension Flag {
         case .none, .optional: nil
         case .required: "COMPREPLY=()"
         case .choice(let words): compgenCommand("-W \"\(words.joined(separator: " "))\"")
-        case .file: pathCompletion("-f")
-        case .directory: pathCompletion("-d")
+        case .file: bashPathCompletion("-f")
+        case .directory: bashPathCompletion("-d")
         }
     }
 
@@ -104,7 +104,7 @@ extension Flag {
     ///
     /// The option `-o filenames` is set only here, and not for the whole script. With that option,
     /// bash would complete a subcommand as a directory whenever a directory has the same name.
-    private func pathCompletion(_ action: String) -> String {
+    private func bashPathCompletion(_ action: String) -> String {
         "compopt -o filenames; \(compgenCommand(action))"
     }
 }

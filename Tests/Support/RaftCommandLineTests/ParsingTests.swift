@@ -80,8 +80,10 @@ struct ParsingTests {
         #expect(try arguments.number(Example.count, in: 0...9) == 3)
         #expect(arguments.values(Example.here) == [])
         #expect(
-            arguments.conflicts(except: [Example.count]) == ["--file has several values: b and a"])
-        #expect(try parse("paint --file a --file=a").conflicts() == [])
+            arguments.conflictingValueMessages(except: [Example.count]) == [
+                "--file has several values: b and a"
+            ])
+        #expect(try parse("paint --file a --file=a").conflictingValueMessages() == [])
     }
 
     @Test(
@@ -137,7 +139,7 @@ struct ParsingTests {
     func words() throws {
         let arguments = try parse("run a --quiet --file=b --file=--quiet --file==c", Self.launcher)
         #expect(
-            arguments.commandLine(for: [Example.file, Example.quiet, Example.count])
+            arguments.reconstructedArguments(for: [Example.file, Example.quiet, Example.count])
                 == ["--file", "b", "--file=--quiet", "--file==c", "--quiet"])
     }
 

@@ -50,13 +50,15 @@ extension ClusterDirectory {
             return (checklist, client.configuration.peers.indices.map(client.address))
         }
         var checklist = Checklist()
-        for problem in problems + outcomes.compactMap(\.problem) { checklist.add(.bad, problem) }
+        for problem in problems + outcomes.compactMap(\.problem) {
+            checklist.addLine(.bad, problem)
+        }
         for outcome in outcomes {
             if let own = outcome.value?.0 { checklist.add(summaryOf: own, outcome.cluster.name) }
         }
         let placement = PlacementCheck(
             outcomes.map { PlacementCheck.Cluster($0.cluster, resolved: $0.value?.1 ?? []) })
-        for (mark, text) in placement.findings { checklist.add(mark, text) }
+        for (mark, text) in placement.findings { checklist.addLine(mark, text) }
         try context.console.write(lines: checklist.lines.wrapped(to: context.console.width))
         return checklist.hasPassed ? .done : .no
     }

@@ -51,11 +51,11 @@ extension CommandContext {
         try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
         view = addingTimeoutAndScriptPath(to: view)
         var checklist = Checklist()
-        checklist.add(
+        checklist.addLine(
             .good,
             "\(configurationPath): cluster \(file.cluster), \(pluralized(file.peers.count, "peer"))"
         )
-        for sentence in file.summary { checklist.add(.good, sentence) }
+        for sentence in file.summary { checklist.addLine(.good, sentence) }
         for (index, peer) in view.peers.enumerated() {
             guard let report = peer.report else {
                 view.peers[index].status =
@@ -67,7 +67,7 @@ extension CommandContext {
                 continue
             }
             let roundTripText = roundTrips[index].map { " in \($0.milliseconds) ms" } ?? ""
-            checklist.add(
+            checklist.addLine(
                 .good,
                 "peer \(peer.id) at \(peer.peer.address) answers\(roundTripText): \(report.role.rawValue) in term \(report.term)"
             )
@@ -81,9 +81,9 @@ extension CommandContext {
         let verdict = Verdict(
             view, adding: extraFindings + view.slowRoundTripFindings(roundTrips, file.timing))
         for finding in verdict.findings {
-            checklist.add(finding.severity.mark, verdict.text(of: finding))
+            checklist.addLine(finding.severity.mark, verdict.text(of: finding))
         }
-        checklist.add(verdict.problems.first?.severity.mark ?? .good, verdict.summaryWithCause)
+        checklist.addLine(verdict.problems.first?.severity.mark ?? .good, verdict.summaryWithCause)
         return (verdict, checklist)
     }
 

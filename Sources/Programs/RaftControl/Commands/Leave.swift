@@ -92,7 +92,7 @@ extension SetupExecutor {
         let facts = try installation.readMachineFacts(cluster: cluster)
         let generated = facts.gatedUnits.filter { facts.unitFileKinds[$0] == .generated }
         let disabled = facts.gatedUnits.filter { !generated.contains($0) }.map(\.description)
-        let names = ([facts.paths.peerUnit] + disabled).listed(with: "and")
+        let names = ([facts.paths.peerUnit] + disabled).joinedAsList(with: "and")
         let lines =
             [
                 "Stopped and disabled \(names). The files in /etc/raft and \(facts.paths.dataDirectory) stay."

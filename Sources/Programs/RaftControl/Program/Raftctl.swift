@@ -94,7 +94,7 @@ package enum Raftctl {
         let isQuiet =
             arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
         let repeatableFlags = [Flag.host, .witness, .without] + ServiceOptions.repeatableFlags
-        for conflict in arguments.conflicts(except: repeatableFlags) where !isQuiet {
+        for conflict in arguments.conflictingValueMessages(except: repeatableFlags) where !isQuiet {
             guard !arguments.has(.all) else { throw arguments.usageError(conflict) }
             StandardStream.error.write("raftctl: warning: \(conflict); the last one counts\n")
         }

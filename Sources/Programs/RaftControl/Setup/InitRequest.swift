@@ -92,7 +92,7 @@ struct InitRequest {
         }
         guard !silent.isEmpty, !isForced else { return nil }
         return "the cluster may exist already, because there is no refusal from "
-            + "\(silent.listed(with: "and")); check that each machine runs, that its firewall lets UDP "
+            + "\(silent.joinedAsList(with: "and")); check that each machine runs, that its firewall lets UDP "
             + "and ICMP pass, and that the port is free. If you are sure, add --force"
     }
 

@@ -136,7 +136,8 @@ final class Installation {
             return addresses.contains { $0.isLocal(among: own) }
         }
         guard local.count == 1 else {
-            let names = (local.isEmpty ? file.peers : local).map(\.address.host).listed(with: "and")
+            let names = (local.isEmpty ? file.peers : local).map(\.address.host).joinedAsList(
+                with: "and")
             throw CommandError(
                 local.isEmpty
                     ? "this machine is none of \(names); check its addresses and its name"

@@ -147,7 +147,7 @@ struct InstalledState {
         // in `recover --gone`.
         let hosts = lost.map { (try? PeerAddress($0.address))?.host ?? "peer \($0.id)" }
         return "\(name) has been through a recovery, so it cannot rule out that a former member "
-            + "still has the old cluster and runs the service too. Check \(hosts.listed(with: "and")), "
+            + "still has the old cluster and runs the service too. Check \(hosts.joinedAsList(with: "and")), "
             + "and add --force if each has left or was wiped"
     }
 

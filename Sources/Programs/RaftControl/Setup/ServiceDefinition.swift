@@ -41,7 +41,7 @@ struct ServiceDefinition: Equatable {
         // the new service.
         let kept = unmentioned.filter { flag in
             let hasDefaultValue =
-                arguments.commandLine(for: [flag]) == options.defaultArguments(for: flag)
+                arguments.reconstructedArguments(for: [flag]) == options.defaultArguments(for: flag)
             let isScopeOfRemovedCheck =
                 flag.name == Flag.checkOn.name && given.removesSetting(.checkCommand)
             return !hasDefaultValue && !isScopeOfRemovedCheck
@@ -52,9 +52,9 @@ struct ServiceDefinition: Equatable {
             given.has(.unit) && given.values(.unit).map { UnitName($0) } == options.units
         let replacing = ServiceOptions.flags.flatMap { flag in
             let keepsSpelling = hasSameUnits && flag.name == Flag.unit.name
-            return (keepsSpelling ? arguments : given).commandLine(for: [flag])
+            return (keepsSpelling ? arguments : given).reconstructedArguments(for: [flag])
         }
-        let words = arguments.commandLine(for: kept) + replacing + command
+        let words = arguments.reconstructedArguments(for: kept) + replacing + command
         do throws(UsageError) {
             let new = try ServiceDefinition(words).options
             for old in options.addresses
@@ -236,6 +236,7 @@ extension ServiceOptions {
 extension ParsedArguments {
     /// The service's flags and its command, in a canonical spelling and order.
     fileprivate var serviceArguments: [String] {
-        commandLine(for: ServiceOptions.flags) + (trailingArguments.map { ["--"] + $0 } ?? [])
+        reconstructedArguments(for: ServiceOptions.flags)
+            + (trailingArguments.map { ["--"] + $0 } ?? [])
     }
 }

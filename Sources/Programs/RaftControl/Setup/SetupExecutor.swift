@@ -125,7 +125,7 @@ struct SetupExecutor {
         case .disable(let unit): try systemctl("disable", unit)
         case .link(let path): _ = try? systemctl("link", path)
         case .announceStop(let units):
-            console.printNotice("waiting for \(units.listed(with: "and")) to stop")
+            console.printNotice("waiting for \(units.joinedAsList(with: "and")) to stop")
         case .runUndoCommand(let command): try runUndoCommand(command)
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)

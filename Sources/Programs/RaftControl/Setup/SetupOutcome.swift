@@ -106,7 +106,7 @@ struct SetupOutcome {
             restartKeys.contains(where: Self.timingKeys.contains)
             ? "in the order that raftctl update has printed; raftctl state names the next machine."
             : "on one machine at a time, the leader last: systemctl restart raftd@\(paths.name)"
-        return "The change of \(changes.listed(with: "and")) needs a restart, \(order)"
+        return "The change of \(changes.joinedAsList(with: "and")) needs a restart, \(order)"
     }
 
     private var leaveAdvice: String? {

@@ -113,7 +113,7 @@ package struct UnitSettings: Hashable, Sendable {
         if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
         if case let workers = pulledInWorkerUnits(excluding: held), !workers.isEmpty {
             return
-                "\(name) only pulls in \(workers.listed(with: "and")), which would run on any machine: "
+                "\(name) only pulls in \(workers.joinedAsList(with: "and")), which would run on any machine: "
                 + "write \(Self.commandLineFlags(for: workers)) instead"
         }
         let timer = unitsListed(in: "TriggeredBy", ofType: "timer").first

@@ -102,7 +102,8 @@ enum SetupStep: Equatable {
             case .awaitService(let service, _, _):
                 service.raftdArguments.isEmpty
                     ? nil : "start the service: \(service.shellArguments.joined(separator: " "))"
-            case .announceStop(let units): "stop \(units.listed(with: "and")) as the peer starts"
+            case .announceStop(let units):
+                "stop \(units.joinedAsList(with: "and")) as the peer starts"
             case .releasePort, .confirmUndoIsAllowed, .commit, .announce, .refuse: nil
             }
         return action.map { "Would \($0)".printable }

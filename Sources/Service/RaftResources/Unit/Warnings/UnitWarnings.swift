@@ -86,7 +86,8 @@ package struct UnitWarnings {
         guard pulledIn.contains(where: unit.dependents.contains) else { return nil }
         let helpers = pulledIn.filter(canBeAddedToService)
         guard !helpers.isEmpty else { return nil }
-        return "\(unit.name) also starts \(helpers.listed(with: "and")), which can run without "
+        return
+            "\(unit.name) also starts \(helpers.joinedAsList(with: "and")), which can run without "
             + "the lease. If such a helper is active on the leader, and must never run on two "
             + "machines, add it with --unit"
     }
@@ -98,7 +99,7 @@ package struct UnitWarnings {
                 && !kernelPrefixes.contains { mount.hasPrefix($0) }
         }
         guard !mounts.isEmpty else { return nil }
-        return "\(unit.name) asks for \(mounts.listed(with: "and")), which can stay mounted "
+        return "\(unit.name) asks for \(mounts.joinedAsList(with: "and")), which can stay mounted "
             + "without the lease. A shared disk is not protected, so use a local disk, or a file "
             + "system that several machines may mount at once"
     }
@@ -116,8 +117,8 @@ package struct UnitWarnings {
         guard !companions.isEmpty else { return nil }
         let causes = units.filter { $0.dependents.contains(where: companions.contains) }
         let isOne = companions.count == 1
-        return "\(companions.listed(with: "and")) \(isOne ? "stops" : "stop") with "
-            + "\(causes.map(\.name.description).listed(with: "or")), but the next leader does not "
+        return "\(companions.joinedAsList(with: "and")) \(isOne ? "stops" : "stop") with "
+            + "\(causes.map(\.name.description).joinedAsList(with: "or")), but the next leader does not "
             + "start \(isOne ? "it" : "them"). To change that, give raftctl update the flags "
             + UnitSettings.commandLineFlags(for: units.map(\.name.description) + companions)
     }
@@ -127,7 +128,8 @@ package struct UnitWarnings {
         guard names.count > 1, !StartOrder(properties: properties).areLinkedByOrdering(names) else {
             return nil
         }
-        return "no After= puts \(names.listed(with: "and")) in order, so a server could start "
+        return
+            "no After= puts \(names.joinedAsList(with: "and")) in order, so a server could start "
             + "before its data is mounted. If one unit needs another, add After= to it with "
             + "systemctl edit, on every machine"
     }
@@ -172,7 +174,7 @@ package struct UnitWarnings {
     private func missingHealthCheckWarning(about units: [UnitSettings]) -> String? {
         let names = units.filter(\.remainsAfterExit).map(\.name.description)
         guard options.check == nil, !names.isEmpty else { return nil }
-        return "systemd calls \(names.listed(with: "and")) active even without a process, so "
+        return "systemd calls \(names.joinedAsList(with: "and")) active even without a process, so "
             + "raftd can miss a failure. Add a --check-command that tests the service"
     }
 }
