@@ -72,7 +72,7 @@ extension [ResolvedPeer] {
         let outside = filter { !$0.isLoopback }
         guard !inside.isEmpty, !outside.isEmpty else { return nil }
         return
-            "\(inside.names) \(inside.phraseWithHasOrHave("loopback address")), which \(outside.names) on "
+            "\(inside.names) \(inside.verbPhrase(forHaving: "loopback address")), which \(outside.names) on "
             + (outside.count == 1 ? "another machine" : "other machines") + " cannot reach"
     }
 
@@ -82,8 +82,8 @@ extension [ResolvedPeer] {
         let ipv6Only = filter { $0.hasOnlyAddresses(of: .ipv6) }
         guard !ipv4Only.isEmpty, !ipv6Only.isEmpty else { return nil }
         return
-            "\(ipv6Only.names) \(ipv6Only.phraseWithHasOrHave("IPv6 address")) and \(ipv4Only.names) "
-            + "\(ipv4Only.phraseWithHasOrHave("IPv4 address")): they cannot talk to each other"
+            "\(ipv6Only.names) \(ipv6Only.verbPhrase(forHaving: "IPv6 address")) and \(ipv4Only.names) "
+            + "\(ipv4Only.verbPhrase(forHaving: "IPv4 address")): they cannot talk to each other"
     }
 
     /// One message for each address that several peers share.
@@ -102,7 +102,7 @@ extension [ResolvedPeer] {
 
     /// Returns "has an IPv4 address" for one peer and "have IPv4 addresses" for several, if `thing`
     /// is "IPv4 address".
-    private func phraseWithHasOrHave(_ thing: String) -> String {
+    private func verbPhrase(forHaving thing: String) -> String {
         let article = thing.hasPrefix("I") ? "an" : "a"
         return count == 1 ? "has \(article) \(thing)" : "have \(thing)es"
     }

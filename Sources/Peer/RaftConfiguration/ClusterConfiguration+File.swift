@@ -43,7 +43,7 @@ extension ClusterConfiguration {
     /// - If there are none, the result is ``localPath``.
     /// - If there is exactly one and `acceptingSoleFile` is true, the result is that file.
     /// - Otherwise, the method throws an error that lists the files to choose from.
-    package static func fallbackPath(
+    package static func fallbackClusterFilePath(
         acceptingSoleFile: Bool, in directory: String = systemDirectory
     ) throws(ConfigurationError) -> String {
         let paths = FileUtilities.paths(matching: "\(directory)/*.json").sorted()
@@ -149,6 +149,6 @@ extension Timing {
         self.init(
             heartbeatInterval: .milliseconds(heartbeat),
             electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),
-            isProbing: try file["probing", default: .bool(true)].flag())
+            isProbing: try file["probing", default: .bool(true)].boolean())
     }
 }

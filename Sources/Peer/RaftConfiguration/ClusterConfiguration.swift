@@ -121,8 +121,8 @@ extension ClusterConfiguration {
             ], expecting: "an object with the keys cluster and peers")
         cluster = try file["cluster"].clusterName()
         timing = try Timing(file)
-        isPreempting = try file["preempt", default: .bool(false)].flag()
-        mayBootstrap = try file["bootstrap", default: .bool(true)].flag()
+        isPreempting = try file["preempt", default: .bool(false)].boolean()
+        mayBootstrap = try file["bootstrap", default: .bool(true)].boolean()
         keyFile = try file["keyFile", default: .null].keyFile()
         let policy = file["unsigned", default: .string("refused")]
         unsigned = try policy.enumCase(expecting: #""refused" or "accepted""#)
@@ -143,7 +143,9 @@ extension ClusterConfiguration {
     /// Returns the names of the changed settings that peer `id` can apply only by restarting.
     ///
     /// `other` is the new configuration.
-    package func keysRequiringRestart(of id: NodeID, for other: ClusterConfiguration) -> [String] {
+    package func settingsRequiringRestart(of id: NodeID, toApply other: ClusterConfiguration)
+        -> [String]
+    {
         let isSame = [
             ("cluster", cluster == other.cluster),
             ("heartbeatMilliseconds", timing.heartbeatInterval == other.timing.heartbeatInterval),
@@ -193,14 +195,14 @@ extension ConfigurationValue {
             throw invalidValueError(expecting: expected, found: "\(items.count)")
         }
         var peers: [ClusterConfiguration.Peer] = []
-        for item in items { peers.append(try item.peer(distinctFrom: peers)) }
+        for item in items { peers.append(try item.parsePeer(distinctFrom: peers)) }
         return peers
     }
 
-    private func peer(
+    private func parsePeer(
         distinctFrom others: [ClusterConfiguration.Peer]
     ) throws(ConfigurationError) -> ClusterConfiguration.Peer {
-        try rejectSeparatePortKey()
+        try rejectSeparatePortField()
         try requireKnownKeys(
             ["id", "address", "priority"], expecting: #"{ "id": 1, "address": "host:port" }"#)
         let id = NodeID(try self["id"].wholeNumber(in: 0...Term.last.number))
@@ -223,7 +225,7 @@ extension ConfigurationValue {
     /// Throws if a peer's JSON object has a `port` field.
     ///
     /// The port belongs in `address`, and the error shows how to write it there.
-    private func rejectSeparatePortKey() throws(ConfigurationError) {
+    private func rejectSeparatePortField() throws(ConfigurationError) {
         let port = self["port"]
         guard let value = port.value else { return }
         var expected = "the port in the address"

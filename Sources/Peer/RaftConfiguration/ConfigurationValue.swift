@@ -70,7 +70,7 @@ extension ConfigurationValue {
         return number
     }
 
-    func flag() throws(ConfigurationError) -> Bool {
+    func boolean() throws(ConfigurationError) -> Bool {
         guard case .bool(let isTrue) = value else {
             throw invalidScalarError(expecting: "true or false")
         }

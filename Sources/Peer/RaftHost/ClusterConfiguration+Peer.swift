@@ -69,7 +69,7 @@ extension ClusterConfiguration {
         -> ConfigurationChange
     {
         ConfigurationChange(
-            restartKeys: keysRequiringRestart(of: id, for: other),
+            restartKeys: settingsRequiringRestart(of: id, toApply: other),
             file: other.cluster == cluster ? other.file : nil)
     }
 }

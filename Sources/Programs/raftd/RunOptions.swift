@@ -66,7 +66,8 @@ struct RunOptions {
         options.version = ProgramSyntax.version
         configurationPath =
             try ClusterConfiguration.findClusterFile(given: arguments.value(.configuration))
-            ?? ClusterConfiguration.fallbackPath(acceptingSoleFile: arguments.has(.check))
+            ?? ClusterConfiguration.fallbackClusterFilePath(
+                acceptingSoleFile: arguments.has(.check))
         let file = try ClusterConfiguration.load(configurationPath)
         let chosenDirectory =
             arguments.value(.directory)

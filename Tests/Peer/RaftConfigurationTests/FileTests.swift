@@ -15,7 +15,7 @@ struct FileTests {
     func fallback() throws {
         func path(isCheck: Bool) -> String {
             do {
-                return try ClusterConfiguration.fallbackPath(
+                return try ClusterConfiguration.fallbackClusterFilePath(
                     acceptingSoleFile: isCheck, in: directory.path)
             } catch { return error.found }
         }

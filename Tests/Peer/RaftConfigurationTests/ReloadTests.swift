@@ -24,8 +24,8 @@ struct ReloadTests {
     func restartKeys(_ key: String, _ value: String) throws {
         let old = try configuration([:])
         let new = try configuration([key: value])
-        #expect(old.keysRequiringRestart(of: NodeID(2), for: new) == [key])
-        #expect(new.keysRequiringRestart(of: NodeID(2), for: new) == [])
+        #expect(old.settingsRequiringRestart(of: NodeID(2), toApply: new) == [key])
+        #expect(new.settingsRequiringRestart(of: NodeID(2), toApply: new) == [])
     }
 
     @Test(
@@ -37,7 +37,7 @@ struct ReloadTests {
         ])
     func noRestart(_ key: String, _ value: String) throws {
         let new = try configuration([key: value])
-        #expect(try configuration([:]).keysRequiringRestart(of: NodeID(2), for: new) == [])
+        #expect(try configuration([:]).settingsRequiringRestart(of: NodeID(2), toApply: new) == [])
     }
 
     @Test("the log level is optional, and must be one of four values", arguments: LogLevel.allCases)

@@ -90,7 +90,9 @@ struct CommandContext {
             configurationPath == ClusterConfiguration.localPath
             && ClusterConfiguration.findClusterFile(given: arguments.value(.configuration)) == nil
         return try .load(
-            isGuess ? ClusterConfiguration.fallbackPath(acceptingSoleFile: true) : configurationPath
+            isGuess
+                ? ClusterConfiguration.fallbackClusterFilePath(acceptingSoleFile: true)
+                : configurationPath
         )
     }
 

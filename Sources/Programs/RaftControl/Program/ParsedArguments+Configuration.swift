@@ -14,7 +14,9 @@ extension ParsedArguments {
     ) throws(UsageError) -> String {
         if let name = try clusterName() { return "\(directory)/\(name).json" }
         if let path = usual(value(.configuration)) { return path }
-        return (try? ClusterConfiguration.fallbackPath(acceptingSoleFile: true, in: directory))
+        return
+            (try? ClusterConfiguration.fallbackClusterFilePath(
+                acceptingSoleFile: true, in: directory))
             ?? ClusterConfiguration.localPath
     }
 

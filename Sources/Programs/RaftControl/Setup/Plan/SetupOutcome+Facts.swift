@@ -26,8 +26,10 @@ extension SetupOutcome {
         }
         let reported =
             view?.report(of: id)?.restartKeys?.split { ", ".contains($0) }.map(String.init) ?? []
-        restartKeys = Set((starting?.keysRequiringRestart(of: id, for: file) ?? []) + reported)
-            .subtracting([ServiceOptions.restartKey]).sorted()
+        restartKeys = Set(
+            (starting?.settingsRequiringRestart(of: id, toApply: file) ?? []) + reported
+        )
+        .subtracting([ServiceOptions.restartKey]).sorted()
     }
 
     /// Predicts the outcome of replacing the `old` files with `setup`.
