@@ -65,10 +65,10 @@ struct ClusterRequestHandlerTests {
         let mayHaveNewLeader = harness.handler.answerStateRequests(view: view, at: instant(0))
         #expect(!mayHaveNewLeader, "there is nobody who watches")
         #expect(harness.body(state) == view.json)
-        harness.handler.answer(metrics: nil, at: instant(0))
+        harness.handler.answerMetricsRequests(with: nil, at: instant(0))
         #expect([none, text].map(harness.status) == [503, 503])
         let other = harness.request("/metrics")
-        harness.handler.answer(metrics: "raft_term 1\n", at: instant(0))
+        harness.handler.answerMetricsRequests(with: "raft_term 1\n", at: instant(0))
         #expect(harness.body(other) == "raft_term 1\n")
         #expect(harness.text(other).contains("Content-Type: text/plain; version=0.0.4"))
     }

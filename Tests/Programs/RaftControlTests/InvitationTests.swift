@@ -12,7 +12,7 @@ struct InvitationTests {
 
     init() throws {
         let files = SharedClusterFiles(
-            configuration: "{ \"é\" }\n", keys: "0123\n",
+            clusterFileText: "{ \"é\" }\n", keyFileText: "0123\n",
             service: try ServiceDefinition(["--", "app", String(systemBytes: [0xff, 0x0a])]))
         invitation = Invitation(
             name: "web", files: files, clusterIDs: [5, 7],
@@ -21,14 +21,16 @@ struct InvitationTests {
 
     /// Returns the installed state of a machine that has accepted the invitation and is peer 1 of
     /// `count` members.
-    private func member(of count: UInt64 = 3, clusterIDs: [UInt64] = [5, 7]) -> InstalledState {
+    private func member(of count: UInt64 = 3, clusterIDs: [UInt64] = [5, 7])
+        -> InstalledClusterState
+    {
         var record = MembershipRecord(
             clusterID: clusterIDs.last ?? 0, version: .init(Term(1), 1),
             members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
         record.ancestors = clusterIDs.dropLast()
-        var note = SetupNote(accepting: invitation)
+        var note = SetupProgressNote(accepting: invitation)
         note.unfinishedCommand = nil
-        return InstalledState(
+        return InstalledClusterState(
             paths: paths, note: note, hasConfiguration: true, hasDefaultKeyFile: true,
             hasDropIn: true,
             owner: NodeID(1), record: record)
@@ -39,8 +41,8 @@ struct InvitationTests {
     )
     func roundTrip() throws {
         #expect(try Invitation(Array(invitation.text.utf8)) == invitation)
-        let note = SetupNote(accepting: invitation)
-        #expect(SetupNote(Array(note.text.utf8)) == note)
+        let note = SetupProgressNote(accepting: invitation)
+        #expect(SetupProgressNote(Array(note.text.utf8)) == note)
     }
 
     @Test("a truncated or corrupted invitation is rejected, and the error does not reveal the key")
@@ -139,9 +141,9 @@ struct InvitationTests {
         "an invitation gets a later change timestamp whenever its files change, even if the clock has gone back"
     )
     func issuing() {
-        var note = SetupNote(accepting: invitation)
+        var note = SetupProgressNote(accepting: invitation)
         var edited = invitation.files
-        edited.keys = "4567\n"
+        edited.keyFileText = "4567\n"
         #expect(
             note.issueInvitationVersion(for: invitation.files, at: 300)
                 == .init(changedAt: 100, issuedAt: 300))
@@ -158,15 +160,17 @@ struct InvitationTests {
 
     @Test("raftctl init refuses to run on a machine that already has files or data of the cluster")
     func initializing() {
-        #expect(InstalledState(paths: paths).reasonToRefuseInit == nil)
-        #expect(InstalledState(paths: paths, hasConfiguration: true).reasonToRefuseInit != nil)
-        #expect(InstalledState(paths: paths, hasDefaultKeyFile: true).reasonToRefuseInit != nil)
-        #expect(InstalledState(paths: paths, owner: NodeID(1)).reasonToRefuseInit != nil)
+        #expect(InstalledClusterState(paths: paths).reasonToRefuseInit == nil)
+        #expect(
+            InstalledClusterState(paths: paths, hasConfiguration: true).reasonToRefuseInit != nil)
+        #expect(
+            InstalledClusterState(paths: paths, hasDefaultKeyFile: true).reasonToRefuseInit != nil)
+        #expect(InstalledClusterState(paths: paths, owner: NodeID(1)).reasonToRefuseInit != nil)
         var installed = member()
-        for unfinished in [nil, SetupNote.UnfinishedCommand.joining, .founding] {
+        for unfinished in [nil, SetupProgressNote.UnfinishedCommand.joining, .founding] {
             installed.note?.unfinishedCommand = unfinished
             #expect(installed.reasonToRefuseInit != nil)
-            #expect((installed.reasonToRefuseInvite == nil) == (unfinished == nil))
+            #expect((installed.incompleteSetupProblem == nil) == (unfinished == nil))
         }
     }
 

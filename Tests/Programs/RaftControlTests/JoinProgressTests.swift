@@ -79,7 +79,7 @@ struct JoinProgressTests {
     func service() throws {
         let progress = try progress(members: [1, 2, 3], answering: [1, 2, 3])
         func lines(_ state: CommandReport.State) throws -> [String] {
-            progress.linesAboutReadiness(try servingView { $0[0].command?.state = state }.verdict)
+            progress.readinessMessages(try servingView { $0[0].command?.state = state }.verdict)
         }
         #expect(try lines(.running) == [])
         #expect(try lines(.starting).map { $0.hasPrefix("The cluster is getting ready") } == [true])

@@ -29,7 +29,7 @@ struct QuerySchedulerTests {
         mutating func deliversResult(_ kind: QueryScheduler.QueryKind, at times: UInt64...)
             -> [Bool]
         {
-            times.map { scheduler.deliverResult(of: kind, at: instant($0)) != nil }
+            times.map { scheduler.deliverResultIfReady(of: kind, at: instant($0)) != nil }
         }
     }
 
@@ -69,7 +69,8 @@ struct QuerySchedulerTests {
             maximumResultAge: .milliseconds(100), timeout: .milliseconds(500))
         scheduler.beginQuery(.localState, query(.slowPolling), at: instant(0))
         let answers = [(2, false), (3, true), (50, true), (101, true)].map { time, isKnown in
-            scheduler.deliverResult(of: .localState, isKnown: isKnown, at: instant(time)) != nil
+            scheduler.deliverResultIfReady(of: .localState, isKnown: isKnown, at: instant(time))
+                != nil
         }
         #expect(answers == [false, true, true, false])
         #expect(scheduler.activeKinds == [])

@@ -30,7 +30,8 @@ struct SetupPlanTests {
     private func setup(_ options: String = "") throws -> ValidatedSetup {
         let request = try Self.makeInitRequest(options)
         let files = SharedClusterFiles(
-            configuration: request.clusterFileText, keys: "secret", service: request.service)
+            clusterFileText: request.clusterFileText, keyFileText: "secret",
+            service: request.service)
         return ValidatedSetup(
             files: files, configuration: request.file, id: NodeID(1), service: request.service,
             gates: [.init(unit: app, text: "gate")],
@@ -44,7 +45,8 @@ struct SetupPlanTests {
     /// A machine that belongs to no cluster, and on which the service's unit is enabled and
     /// running.
     private var plainMachine: MachineFacts {
-        var facts = MachineFacts(installedState: InstalledState(paths: paths), cluster: "web")
+        var facts = MachineFacts(
+            installedState: InstalledClusterState(paths: paths), cluster: "web")
         facts.bootLinks["app.service"] = [.init(path: bootLink, target: "/lib/app.service")]
         facts.runningUnits = ["app.service"]
         return facts
@@ -52,7 +54,8 @@ struct SetupPlanTests {
 
     /// Returns a machine on which `setup()` is installed and whose peer is running.
     private func member(among count: UInt64 = 3) throws -> MachineFacts {
-        var facts = MachineFacts(installedState: InstalledState(paths: paths), cluster: "web")
+        var facts = MachineFacts(
+            installedState: InstalledClusterState(paths: paths), cluster: "web")
         for case .write(let path, let text, _, _) in SetupPlan.writeFileSteps(
             for: try setup(), on: facts)
         {
@@ -97,7 +100,7 @@ struct SetupPlanTests {
         "undoing init deletes only the data that init created, and deletes nothing once another machine has joined"
     )
     func undoingInit() throws {
-        let note = SetupNote(unfinishedCommand: .founding, undoCommands: ["start app"])
+        let note = SetupProgressNote(unfinishedCommand: .founding, undoCommands: ["start app"])
         var alone = try member(among: 1)
         alone.installedState.note = note
         let kept = [paths.dataDirectory, "\(paths.dataDirectory)/mine"]
@@ -111,7 +114,7 @@ struct SetupPlanTests {
         var joined = try member(among: 2)
         joined.installedState.note = note
         let steps = SetupPlan.undoingInit(on: joined, data: .setAside).steps
-        #expect(steps.dropLast() == [.writeNote(SetupNote())])
+        #expect(steps.dropLast() == [.writeNote(SetupProgressNote())])
         #expect(SetupPlan.undoingInit(on: try member(among: 1), data: .setAside).steps.isEmpty)
     }
 
@@ -213,7 +216,7 @@ struct SetupPlanTests {
             let service = try ServiceDefinition([
                 "--floating-ip", "10.0.1.99", "--check-command", check,
             ])
-            var trial = HealthCheckTrial(service: service.options, isServiceRunning: true)
+            var trial = HealthCheckTrial(service: service.options, canCheckPassHere: true)
             change(&trial)
             return trial.decision == .run
         }
@@ -225,7 +228,7 @@ struct SetupPlanTests {
             try !isTried("raftctl get a"),
             try !isTried("test $RAFT_TERM"),
             try !isTried("true") { $0.isWaived = true },
-            try !isTried("true") { $0.isServiceRunning = false },
+            try !isTried("true") { $0.canCheckPassHere = false },
             try !isTried("true") { $0.knownChecks = ["true"] },
         ]
         #expect(!results.contains(false), "\(results)")

@@ -95,7 +95,7 @@ struct TransferTests {
             leader: UInt64 = 1, former: UInt64 = 2, _ change: (inout [StateReport]) -> Void
         ) throws -> String? {
             try ClusterView(of: servingView { change(&$0) }.reports, in: file)
-                .preemptionWarning(for: NodeID(leader), after: NodeID(former))
+                .preemptionWarning(for: NodeID(leader), formerLeader: NodeID(former))
         }
         #expect(
             try warning { _ in } == "db2 is preferred, so the service will move back to db2 in "

@@ -26,12 +26,12 @@ struct UpdateTests {
         let lines = steps.split(separator: ";", omittingEmptySubsequences: false)
         let founding = try InitRequest(arguments("init web db1 db2 db3 \(lines[0])"))
         var files = SharedClusterFiles(
-            configuration: founding.clusterFileText, service: founding.service)
+            clusterFileText: founding.clusterFileText, service: founding.service)
         for line in lines.dropFirst() {
             let given = try arguments("update web \(line)")
-            files.configuration =
-                try ClusterFileEditor(files.configuration).text(applying: given)
-                ?? files.configuration
+            files.clusterFileText =
+                try ClusterFileEditor(files.clusterFileText).text(applying: given)
+                ?? files.clusterFileText
             files.service = try files.service.applying(given)
         }
         return files
@@ -53,14 +53,14 @@ struct UpdateTests {
             ("; --witness db4", "1=db1 2=db2 3=db3 4=db4"),
         ])
     func ids(_ steps: String, _ expected: String) throws {
-        #expect(try peers(files(steps).configuration) == expected)
+        #expect(try peers(files(steps).clusterFileText) == expected)
     }
 
     @Test(
         "raftctl update reuses a machine's id if the machine has a new name or appears only in the membership record"
     )
     func otherSources() throws {
-        var layout = try ClusterFileEditor(files("").configuration)
+        var layout = try ClusterFileEditor(files("").clusterFileText)
         layout.isSameMachine = { Set([$0.host, $1.host]) == ["db2", "10.0.1.12"] }
         let record = MembershipRecord(
             clusterID: 1, version: .init(Term(1), 1),
@@ -79,7 +79,7 @@ struct UpdateTests {
             ("--witness db1 --prefer db2; --prefer db3; --without prefer", [0, 1, 1], false),
         ])
     func priorities(_ steps: String, _ expected: [Int], _ preempts: Bool) throws {
-        let file = try file(files(steps).configuration)
+        let file = try file(files(steps).clusterFileText)
         #expect(file.peers.map(\.priority) == expected)
         #expect(file.isPreempting == preempts)
     }
@@ -171,16 +171,16 @@ struct UpdateTests {
         _ words: String, outdated: [UInt64] = [],
         _ responses: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)]
     ) throws -> String {
-        let old = try file(files("").configuration)
+        let old = try file(files("").clusterFileText)
         let peers = zip(old.peers, responses).map {
             PeerView(peer: $0, status: $1.status(of: $0.id))
         }
-        let rollout = try Rollout(
+        let rollout = try RolloutInstructions(
             name: "web", ownID: NodeID(1),
             view: ClusterView(cluster: "web", peers: peers).withModifiedReports {
                 $0.configuration = old.digest
             },
-            file: file(files("; \(words)").configuration),
+            file: file(files("; \(words)").clusterFileText),
             peersNeedingRestart: outdated.map { NodeID($0) })
         return ["invite web | ", "--cluster web ", "raftctl ", "ssh ", "systemctl ", " raftd@web"]
             .reduce(rollout.commands.joined(separator: "; ")) { $0.replacing($1, with: "") }

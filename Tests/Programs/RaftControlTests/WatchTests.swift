@@ -83,10 +83,11 @@ struct WatchTests {
         "on a terminal, the state table is redrawn in place and leader changes scroll by above it")
     func screen() {
         var screen = TerminalStatusArea()
-        #expect(screen.update(["a", "b"]) == "\r\u{1B}[J\u{1B}[?7la\nb\n\u{1B}[?7h")
-        #expect(screen.update(["a", "b"]) == "")
         #expect(
-            screen.update(["a", "c"], above: ["x"])
+            screen.redrawSequence(showing: ["a", "b"]) == "\r\u{1B}[J\u{1B}[?7la\nb\n\u{1B}[?7h")
+        #expect(screen.redrawSequence(showing: ["a", "b"]) == "")
+        #expect(
+            screen.redrawSequence(showing: ["a", "c"], printingAbove: ["x"])
                 == "\r\u{1B}[2A\u{1B}[Jx\n\u{1B}[?7la\nc\n\u{1B}[?7h")
     }
 

@@ -230,7 +230,7 @@ struct WebEventsTests {
             let view = answeredQuery(reports, at: time).view(
                 of: harness.configuration, at: instant(time))
             _ = harness.handler.answerStateRequests(
-                view: view, asked: asked.map { $0.map(instant) }, at: instant(time))
+                view: view, requestTimes: asked.map { $0.map(instant) }, at: instant(time))
         }
         let first = [leader(1), follower(2, of: 1), follower(3, of: 1)]
         publishView(first, asked: [8, 8, 8], at: 10)

@@ -112,7 +112,7 @@ struct WebHealthTests {
         #expect(
             !harness.handler.canAnswerHealthChecks(from: follows, at: instant(0)),
             "the silent one may lead")
-        harness.handler.answerHealthRequestsIfHealthy(follows, at: instant(150))
+        harness.handler.answerHealthChecksEarlyIfHealthy(follows, at: instant(150))
         #expect(harness.status(healthy) == 200)
         #expect(harness.status(leads) == nil)
         let leadsHere = answeredQuery([nil, leader(2), nil], at: 200)

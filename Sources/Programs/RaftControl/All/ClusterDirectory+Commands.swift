@@ -19,7 +19,7 @@ extension ClusterDirectory {
             try drainOrUndrainLocalPeers(context) { try Drain($1, $0, $2).vacateMachine() }
         case "undrain": try drainOrUndrainLocalPeers(context) { try $0.undrain($1, $2) }
         case "metrics": try runMetrics(context)
-        case "serve": try Command.serveAll(self, context)
+        case "serve": try Command.serveAllClusters(self, context)
         default: preconditionFailure("every command with --all has a case")
         }
     }
@@ -70,7 +70,7 @@ extension ClusterDirectory {
         let outcomes = try runConcurrently(context) { context in
             let isSkipped =
                 try context.arguments.value(.metricsHere) == ""
-                && context.targetPeerIDs(context.makeClient()).isEmpty
+                && context.peersToDrainOrUndrain(context.makeClient()).isEmpty
             if !isSkipped { _ = try Command.metrics.run(context) }
         }
         var exposition = PrometheusExposition()
@@ -95,7 +95,7 @@ extension ClusterDirectory {
         let outcomes = try runConcurrently(context.withDefaultTimeout(.seconds(2))) {
             context -> String? in
             let client = try context.makeClient()
-            let ids = try context.targetPeerIDs(client)
+            let ids = try context.peersToDrainOrUndrain(client)
             return ids.isEmpty ? nil : try change(context, ids, client)
         }
         for outcome in outcomes {
@@ -113,7 +113,7 @@ extension CommandContext {
     /// Returns the peer given on the command line, or by default this machine's peers.
     ///
     /// The result is empty if the cluster has no peer on this machine.
-    fileprivate func targetPeerIDs(_ client: ClusterClient) throws -> [NodeID] {
+    fileprivate func peersToDrainOrUndrain(_ client: ClusterClient) throws -> [NodeID] {
         if let word = arguments.operands.first {
             return try localPeerIDs(client, named: peerID(named: word, client), suggesting: "")
         }

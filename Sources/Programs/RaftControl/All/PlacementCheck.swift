@@ -126,7 +126,7 @@ struct PlacementCheck {
             let candidates = machines.map {
                 (
                     $0.machineName,
-                    servicesPilingUpAvoidably(on: $0.machine, afterFailureOf: failed.machine)
+                    servicesInAvoidablePileUp(on: $0.machine, afterFailureOf: failed.machine)
                 )
             }
             guard let (target, names) = candidates.max(by: { $0.1.count < $1.1.count }),
@@ -156,7 +156,7 @@ struct PlacementCheck {
     /// The result is empty if the services could not be spread more evenly. They can be spread more
     /// evenly if one of them could run on another machine that gets at least two services fewer
     /// than `target`.
-    private func servicesPilingUpAvoidably(on target: String, afterFailureOf failed: String)
+    private func servicesInAvoidablePileUp(on target: String, afterFailureOf failed: String)
         -> [String]
     {
         let destinations = clusters.map { cluster -> String? in

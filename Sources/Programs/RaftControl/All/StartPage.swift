@@ -44,7 +44,8 @@ struct StartPage {
     }
 
     /// Stores the state or the metrics that a query to one cluster has returned.
-    mutating func record(_ results: ClusterWebsite.QueryResults, forClusterAt index: Int) {
+    mutating func storeQueryResults(_ results: ClusterWebsite.QueryResults, forClusterAt index: Int)
+    {
         views[index] = results.view ?? views[index]
         metrics[index] = results.metrics ?? metrics[index]
     }

@@ -49,7 +49,7 @@ extension CommandContext {
         var (view, roundTrips) = try client.pollClusterHealth(
             until: .now + timeout, isGood: \.verdict.isConclusive)
         try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
-        view = addingTimeoutAndScriptPath(to: view)
+        view = addingDiagnosticDetails(to: view)
         var checklist = Checklist()
         checklist.addLine(
             .good,

@@ -42,7 +42,7 @@ extension Command {
         let client = try context.makeClient()
         let context = context.extendingDefaultTimeout(
             forElectionTimeouts: 1, of: client.configuration.timing)
-        let id = try context.targetPeer(client)
+        let id = try context.peerToDrainOrUndrain(client)
         var drain = Drain([id], context, client)
         let state = try context.fetchState(of: id, client)
         if !state.isLeader {
@@ -51,7 +51,7 @@ extension Command {
             // The peer may have become leader since it reported its state.
             if reply.leader != id {
                 let machines = MachineNames(client.configuration)
-                return try context.printOutcome(
+                return try context.printOutcomeAndLeader(
                     "\(machines.names([id])) is drained", reply, machines)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
@@ -71,16 +71,17 @@ extension Command {
             examples: ["raftctl undrain 2"])
     ) { context in
         let client = try context.makeClient()
-        let id = try context.targetPeer(client)
+        let id = try context.peerToDrainOrUndrain(client)
         let reply = try context.sendAndThrowIfRefused(.undrain, to: id, client)
         let machines = MachineNames(client.configuration)
-        return try context.printOutcome("\(machines.names([id])) may lead", reply, machines)
+        return try context.printOutcomeAndLeader(
+            "\(machines.names([id])) may lead", reply, machines)
     }
 }
 
 extension CommandContext {
     /// Returns the peer given on the command line, or by default the only peer on this machine.
-    fileprivate func targetPeer(_ client: ClusterClient) throws -> NodeID {
+    fileprivate func peerToDrainOrUndrain(_ client: ClusterClient) throws -> NodeID {
         let named = try arguments.operands.first.map { try peerID(named: $0, client) }
         let ids = try localPeerIDs(
             client, named: named, suggesting: "raftctl \(arguments.command ?? "drain") ID")
@@ -93,7 +94,7 @@ extension CommandContext {
 
     /// Prints the outcome of a drain or undrain, followed by the current leader according to the
     /// peer's reply.
-    fileprivate func printOutcome(
+    fileprivate func printOutcomeAndLeader(
         _ outcome: String, _ reply: ControlReply, _ machines: MachineNames
     ) throws
         -> ExitStatus

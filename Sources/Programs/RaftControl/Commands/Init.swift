@@ -83,7 +83,7 @@ extension Command {
             if !context.isDryRun { context.console.printNotice("undoing an unfinished init") }
             try executor.run(undo)
             if context.isDryRun {
-                try request.makeValidatedSetup(on: installation).requireSuitableUnits()
+                try request.makeValidatedSetup(on: installation).rejectUnsupportedUnits()
                 context.console.printNotice(
                     "init would first undo an unfinished init, and then begin again")
                 return try context.reportDryRun(undo, installation.paths)
@@ -94,7 +94,7 @@ extension Command {
         }
         let setup = try request.makeValidatedSetup(on: installation)
         let id = setup.id
-        try setup.requireSuitableUnits()
+        try setup.rejectUnsupportedUnits()
         if let taken = setup.service.options.addresses.first(where: \.isAssignedWithLifetime) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
@@ -102,7 +102,7 @@ extension Command {
         executor.reservation = try setup.reservePortAndProbeOtherMachines(
             isForced: context.arguments.has(.force))
         for warning in setup.warnings { context.console.printNotice("warning: \(warning)") }
-        var trial = try installation.healthCheckTrial(of: setup.service, nil, context.arguments)
+        var trial = try installation.gatherTrialInputs(for: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
         // not prove that it works.
         trial.knownChecks = []
@@ -145,7 +145,8 @@ extension InitRequest {
             throw CommandError("this machine is a witness; type init on one that runs the service")
         }
         let files = SharedClusterFiles(
-            configuration: clusterFileText, keys: KeyFile.randomKeyLine(), service: service)
+            clusterFileText: clusterFileText, keyFileText: KeyFile.randomKeyLine(), service: service
+        )
         return try installation.validate(files, file, as: id, running: service)
     }
 }
@@ -167,14 +168,14 @@ extension ValidatedSetup {
     fileprivate func reservePortAndProbeOtherMachines(isForced: Bool) throws -> PortReservation {
         let reservation = PortReservation(configuration.peers[0].address.port)
         let secondProbeTime = Instant.now + .milliseconds(600)
-        try checkPortIsClosedElsewhere(isForced: isForced)
+        try checkPortIsClosedOnOtherMachines(isForced: isForced)
         for address in service.options.addresses {
             guard let hardwareAddress = try address.probeForAddressConflict() else { continue }
             throw CommandError(
                 "another machine has \(address.address.hostText) already: \(hardwareAddress)")
         }
         _ = try Poll.wait(for: [], until: secondProbeTime)
-        if !isForced { try checkPortIsClosedElsewhere(isForced: false) }
+        if !isForced { try checkPortIsClosedOnOtherMachines(isForced: false) }
         return reservation
     }
 
@@ -182,7 +183,7 @@ extension ValidatedSetup {
     /// port is closed.
     ///
     /// If `isForced` is true, a machine that does not respond at all is accepted too.
-    private func checkPortIsClosedElsewhere(isForced: Bool) throws {
+    private func checkPortIsClosedOnOtherMachines(isForced: Bool) throws {
         guard configuration.peers.count > 1 else { return }
         let client = try ClusterClient(configuration)
         // Linux sends this machine only one ICMP "port unreachable" a second. A local peer that

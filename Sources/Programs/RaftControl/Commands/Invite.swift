@@ -39,12 +39,12 @@ extension Installation {
     /// machine.
     func readSharedFiles() throws -> SharedClusterFiles {
         let installedState = installedState
-        if let blocker = installedState.reasonToRefuseInvite { throw CommandError(blocker) }
+        if let blocker = installedState.incompleteSetupProblem { throw CommandError(blocker) }
         let file = try ClusterConfiguration.load(paths.clusterFile)
         if let path = file.keyFile { _ = try KeyFile.load(path) }
         return SharedClusterFiles(
-            configuration: try readText(of: paths.clusterFile),
-            keys: try file.keyFile.map(readText),
+            clusterFileText: try readText(of: paths.clusterFile),
+            keyFileText: try file.keyFile.map(readText),
             service: try readServiceDefinition(in: file, installedState))
     }
 
@@ -55,7 +55,7 @@ extension Installation {
     fileprivate func makeInvitation() throws -> Invitation {
         let files = try readSharedFiles()
         let installedState = installedState
-        var note = installedState.note ?? SetupNote()
+        var note = installedState.note ?? SetupProgressNote()
         let version = note.issueInvitationVersion(for: files, at: WallClock.millisecondsSince1970)
         if note != installedState.note { try write(note) }
         return Invitation(
@@ -67,7 +67,7 @@ extension Installation {
     /// A witness votes but never runs the service, so its unit does not define one. A witness
     /// instead uses the definition that it saved from its own invitation.
     private func readServiceDefinition(
-        in file: ClusterConfiguration, _ installedState: InstalledState
+        in file: ClusterConfiguration, _ installedState: InstalledClusterState
     )
         throws
         -> ServiceDefinition
@@ -99,7 +99,7 @@ extension Installation {
     /// - Throws: `CommandError` if this machine has left the cluster, or is a witness that does not
     ///   know the service.
     private func savedServiceDefinition(
-        in file: ClusterConfiguration, _ installedState: InstalledState
+        in file: ClusterConfiguration, _ installedState: InstalledClusterState
     )
         throws
         -> ServiceDefinition

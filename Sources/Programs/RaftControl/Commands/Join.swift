@@ -102,7 +102,7 @@ extension CommandContext {
             report = secondView?.report(of: setup.id)
         }
         guard
-            try installation.healthCheckTrial(of: setup.service, report, arguments).decision
+            try installation.gatherTrialInputs(for: setup.service, report, arguments).decision
                 == .run,
             let failure = try installation.runHealthCheck(
                 of: setup.service, id: setup.id, in: setup.configuration, report)
@@ -152,6 +152,6 @@ extension CommandContext {
         let view = try client.pollClusterHealth(
             until: limit, settlingTime: .seconds(1), isGood: \.verdict.isReady
         ).view
-        return progress.linesAboutReadiness(view.verdict)
+        return progress.readinessMessages(view.verdict)
     }
 }

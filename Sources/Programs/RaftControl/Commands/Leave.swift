@@ -68,7 +68,7 @@ extension Command {
 extension CommandContext {
     /// Throws if it is unsafe to run `leave --undo` on this machine, for example because the
     /// cluster has other members.
-    func checkUndoIsAllowed(_ installedState: InstalledState, _ view: ClusterView?) throws {
+    func checkUndoIsAllowed(_ installedState: InstalledClusterState, _ view: ClusterView?) throws {
         if let blocker = installedState.reasonToRefuseUndo(view, isForced: arguments.has(.force)) {
             throw CommandError(blocker)
         }

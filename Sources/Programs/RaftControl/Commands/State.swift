@@ -46,6 +46,6 @@ extension CommandContext {
             ? try client.view(asking: .lease, until: deadline)
             : try client.pollClusterHealth(until: deadline) { $0.pathFindings.isEmpty }.view
         try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
-        return addingTimeoutAndScriptPath(to: view)
+        return addingDiagnosticDetails(to: view)
     }
 }

@@ -42,7 +42,7 @@ extension Command {
         }
         guard old.leader != target else {
             try context.write(old, client, as: "\(old) already")
-            context.warnOfPreemption(of: old.leader, after: old.leader, client)
+            context.warnIfLeaderWillBePreempted(old.leader, formerLeader: old.leader, client)
             return .done
         }
         let start = Instant.now
@@ -54,21 +54,21 @@ extension Command {
         let leader = view.machines.describe(new)
         let former = view.machines.names([old.leader])
         try context.write(new, client, as: "\(leader); \(former) handed over in \(duration)")
-        context.warnOfPreemption(of: new.leader, after: old.leader, client)
+        context.warnIfLeaderWillBePreempted(new.leader, formerLeader: old.leader, client)
         return .done
     }
 }
 
 extension CommandContext {
     /// Prints a warning if a peer with a higher priority will soon take over from the new leader.
-    fileprivate func warnOfPreemption(
-        of leader: NodeID, after former: NodeID, _ client: ClusterClient
+    fileprivate func warnIfLeaderWillBePreempted(
+        _ leader: NodeID, formerLeader former: NodeID, _ client: ClusterClient
     ) {
         let file = client.configuration
         guard !isJSON, file.isPreempting, let priority = file.peer(leader)?.priority,
             file.peers.contains(where: { $0.priority > priority }),
             let view = try? client.view(until: .now + .milliseconds(500), isEnough: \.isComplete),
-            let warning = view.preemptionWarning(for: leader, after: former)
+            let warning = view.preemptionWarning(for: leader, formerLeader: former)
         else { return }
         console.printNotice(warning)
     }
@@ -106,7 +106,7 @@ extension ClusterView {
     /// otherwise.
     ///
     /// That happens only in a cluster that has `preempt` turned on.
-    func preemptionWarning(for leader: NodeID, after former: NodeID) -> String? {
+    func preemptionWarning(for leader: NodeID, formerLeader former: NodeID) -> String? {
         guard let current = peers.first(where: { $0.id == leader }) else { return nil }
         let candidates = peers.filter { candidate in
             guard let report = candidate.report, !report.isDrained else { return false }

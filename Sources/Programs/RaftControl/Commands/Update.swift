@@ -126,21 +126,21 @@ extension CommandContext {
     ) throws -> [String] {
         let service = setup.files.service
         let report = view.report(of: setup.id)
-        var trial = try installation.healthCheckTrial(of: service, report, arguments)
+        var trial = try installation.gatherTrialInputs(for: service, report, arguments)
         trial.knownChecks = [oldService.options.check].compactMap(\.self)
         let hasMatchingPeer =
             try report?.command != nil && installation.peerProcess(running: service.options) != nil
         trial.hasPeerEnvironment = hasMatchingPeer
         // With `--check-on all`, every machine runs the health check, so a follower can test it
         // too.
-        let canTestHere = trial.isServiceRunning || service.options.checkScope == .all
-        trial.isServiceRunning = hasMatchingPeer && canTestHere
+        let canTestHere = trial.canCheckPassHere || service.options.checkScope == .all
+        trial.canCheckPassHere = hasMatchingPeer && canTestHere
         var lines: [String]
         switch trial.decision {
         case .notNew: return []
         case .skip(let reason):
             lines = ["The new health check is untried, because \(reason)."]
-            if !trial.isWaived, !trial.isServiceRunning {
+            if !trial.isWaived, !trial.canCheckPassHere {
                 lines.append(
                     HealthCheckTrial.adviceForDeferredTrial(
                         cluster: installation.paths.name, oldCheck: oldService.options.check))
@@ -178,8 +178,8 @@ extension CommandContext {
         try setup.checkServiceIsNotOverridden(on: facts)
         try installation.checkNewPort(
             in: setup.configuration, replacing: oldConfiguration, earlierOutcome)
-        try setup.requireSuitableUnits(except: old.service.resolvingUnitAliases.options.units)
-        try setup.checkAddressesAreFree(except: old.service, view)
+        try setup.rejectUnsupportedUnits(except: old.service.resolvingUnitAliases.options.units)
+        try setup.checkFloatingIPsAreUnused(exceptThoseOf: old.service, view)
         let healthCheckLines = try tryNewHealthCheck(
             of: setup, replacing: old.service, on: installation, view)
 
@@ -194,7 +194,7 @@ extension CommandContext {
             || earlierOutcome.isServiceOutdated
         let peersToRestart = setup.peersToRestart(
             replacing: oldConfiguration, isServiceNew: isServiceNew, outcome, view)
-        let rollout = Rollout(
+        let rollout = RolloutInstructions(
             name: installation.paths.name, ownID: outcome.id, view: view, file: setup.configuration,
             peersNeedingRestart: peersToRestart, isCheckWaived: arguments.has(.untriedCheck))
 
@@ -210,21 +210,25 @@ extension CommandContext {
 
     /// Returns a copy of the files with the options of `raftctl update` applied, without writing
     /// anything.
-    private func applyingOptions(to old: SharedClusterFiles, _ installedState: InstalledState)
+    private func applyingOptions(
+        to old: SharedClusterFiles, _ installedState: InstalledClusterState
+    )
         throws -> SharedClusterFiles
     {
         var files = old
-        var editor = ClusterFileEditor(old.configuration)
+        var editor = ClusterFileEditor(old.clusterFileText)
         editor.isSameMachine = { !$0.comparableAddresses.isDisjoint(with: $1.comparableAddresses) }
-        files.configuration =
-            try editor.text(applying: arguments, installedState.record) ?? old.configuration
+        files.clusterFileText =
+            try editor.text(applying: arguments, installedState.record) ?? old.clusterFileText
         files.service = try old.service.applying(arguments)
         return files
     }
 
     /// Returns the lines that tell the operator what to do after an update, including warnings
     /// about peers that are down.
-    private func remainingWorkLines(after outcome: SetupOutcome, _ rollout: Rollout) -> [String] {
+    private func remainingWorkLines(after outcome: SetupOutcome, _ rollout: RolloutInstructions)
+        -> [String]
+    {
         var lines: [String] = []
         if !outcome.wasPeerRunning {
             lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
@@ -249,7 +253,7 @@ extension ValidatedSetup {
     /// Throws if the list of peers has changed, and the new peers can never become the cluster's
     /// members.
     fileprivate func checkMembershipChange(
-        from oldConfiguration: ClusterConfiguration, _ installedState: InstalledState
+        from oldConfiguration: ClusterConfiguration, _ installedState: InstalledClusterState
     ) throws {
         if configuration.peers != oldConfiguration.peers,
             let problem = configuration.file.validationError(against: installedState.record)
@@ -295,7 +299,9 @@ extension ValidatedSetup {
     /// Addresses that the cluster itself uses are not checked. These are the addresses in `old`,
     /// and those that the peers report in `view`. The two can differ, because a peer keeps a
     /// removed address until it is restarted.
-    fileprivate func checkAddressesAreFree(except old: ServiceDefinition, _ view: ClusterView)
+    fileprivate func checkFloatingIPsAreUnused(
+        exceptThoseOf old: ServiceDefinition, _ view: ClusterView
+    )
         throws
     {
         let clusterAddresses =

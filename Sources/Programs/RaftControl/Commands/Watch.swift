@@ -103,6 +103,6 @@ struct ClusterWatch {
         guard view.isComplete || change != nil || statusArea.isInUse else { return }
         let lines = try change.map { [$0.line(at: try timestamp(for: $0))] } ?? []
         let table = view.tableLines(context.console.paint, width: context.console.width)
-        try context.console.write(statusArea.update(table, above: lines))
+        try context.console.write(statusArea.redrawSequence(showing: table, printingAbove: lines))
     }
 }

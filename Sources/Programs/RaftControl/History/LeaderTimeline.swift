@@ -102,7 +102,7 @@ struct LeaderTimeline: Equatable {
     /// Each peer's list must begin with its oldest change since it was started.
     init(_ histories: [ReportedLeaderChanges]) {
         for history in histories {
-            for change in history.changes { mergeChange(change, from: history) }
+            for change in history.changes { mergeLeaderChange(change, from: history) }
         }
         tenures.sort { $0.leadership.term < $1.leadership.term }
         for history in histories { recordTenureEnds(in: history) }
@@ -111,7 +111,7 @@ struct LeaderTimeline: Equatable {
 
     /// Merges one peer's record of a new leader into the matching tenure, creating the tenure if
     /// necessary.
-    private mutating func mergeChange(
+    private mutating func mergeLeaderChange(
         _ change: ReportedLeaderChanges.Change, from history: ReportedLeaderChanges
     ) {
         guard let leader = change.leader else { return }

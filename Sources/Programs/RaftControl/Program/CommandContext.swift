@@ -196,7 +196,7 @@ struct CommandContext {
     ///
     /// If some peers have not replied, the summary can say how long the command waited for them.
     func healthSummary(of view: ClusterView) -> String {
-        addingTimeoutAndScriptPath(to: view).verdict.description
+        addingDiagnosticDetails(to: view).verdict.description
     }
 
     /// Returns a copy of the view with two details that make error messages more helpful.
@@ -204,7 +204,7 @@ struct CommandContext {
     /// One is the command's timeout, so that a message can say how long the command waited. The
     /// other is the path of `run-cluster.sh`, so that a message can suggest running it. The path is
     /// added only if that script started the cluster.
-    func addingTimeoutAndScriptPath(to view: ClusterView) -> ClusterView {
+    func addingDiagnosticDetails(to view: ClusterView) -> ClusterView {
         var view = view
         view.replyTimeout = timeout
         view.script = DevelopmentCluster.find()?.launchScriptPath(forClusterFile: view.fileName)

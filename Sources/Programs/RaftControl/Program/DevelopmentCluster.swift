@@ -51,7 +51,7 @@ struct DevelopmentCluster {
             let name = FileUtilities.realPath(link).split(separator: "/").last
         else { return nil }
         let appliedPath = "\(runDirectory)/\(name)"
-        return peersUseClusterFileInCheckout(appliedPath: appliedPath) ? editablePath : appliedPath
+        return peersHaveLoadedCheckoutConfig(appliedPath: appliedPath) ? editablePath : appliedPath
     }
 
     /// Returns the path of `run-cluster.sh` if the given cluster file belongs to this cluster, and
@@ -100,7 +100,7 @@ struct DevelopmentCluster {
     /// `appliedPath` is the configuration that `run-cluster.sh` last applied. If `cluster.json` has
     /// been edited since then, somebody may have reloaded the peers with SIGHUP. Only the peers
     /// know that, so they are queried.
-    private func peersUseClusterFileInCheckout(appliedPath: String) -> Bool {
+    private func peersHaveLoadedCheckoutConfig(appliedPath: String) -> Bool {
         guard
             FileUtilities.realPath("\(runDirectory)/cluster.json")
                 == FileUtilities.realPath(editablePath),

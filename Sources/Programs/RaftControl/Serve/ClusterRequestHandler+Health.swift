@@ -24,14 +24,14 @@ extension ClusterRequestHandler {
         respond(
             Response(leader == nil ? .serviceUnavailable : .ok, .json, text), to: "/leader", at: now
         )
-        answerHealthRequestsIfHealthy(query, at: now)
+        answerHealthChecksEarlyIfHealthy(query, at: now)
         respond(Response(.serviceUnavailable, .json, text), to: "/health", at: now)
     }
 
     /// Answers `/health` with status 200 as soon as any local peer is in contact with a leader.
     ///
     /// It does not wait for the replies of the other local peers.
-    mutating func answerHealthRequestsIfHealthy(_ query: PeerQuery, at now: Instant) {
+    mutating func answerHealthChecksEarlyIfHealthy(_ query: PeerQuery, at now: Instant) {
         let leader = localLeaderReport(query, at: now)
         guard let report = leader ?? localReports(query, at: now).first(where: \.hearsLeader)
         else { return }

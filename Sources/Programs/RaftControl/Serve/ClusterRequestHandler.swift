@@ -117,7 +117,7 @@ struct ClusterRequestHandler {
     mutating func answerRequestsThatNeedNoQuery(at now: Instant) -> Bool {
         for (number, request) in server.waitingRequests {
             guard let host = request.host, !hosts.allows(host) else { continue }
-            server.respond(.misdirectedRequest(host), to: number, at: now)
+            server.respond(.misdirectedRequest(forHost: host), to: number, at: now)
         }
         var hasNewWatcher = false
         for (number, path) in waitingRequests where queryKind(for: path) == nil {
@@ -163,25 +163,27 @@ extension ClusterRequestHandler {
     /// Answers the requests for `/state` and `/ready`, and publishes any changes on the event
     /// stream.
     ///
-    /// `asked` has one element per peer: the send time of the request behind that peer's latest
+    /// `requestTimes` has one element per peer: the send time of the request behind that peer's latest
     /// reply.
     ///
     /// - Returns: Whether the history of leader changes should be queried again, because the
     ///   cluster's state has changed. New log entries alone do not count as a change.
-    mutating func answerStateRequests(view: ClusterView, asked: [Instant?] = [], at now: Instant)
+    mutating func answerStateRequests(
+        view: ClusterView, requestTimes: [Instant?] = [], at now: Instant
+    )
         -> Bool
     {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
         answerReadinessChecks(view, at: now)
         defer {
             newWatchers = []
-            confirmationTimes = asked
+            confirmationTimes = requestTimes
         }
         guard !watchers.isEmpty else { return false }
         publishHeadline(of: view, at: now)
         guard view.withoutTimers != lastView else {
             publishClusterState(view, to: newWatchers, at: now)
-            publishElectionTimers(of: view, asked, at: now)
+            publishElectionTimers(of: view, requestTimes, at: now)
             return false
         }
         let mayHaveNewHistory =
@@ -254,7 +256,7 @@ extension ClusterRequestHandler {
 
     /// Answers the requests for `/metrics` with the given text, or with status 503 if `text` is
     /// `nil`.
-    mutating func answer(metrics text: String?, at now: Instant) {
+    mutating func answerMetricsRequests(with text: String?, at now: Instant) {
         respond(
             text.map { Response(.ok, .metrics, $0) } ?? Response(.serviceUnavailable),
             to: "/metrics", at: now)

@@ -66,7 +66,9 @@ final class ClusterWebsite {
     }
 
     /// Lends the shared HTTP server to this cluster's request handler while `body` runs.
-    private func withServer<Value>(_ server: inout HTTPServer, _ body: () -> Value) -> Value {
+    private func lendServerToHandler<Value>(_ server: inout HTTPServer, _ body: () -> Value)
+        -> Value
+    {
         swap(&server, &handler.server)
         defer { swap(&server, &handler.server) }
         return body()
@@ -88,7 +90,7 @@ final class ClusterWebsite {
     func startQueries(
         for server: inout HTTPServer, and others: [QueryScheduler.QueryKind], at now: Instant
     ) {
-        withServer(&server) {
+        lendServerToHandler(&server) {
             var neededQueries = handler.neededQueries + others
             if !neededQueries.isEmpty { reloadClusterFileAndKeys(at: now) }
             let needsLocalPeers = neededQueries.contains(.localState) || hasReadinessRequest
@@ -168,7 +170,7 @@ final class ClusterWebsite {
     ///
     /// - Returns: The cluster's state and metrics, if they are available.
     func answerHTTPRequests(_ server: inout HTTPServer, at now: Instant) -> QueryResults {
-        withServer(&server) { answerWaitingRequests(at: now) }
+        lendServerToHandler(&server) { answerWaitingRequests(at: now) }
     }
 
     private func answerWaitingRequests(at now: Instant) -> QueryResults {
@@ -241,10 +243,10 @@ final class ClusterWebsite {
     private func answerHealthChecks(at now: Instant) {
         guard let round = scheduler.queriesByKind[.localState] else { return }
         let isKnown = handler.canAnswerHealthChecks(from: round.query, at: now)
-        if let query = scheduler.deliverResult(of: .localState, isKnown: isKnown, at: now) {
+        if let query = scheduler.deliverResultIfReady(of: .localState, isKnown: isKnown, at: now) {
             handler.answerHealthChecks(from: query, at: now)
         } else if !round.hasDeliveredResult {
-            handler.answerHealthRequestsIfHealthy(round.query, at: now)
+            handler.answerHealthChecksEarlyIfHealthy(round.query, at: now)
         }
     }
 
@@ -252,7 +254,7 @@ final class ClusterWebsite {
     ///
     /// If the history is out of date, this starts a new query.
     private func updateLeaderHistory(at now: Instant) {
-        if let query = scheduler.deliverResult(of: .history, at: now) {
+        if let query = scheduler.deliverResultIfReady(of: .history, at: now) {
             scheduler.discardQuery(.history)
             let timeline = client.configuration.timeline(of: query.targets)
             handler.headlineBuilder.machines.resolvedAddresses = query.targets.indices.map(
@@ -289,11 +291,11 @@ final class ClusterWebsite {
             $0.at + scheduler.maximumResultAge >= round.startedAt ? $0.view : nil
         }
         guard view != nil || now >= round.deadline,
-            let targets = scheduler.deliverResult(of: .metrics, at: now)?.targets
+            let targets = scheduler.deliverResultIfReady(of: .metrics, at: now)?.targets
         else { return nil }
         let text = client.configuration.metricsText(
             of: targets, at: Array(targets.indices), fullView: view)
-        handler.answer(metrics: targets.containsCompleteMetrics ? text : nil, at: now)
+        handler.answerMetricsRequests(with: targets.containsCompleteMetrics ? text : nil, at: now)
         return text
     }
 
@@ -307,7 +309,8 @@ final class ClusterWebsite {
             let isKnown =
                 view.isComplete && view.ids(unreachableBecause: .unsigned).isEmpty
                 && view.pathFindings.isEmpty
-            guard scheduler.deliverResult(of: .state, isKnown: isKnown, at: now) != nil else {
+            guard scheduler.deliverResultIfReady(of: .state, isKnown: isKnown, at: now) != nil
+            else {
                 return nil
             }
             view.markUnansweredProbesAsFailed(of: round.query, since: round.startedAt)
@@ -319,7 +322,7 @@ final class ClusterWebsite {
         guard view.isComplete || now >= round.deadline else { return nil }
         scheduler.markResultDelivered(.state)
         let requestTime = round.query.targets.map { $0.replies.last?.requestTime }
-        if handler.answerStateRequests(view: view, asked: requestTime, at: now) {
+        if handler.answerStateRequests(view: view, requestTimes: requestTime, at: now) {
             needsHistoryRefresh = true
         }
         var query = round.query

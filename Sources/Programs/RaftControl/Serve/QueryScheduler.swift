@@ -102,7 +102,7 @@ struct QueryScheduler {
     ///
     /// The method marks the result as delivered. Later calls return the same result only while it
     /// is fresh.
-    mutating func deliverResult(of kind: QueryKind, isKnown: Bool = false, at now: Instant)
+    mutating func deliverResultIfReady(of kind: QueryKind, isKnown: Bool = false, at now: Instant)
         -> PeerQuery?
     {
         guard let round = queriesByKind[kind] else { return nil }

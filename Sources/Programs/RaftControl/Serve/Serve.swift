@@ -65,7 +65,7 @@ extension Command {
     /// Runs `raftctl serve --all`, which serves every cluster on this machine.
     ///
     /// A cluster that the server cannot connect to is listed as a problem on the start page.
-    static func serveAll(_ directory: ClusterDirectory, _ context: CommandContext) throws
+    static func serveAllClusters(_ directory: ClusterDirectory, _ context: CommandContext) throws
         -> ExitStatus
     {
         let hosts = try allowedHostNames(context, directory.clusters.map(\.configuration))

@@ -103,7 +103,7 @@ struct WebServer: ~Copyable {
     private mutating func answerWaitingRequests(at now: Instant) {
         for (index, site) in sites.enumerated() {
             let results = site.answerHTTPRequests(&server, at: now)
-            startPage?.record(results, forClusterAt: index)
+            startPage?.storeQueryResults(results, forClusterAt: index)
         }
         for (number, request) in startPageRequests {
             guard let response = startPage?.response(for: request.path, at: now) else { continue }

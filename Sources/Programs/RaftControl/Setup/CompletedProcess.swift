@@ -19,16 +19,16 @@ struct CompletedProcess {
     init(_ program: String, _ arguments: [String]) throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
-        var child = try Self.start(program, arguments, into: pipe.takeWriter())
+        var child = try Self.launch(program, arguments, writingOutputTo: pipe.takeWriter())
         var bytes: [UInt8] = []
         while let more = try reader.readNextChunk() { bytes += more }
         output = String(systemBytes: bytes)
         hasSucceeded = try child.wait() == .status(0)
     }
 
-    private static func start(
+    private static func launch(
         _ program: String, _ arguments: [String],
-        into writer: consuming FileDescriptor
+        writingOutputTo writer: consuming FileDescriptor
     ) throws -> ChildProcess {
         try writer.makeBlocking()
         var launch = launchSettings(program, arguments)

@@ -49,7 +49,7 @@ struct HealthCheckTrial {
     ///
     /// `update` also requires `hasPeerEnvironment`. It accepts a follower if every machine runs the
     /// check (`--check-on all`).
-    var isServiceRunning = false
+    var canCheckPassHere = false
 
     /// The floating addresses that are currently assigned to this machine, without their prefix
     /// lengths.
@@ -66,7 +66,7 @@ struct HealthCheckTrial {
     var decision: Decision {
         guard let check = service.check, !knownChecks.contains(check) else { return .notNew }
         guard !isWaived else { return .skip(reason: "of \(Flag.untriedCheck.name)") }
-        guard isServiceRunning else { return .skip(reason: "its service does not run here") }
+        guard canCheckPassHere else { return .skip(reason: "its service does not run here") }
         for address in service.addresses
         where address.isMentioned(in: check) && !presentAddresses.contains(address.host) {
             return .skip(reason: "this machine does not have \(address.host) yet")

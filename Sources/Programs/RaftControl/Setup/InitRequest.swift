@@ -32,14 +32,14 @@ struct InitRequest {
         clusterFileText = try ClusterFileEditor(empty).text(applying: arguments) ?? empty
         file = try ClusterConfiguration(
             json: Array(clusterFileText.utf8), fileName: SetupPaths(name: name).clusterFile)
-        try requireSufficientTimeout(arguments)
+        try rejectTooShortTimeout(arguments)
     }
 
     /// Rejects a `--timeout` that is too short for `init` to succeed.
     ///
     /// Otherwise `init` would stop the running service and then fail. The usual mistake is a
     /// missing unit: `--timeout 120` means 120 ms, although `--grace 120` means 120 s.
-    private func requireSufficientTimeout(_ arguments: ParsedArguments) throws(UsageError) {
+    private func rejectTooShortTimeout(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Duration.milliseconds(1)...Duration.seconds(86_400)
         guard let timeout = try arguments.duration(.timeout, in: range, unit: .milliseconds)
         else { return }

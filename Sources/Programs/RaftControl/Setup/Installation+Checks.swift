@@ -12,7 +12,7 @@ extension Installation {
     func validate(_ files: SharedClusterFiles) throws -> ValidatedSetup {
         let state = installedState
         let file = try ClusterConfiguration(
-            json: files.configuration.systemBytes, fileName: paths.clusterFile)
+            json: files.clusterFileText.systemBytes, fileName: paths.clusterFile)
         let id = try ownID(in: file, owner: state.owner)
         // A peer that the cluster file no longer lists may still be the leader, so it keeps its
         // recorded priority until it has left.
@@ -100,25 +100,26 @@ extension Installation {
         }
         var arguments = ["--check", "--before-setup", "--json"]
         arguments += ["--config", file, "--data-dir", paths.dataDirectory]
-        try FileUtilities.install(files.configuration.systemBytes, at: file, permissions: 0o600)
-        if let text = files.keys {
+        try FileUtilities.install(files.clusterFileText.systemBytes, at: file, permissions: 0o600)
+        if let text = files.keyFileText {
             try FileUtilities.install(text.systemBytes, at: keys, permissions: 0o600)
             arguments += ["--key-file", keys]
         }
         let check = try CompletedProcess(raftd, arguments + service.raftdArguments)
         let report = check.output.split(separator: "\n")
             .compactMap { try? JSONParser.parseValue(String($0).systemBytes) }.last
-        func sentences(_ key: String) -> [String] {
+        func reportedMessages(_ key: String) -> [String] {
             (report?[key]?.texts ?? []).map { $0.replacing(text: file, with: paths.clusterFile) }
         }
         guard check.hasSucceeded else {
             let problems =
-                sentences("problems").isEmpty ? [check.singleLineOutput] : sentences("problems")
+                reportedMessages("problems").isEmpty
+                ? [check.singleLineOutput] : reportedMessages("problems")
             throw CommandError(
                 "this machine cannot run the peer: \(problems.joined(separator: "; "))",
                 status: .badConfiguration)
         }
-        return sentences("warnings")
+        return reportedMessages("warnings")
     }
 
     /// Returns the name of another cluster on this machine that already controls the given systemd
@@ -138,7 +139,7 @@ extension ValidatedSetup {
     /// as a job that a timer starts.
     ///
     /// The units in `old` are not checked, because the cluster already manages them.
-    func requireSuitableUnits(except old: [UnitName] = []) throws {
+    func rejectUnsupportedUnits(except old: [UnitName] = []) throws {
         for unit in units where !old.contains(unit) {
             guard
                 let reason = try InstalledUnit(unit).settings.reasonToRejectUnit(

@@ -13,8 +13,8 @@ extension Installation {
     /// it.
     ///
     /// `report` is the state of this machine's peer, or `nil` if the peer has not answered.
-    func healthCheckTrial(
-        of service: ServiceDefinition, _ report: StateReport?, _ arguments: ParsedArguments
+    func gatherTrialInputs(
+        for service: ServiceDefinition, _ report: StateReport?, _ arguments: ParsedArguments
     ) throws
         -> HealthCheckTrial
     {
@@ -28,13 +28,13 @@ extension Installation {
         )
         .map(\.host)
         if !new.units.isEmpty {
-            trial.isServiceRunning = try new.units.allSatisfy {
+            trial.canCheckPassHere = try new.units.allSatisfy {
                 ["active", "reloading"].contains(try unitProperty("ActiveState", of: "\($0)"))
             }
         } else if new.command.isEmpty, !new.addresses.isEmpty {
-            trial.isServiceRunning = !trial.presentAddresses.isEmpty
+            trial.canCheckPassHere = !trial.presentAddresses.isEmpty
         } else if let state = report?.command?.state, try peerProcess(running: new) != nil {
-            trial.isServiceRunning = state == .running || state == .failingCheck
+            trial.canCheckPassHere = state == .running || state == .failingCheck
         }
         return trial
     }

@@ -71,13 +71,13 @@ final class Installation {
 
     /// The files and data of the cluster that currently exist on this machine, read from the disk
     /// on every access.
-    var installedState: InstalledState {
+    var installedState: InstalledClusterState {
         let record = Storage.readMembershipRecord(paths.dataDirectory, in: LocalFileSystem())?
             .record
-        return InstalledState(
+        return InstalledClusterState(
             paths: paths,
             note: (try? FileUtilities.read(paths.note, atMost: Invitation.maximumSize))
-                .flatMap(SetupNote.init),
+                .flatMap(SetupProgressNote.init),
             hasConfiguration: FileUtilities.exists(paths.clusterFile),
             hasDefaultKeyFile: FileUtilities.exists(paths.defaultKeyFile),
             hasDropIn: FileUtilities.exists(paths.dropIn),
@@ -148,7 +148,7 @@ final class Installation {
 
     // MARK: Writing
 
-    func write(_ note: SetupNote) throws {
+    func write(_ note: SetupProgressNote) throws {
         try write(note.text, to: paths.note, permissions: 0o600)
     }
 

@@ -8,12 +8,12 @@ internal import RaftPOSIX
 /// service.
 struct SharedClusterFiles: Equatable {
     /// The text of `/etc/raft/NAME.json`.
-    var configuration: String
+    var clusterFileText: String
 
     /// The text of the key file.
     ///
     /// It is `nil` if the cluster uses no keys.
-    var keys: String?
+    var keyFileText: String?
 
     var service: ServiceDefinition
 
@@ -26,21 +26,21 @@ struct SharedClusterFiles: Equatable {
     ///
     /// Each element is a machine, a flag with its value, or the service's command.
     var shellArguments: [String] {
-        ClusterFileEditor(configuration).shellArguments + service.shellArguments
+        ClusterFileEditor(clusterFileText).shellArguments + service.shellArguments
     }
 
     /// Describes the settings that were removed or added since `old`, with one line per setting.
     func differences(from old: SharedClusterFiles) -> [String] {
-        let oldSettings = old.shellArguments + ClusterFileEditor(old.configuration).otherSettings
-        let newSettings = shellArguments + ClusterFileEditor(configuration).otherSettings
+        let oldSettings = old.shellArguments + ClusterFileEditor(old.clusterFileText).otherSettings
+        let newSettings = shellArguments + ClusterFileEditor(clusterFileText).otherSettings
         return oldSettings.filter { !newSettings.contains($0) }.map { "Removed: \($0)" }
             + newSettings.filter { !oldSettings.contains($0) }.map { "Added: \($0)" }
-            + (keys == old.keys ? [] : ["Replaced: the key file"])
+            + (keyFileText == old.keyFileText ? [] : ["Replaced: the key file"])
     }
 
     fileprivate func write(to json: inout JSONWriter) {
-        json.write(configuration, "file")
-        json.write(keys, "keys")
+        json.write(clusterFileText, "file")
+        json.write(keyFileText, "keys")
         json.write(texts: service.raftdArguments, "arguments")
     }
 }
@@ -142,7 +142,7 @@ extension Invitation {
         self.init(
             name: name,
             files: SharedClusterFiles(
-                configuration: clusterFileText, keys: json["keys"]?.text, service: service),
+                clusterFileText: clusterFileText, keyFileText: json["keys"]?.text, service: service),
             clusterIDs: clusterIDs, version: Version(changedAt: changed, issuedAt: issued))
         guard json["sha256"]?.text == checksum else { throw damaged }
     }

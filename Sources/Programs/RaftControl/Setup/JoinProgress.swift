@@ -40,14 +40,14 @@ struct JoinProgress {
     /// `invitationReminder` covers them.
     private var blockers: [String] {
         let uninvited = members.uninvitedPeers(excluding: ownID)
-        return members.reasonsForWaiting(ignoring: uninvited.new + uninvited.outdated)
+        return members.reasonsMembershipIsUnsettled(ignoring: uninvited.new + uninvited.outdated)
     }
 
     /// Returns the lines to print once the members match the cluster file, given the cluster's
     /// health verdict.
     ///
     /// The result is empty if the cluster is ready.
-    func linesAboutReadiness(_ verdict: Verdict) -> [String] {
+    func readinessMessages(_ verdict: Verdict) -> [String] {
         var lines: [String] = []
         var isSettling = false
         let outdated = members.uninvitedPeers(excluding: ownID).outdated

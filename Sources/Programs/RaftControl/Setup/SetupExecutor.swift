@@ -107,7 +107,7 @@ struct SetupExecutor {
         case .writeNoteIfPossible(let note): try? installation.write(note)
         case .finishInit(let service):
             try installation.write(
-                SetupNote(
+                SetupProgressNote(
                     clusterIDs: installation.installedState.clusterIDs, serviceArguments: service))
         case .enablePeer: try systemctl("enable", "--no-reload", paths.peerUnit)
         case .disablePeer:
@@ -120,13 +120,13 @@ struct SetupExecutor {
         case .reloadPeer: _ = try? installation.peerProcessID()?.send(.hangUp)
         case .reloadSystemd: try systemctl("daemon-reload")
         case .stop(let unit): try systemctl("stop", unit)
-        case .start(let unit): try runUndoCommand(SetupPlan.startCommand(for: unit))
+        case .start(let unit): try runShellCommand(SetupPlan.startCommand(for: unit))
         case .enable(let unit): try systemctl("enable", unit)
         case .disable(let unit): try systemctl("disable", unit)
         case .link(let path): _ = try? systemctl("link", path)
         case .announceStop(let units):
             console.printNotice("waiting for \(units.joinedAsList(with: "and")) to stop")
-        case .runUndoCommand(let command): try runUndoCommand(command)
+        case .runUndoCommand(let command): try runShellCommand(command)
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)
         case .setDataAside: try moveDataToBackupDirectory()
@@ -160,7 +160,7 @@ struct SetupExecutor {
     }
 
     /// Runs a shell command, and throws its output as an error if it fails.
-    private func runUndoCommand(_ command: String) throws {
+    private func runShellCommand(_ command: String) throws {
         let run = try CompletedProcess("sh", ["-c", command])
         guard run.hasSucceeded else { throw CommandError(run.singleLineOutput) }
     }

@@ -23,7 +23,7 @@ extension ClusterView {
             }
         let table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
-            rows: peers.map { $0.row(columns, verdict) })
+            rows: peers.map { $0.stateTableRow(columns, verdict) })
         // Only `raftctl history` can distinguish a hand-over after a failure from any other
         // hand-over.
         let hint =
@@ -105,7 +105,7 @@ private struct StateColumn: Sendable {
 }
 
 extension PeerView {
-    fileprivate func row(_ columns: [StateColumn], _ verdict: Verdict) -> [Table.Cell] {
+    fileprivate func stateTableRow(_ columns: [StateColumn], _ verdict: Verdict) -> [Table.Cell] {
         let name: [Table.Cell] = ["\(id)", "\(peer.address)"]
         return switch status {
         case .answered(let report): name + columns.map { $0.cell(report) }

@@ -83,7 +83,7 @@ struct MembersStatus {
     /// - The committed members match the cluster file.
     /// - No member's disk has been replaced since it was recorded.
     /// - No peer receives messages from another cluster with the same name.
-    var waitingFor: [String] { reasonsForWaiting(ignoring: []) }
+    var waitingFor: [String] { reasonsMembershipIsUnsettled(ignoring: []) }
 
     /// Returns the peers on other machines that still need an invitation from `raftctl invite`.
     ///
@@ -99,7 +99,7 @@ struct MembersStatus {
     ///
     /// The peers in `uninvited` have not run `raftctl join` yet. Delays that are to be expected
     /// until they do are left out.
-    func reasonsForWaiting(ignoring uninvited: [NodeID]) -> [String] {
+    func reasonsMembershipIsUnsettled(ignoring uninvited: [NodeID]) -> [String] {
         // A peer with a new disk reports its old disk as a foreign peer. While there is a leader,
         // that does not hold up the recovery, so such a report is ignored.
         let relevantReports = reports.filter { report in
@@ -146,7 +146,7 @@ struct MembersStatus {
         }
         if record.ids != desiredMembers { reasons += fileMismatchMessages(ignoring: uninvited) }
         reasons += reports.compactMap(\.waitingFor)
-            .filter { !isExpectedReasonToWait($0, whileAwaiting: uninvited) }
+            .filter { !isExpectedDelayReason($0, whileAwaiting: uninvited) }
             .map(machines.replacingIDs).filter { !reasons.contains($0) }
         // The operator is asked to stop only one old disk at a time, because the old disks may be
         // the majority.
@@ -183,7 +183,7 @@ struct MembersStatus {
     /// `reason` is the leader's explanation of the delay. It is expected if it is a normal step of
     /// the change, or if it says that an uninvited peer is silent or has an old cluster file. The
     /// leader sends only text, so any unrecognized text counts as a real problem.
-    private func isExpectedReasonToWait(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool
+    private func isExpectedDelayReason(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool
     {
         guard !uninvited.isEmpty else { return false }
         return Self.isNormalMembershipChangeStep(reason)

@@ -19,7 +19,7 @@ extension LeaderTimeline {
         let numbers = ["TERM", "LEADER", "LED FOR", "GAP BEFORE", "SERVICE GAP"]
         var table = Table(
             columns: [("SINCE", false)] + numbers.map { ($0, true) } + [("WHY", false)],
-            rows: tenures.flatMap { $0.rows(machines, at: now, clock: clock) })
+            rows: tenures.flatMap { $0.historyTableRows(machines, at: now, clock: clock) })
         if let since = leaderlessSince {
             table.rows.append([
                 "\(clock(since))", "-", .init("nobody", .bad),
@@ -49,7 +49,7 @@ extension LeaderTimeline {
             json.write(configuration.peer(leader)?.address.description, "address")
             json.write(clock(tenure.since), "since")
             if tenure.beganEarlier { json.write(true, "beganEarlier") }
-            json.write(milliseconds: tenure.length(at: now), "ledMilliseconds")
+            json.write(milliseconds: tenure.leadershipDuration(at: now), "ledMilliseconds")
             json.write(tenure.until != nil, "isOver")
             json.write(milliseconds: tenure.gap, "nobodyBeforeMilliseconds")
             if let bound = tenure.gapBound { json.write(bound.rawValue, "nobodyBeforeIs") }
@@ -74,7 +74,7 @@ extension LeaderTimeline {
 
 extension LeaderTimeline.Tenure {
     /// Returns how long this leader has led, counting up to `now` if it still leads.
-    fileprivate func length(at now: Instant) -> Duration { (until ?? now) - since }
+    fileprivate func leadershipDuration(at now: Instant) -> Duration { (until ?? now) - since }
 
     /// Returns a message saying that the service failed on the previous leader.
     ///
@@ -85,7 +85,9 @@ extension LeaderTimeline.Tenure {
 
     /// Returns the table row for this tenure, followed by a row for each restart of the service
     /// during it.
-    fileprivate func rows(_ machines: MachineNames, at now: Instant, clock: (Instant) -> String)
+    fileprivate func historyTableRows(
+        _ machines: MachineNames, at now: Instant, clock: (Instant) -> String
+    )
         -> [[Table.Cell]]
     {
         let term = leadership.term
@@ -93,7 +95,7 @@ extension LeaderTimeline.Tenure {
         let name = machines.hasSharedHosts ? "\(leader)" : machines.name(of: leader)
         let first: [Table.Cell] = [
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
-            .init(length(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
+            .init(leadershipDuration(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
             .init(downtimeBeforeServiceStart(at: now), serviceBound),
             .init(
                 previousLeaderFailureMessage(machines) ?? cause?.leaderChangeCauseDescription ?? ""),

@@ -32,7 +32,7 @@ struct Table {
     func lines(_ paint: TextPainter, width: Int? = nil) -> [String] {
         let all = [columns.map { Cell($0.title, .faint) }] + rows
         var widths = columns.indices.map { column in
-            all.compactMap { $0.width(ofCell: column, columnCount: columns.count) }.max() ?? 0
+            all.compactMap { $0.cellWidth(inColumn: column, columnCount: columns.count) }.max() ?? 0
         }
         func end(of column: Int) -> Int { widths[...column].reduce(0, +) + 2 * column }
         guard let width,
@@ -94,7 +94,7 @@ extension [Table.Cell] {
     ///
     /// It is `nil` if the row has no such cell, or if the cell is a note that may run across
     /// several columns.
-    fileprivate func width(ofCell column: Int, columnCount: Int) -> Int? {
+    fileprivate func cellWidth(inColumn column: Int, columnCount: Int) -> Int? {
         let cells = count < columnCount ? count - 1 : count
         return column < cells ? self[column].text.count : nil
     }
@@ -135,7 +135,9 @@ struct TerminalStatusArea {
     ///
     /// Long lines in the area are cut off instead of wrapped. A wrapped line would take an extra
     /// row, and the next redraw would not move the cursor up far enough.
-    mutating func update(_ lines: [String], above others: [String] = []) -> String {
+    mutating func redrawSequence(showing lines: [String], printingAbove others: [String] = [])
+        -> String
+    {
         guard lines != shown || !others.isEmpty else { return "" }
         let back = shown.isEmpty ? "" : "\u{1B}[\(shown.count)A"
         shown = lines

@@ -55,7 +55,7 @@ struct MachineFacts {
         let interface: String
     }
 
-    var installedState: InstalledState
+    var installedState: InstalledClusterState
 
     /// The cluster's name as given in the cluster file.
     ///

@@ -40,7 +40,7 @@ extension SetupOutcome {
         _ view: ClusterView?
     ) {
         let present = facts.files[facts.paths.clusterFile]
-        let isFileNew = present?.text != setup.files.configuration
+        let isFileNew = present?.text != setup.files.clusterFileText
         var after = facts
         after.configuredService = facts.effectiveService(afterInstalling: setup)
         if isFileNew, facts.files[facts.startingConfigurationPath] == nil {
@@ -65,7 +65,7 @@ extension MachineFacts {
         where files[path]?.text != text {
             return false
         }
-        if let keys = setup.files.keys, let path = setup.configuration.keyFile,
+        if let keys = setup.files.keyFileText, let path = setup.configuration.keyFile,
             files[path]?.text != keys
         {
             return false

@@ -8,7 +8,7 @@ extension SetupPlan {
     static func joining(_ invitation: Invitation, _ setup: ValidatedSetup, on facts: MachineFacts)
         -> SetupPlan
     {
-        var note = SetupNote(accepting: invitation)
+        var note = SetupProgressNote(accepting: invitation)
         note.digest = setup.files.digest
         note.serviceArguments = setup.files.service.raftdArguments
         var steps = installationSteps(for: setup, note, on: facts)
@@ -21,7 +21,7 @@ extension SetupPlan {
     /// Returns the plan of `raftctl update`, which installs the changed files and reloads the peer
     /// if it is running.
     static func updating(to setup: ValidatedSetup, on facts: MachineFacts) -> SetupPlan {
-        var note = facts.installedState.note ?? SetupNote()
+        var note = facts.installedState.note ?? SetupProgressNote()
         note.serviceArguments = setup.files.service.raftdArguments
         return planWithFileRollback(
             steps: installationSteps(for: setup, note, on: facts), setup.units, on: facts)
@@ -44,18 +44,18 @@ extension SetupPlan {
     ///
     /// Both `raftctl join` and `update` use these steps.
     private static func installationSteps(
-        for setup: ValidatedSetup, _ note: SetupNote, on facts: MachineFacts
+        for setup: ValidatedSetup, _ note: SetupProgressNote, on facts: MachineFacts
     )
         -> [SetupStep]
     {
         var steps: [SetupStep] = []
         if facts.peer != nil, facts.files[facts.startingConfigurationPath] == nil,
-            let old = facts.files[facts.paths.clusterFile], old.text != setup.files.configuration
+            let old = facts.files[facts.paths.clusterFile], old.text != setup.files.clusterFileText
         {
             steps.append(.write(facts.startingConfigurationPath, text: old.text))
         }
         steps.append(.writeNote(note))
-        if let keys = setup.files.keys, let path = setup.configuration.keyFile {
+        if let keys = setup.files.keyFileText, let path = setup.configuration.keyFile {
             let isPeerRoot = facts.peer == nil || facts.peer?.service?.needsRoot == true
             steps.append(
                 keyFileStep(
@@ -64,7 +64,7 @@ extension SetupPlan {
         if let peer = facts.peer, let running = peer.service,
             running.needsRoot != setup.service.needsRoot
         {
-            steps.append(stepToKeepUserUntilRestart(peer.user, facts.paths))
+            steps.append(stepToKeepUnitUserUntilRestart(peer.user, facts.paths))
         }
         steps += writeFileSteps(for: setup, on: facts)
         // A new peer has no earlier files to go back to. Once its unit is enabled it can start, and
@@ -92,7 +92,8 @@ extension SetupPlan {
     /// The step therefore writes a temporary drop-in with the old user. The drop-in removes itself
     /// after the stop. Until then it makes every start fail, so the new service never starts as the
     /// old user.
-    private static func stepToKeepUserUntilRestart(_ user: String, _ paths: SetupPaths) -> SetupStep
+    private static func stepToKeepUnitUserUntilRestart(_ user: String, _ paths: SetupPaths)
+        -> SetupStep
     {
         let text = """
             [Service]

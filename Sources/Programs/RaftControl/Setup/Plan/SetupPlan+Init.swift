@@ -20,7 +20,7 @@ extension SetupPlan {
     /// Returns the plan of `raftctl init`, which bootstraps a cluster of one and starts the
     /// service.
     ///
-    /// The first step saves the undo commands in the `SetupNote`, so that `init` can be undone even
+    /// The first step saves the undo commands in the `SetupProgressNote`, so that `init` can be undone even
     /// after a power cut.
     static func initializing(
         _ request: InitRequest, _ setup: ValidatedSetup, on facts: MachineFacts
@@ -28,13 +28,13 @@ extension SetupPlan {
         -> SetupPlan
     {
         let service = setup.service
-        let note = SetupNote(
+        let note = SetupProgressNote(
             unfinishedCommand: .founding, serviceArguments: service.raftdArguments,
             undoCommands: undoCommands(before: setup, on: facts))
         var steps: [SetupStep] = [
             .writeNote(note),
             keyFileStep(
-                keys: setup.files.keys ?? "", path: facts.paths.defaultKeyFile,
+                keys: setup.files.keyFileText ?? "", path: facts.paths.defaultKeyFile,
                 isForRoot: service.needsRoot),
             .bootstrap(
                 configuration: request.bootstrapFileText(for: setup.id), id: setup.id,

@@ -5,7 +5,7 @@ extension SetupPlan {
     /// Returns the plan of `raftctl leave`, which stops and disables the peer and the service but
     /// keeps the cluster file, the key and the data.
     static func leaving(on facts: MachineFacts) -> SetupPlan {
-        var steps = saveServiceSteps(on: facts)
+        var steps = stepsToSaveServiceArguments(on: facts)
         if !facts.gatedUnits.isEmpty { steps.append(.announce("waiting for the service to stop")) }
         return SetupPlan(steps: steps + uninstallSteps(on: facts, keeping: []))
     }
@@ -16,7 +16,7 @@ extension SetupPlan {
     /// Only the cluster's last member may pass any `units`. Otherwise the service would run both
     /// here and on the cluster's leader.
     static func leavingAndRestoringUnits(_ units: [UnitName], on facts: MachineFacts) -> SetupPlan {
-        var steps = saveServiceSteps(on: facts)
+        var steps = stepsToSaveServiceArguments(on: facts)
         if !units.isEmpty {
             steps.append(.announce("waiting for the service to stop and to start"))
         }
@@ -61,13 +61,13 @@ extension SetupPlan {
     /// Returns a step that saves the service's arguments for a later `leave --undo`, or no step if
     /// there is no service.
     ///
-    /// They are saved in the `SetupNote`, because nothing else records the service once the
+    /// They are saved in the `SetupProgressNote`, because nothing else records the service once the
     /// drop-ins are gone.
-    private static func saveServiceSteps(on facts: MachineFacts) -> [SetupStep] {
+    private static func stepsToSaveServiceArguments(on facts: MachineFacts) -> [SetupStep] {
         guard let service = facts.configuredService, !service.raftdArguments.isEmpty else {
             return []
         }
-        var note = facts.installedState.note ?? SetupNote()
+        var note = facts.installedState.note ?? SetupProgressNote()
         note.serviceArguments = service.raftdArguments
         return [.writeNoteIfPossible(note)]
     }

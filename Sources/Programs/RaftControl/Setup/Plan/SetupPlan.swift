@@ -81,7 +81,7 @@ extension SetupPlan {
     /// and the service's units.
     static func writeFileSteps(for setup: ValidatedSetup, on facts: MachineFacts) -> [SetupStep] {
         var steps: [SetupStep] = [
-            .write(facts.paths.clusterFile, text: setup.files.configuration)
+            .write(facts.paths.clusterFile, text: setup.files.clusterFileText)
         ]
         for gate in setup.gates {
             steps.append(.write(facts.gateDropInPath(of: gate.unit), text: gate.text))

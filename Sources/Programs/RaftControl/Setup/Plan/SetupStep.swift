@@ -15,15 +15,15 @@ enum SetupStep: Equatable {
 
     /// Removes a systemd drop-in, and also its directory if that becomes empty.
     case removeDropIn(String)
-    case writeNote(SetupNote)
+    case writeNote(SetupProgressNote)
 
-    /// Saves the `SetupNote` like `writeNote`, but ignores a failure.
+    /// Saves the `SetupProgressNote` like `writeNote`, but ignores a failure.
     ///
     /// This lets a machine with a full disk leave the cluster.
-    case writeNoteIfPossible(SetupNote)
+    case writeNoteIfPossible(SetupProgressNote)
 
     /// Records that `init` has finished, and saves the service's arguments and the new cluster's id
-    /// in the `SetupNote`.
+    /// in the `SetupProgressNote`.
     case finishInit(service: [String])
 
     // The peer.
@@ -38,7 +38,7 @@ enum SetupStep: Equatable {
 
     /// Runs a shell command that reverts one of the changes made by `init`.
     ///
-    /// `init` saves these commands in the `SetupNote`.
+    /// `init` saves these commands in the `SetupProgressNote`.
     case runUndoCommand(String)
 
     // The data directory.

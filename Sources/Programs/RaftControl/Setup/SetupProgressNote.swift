@@ -5,7 +5,7 @@ internal import RaftJSON
 ///
 /// The note is not stored in the data directory, because the service can write to that directory,
 /// and because a replaced disk would lose it.
-struct SetupNote: Equatable {
+struct SetupProgressNote: Equatable {
     /// A setup command that has started to change this machine but has not finished.
     enum UnfinishedCommand: String {
         /// The unfinished command is `raftctl init`.
@@ -74,7 +74,7 @@ struct SetupNote: Equatable {
     }
 }
 
-extension SetupNote {
+extension SetupProgressNote {
     /// Creates the note that marks the start of a `join` with the given invitation.
     init(accepting invitation: Invitation) {
         self.init(

@@ -20,7 +20,7 @@ internal import RaftWire
 ///
 /// If machines are added together with a new timing, the restarts come before the membership
 /// change.
-struct Rollout {
+struct RolloutInstructions {
     let name: String
     let ownID: NodeID
 

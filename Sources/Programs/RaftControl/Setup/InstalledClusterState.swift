@@ -14,7 +14,7 @@ struct SetupPaths {
     /// A cluster file that was written by hand may name a different key file.
     var defaultKeyFile: String { "\(ClusterConfiguration.systemDirectory)/\(name).key" }
     /// The path of the file in which the setup commands save their state between runs (see
-    /// `SetupNote`).
+    /// `SetupProgressNote`).
     var note: String { "\(ClusterConfiguration.systemDirectory)/\(name).setup" }
     var dataDirectory: String { "/var/lib/raft/\(name)" }
     var peerUnit: String { "raftd@\(name).service" }
@@ -34,9 +34,9 @@ struct SetupPaths {
 ///
 /// `raftctl init`, `invite`, `join` and `leave` use this to decide whether they may run, and what
 /// advice to print.
-struct InstalledState {
+struct InstalledClusterState {
     let paths: SetupPaths
-    var note: SetupNote?
+    var note: SetupProgressNote?
     var hasConfiguration = false
     var hasDefaultKeyFile = false
     var hasDropIn = false
@@ -81,7 +81,7 @@ struct InstalledState {
     /// setup is unfinished or missing.
     ///
     /// It is `nil` if the setup is complete.
-    var reasonToRefuseInvite: String? {
+    var incompleteSetupProblem: String? {
         if let unfinishedCommand = note?.unfinishedCommand {
             return
                 "raftctl \(unfinishedCommand.rawValue) has not finished on this machine; type it again"
