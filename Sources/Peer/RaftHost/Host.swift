@@ -53,7 +53,7 @@ package protocol Host: ~Copyable {
     mutating func write(_ lines: [LogLine])
 
     /// Returns whether the event loop should exit after performing these actions.
-    func endsLoop(_ actions: HostedServer.Actions) -> Bool
+    func shouldEndLoop(after actions: HostedServer.Actions) -> Bool
 }
 
 extension Host where Self: ~Copyable {
@@ -100,7 +100,7 @@ extension Host where Self: ~Copyable {
             case .perform(let actions):
                 let results = perform(actions, of: loop.server)
                 loop.add(results)
-                if endsLoop(actions) { return actions }
+                if shouldEndLoop(after: actions) { return actions }
             case .save(let change): try save(change)
             }
         }

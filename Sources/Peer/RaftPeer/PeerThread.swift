@@ -167,7 +167,7 @@ struct PeerThread: Host, ~Copyable {
         }
     }
 
-    func endsLoop(_ actions: HostedServer.Actions) -> Bool {
+    func shouldEndLoop(after actions: HostedServer.Actions) -> Bool {
         actions.hasStopped || pendingCalls.failure != nil
     }
 }

@@ -44,7 +44,7 @@ struct GuardTasksTests {
         let end = Instant.now + .seconds(20)
         while !inputs.contains(.descendantsGone), Instant.now < end {
             tasks.checkOutput?.read()
-            while let input = try tasks.nextEvent() {
+            while let input = try tasks.nextExitEvent() {
                 inputs.append(input)
                 if input == .descendantsGone { break }
             }
@@ -118,8 +118,9 @@ struct GuardTasksTests {
                 }
                 let failure = GuardReport.checked(.failing(inARow: 1, .ended(.status(22))))
                 guard
-                    case .checked(.failing(1, .ended(.status(22)), let text)) = tasks.addingDetails(
-                        to: failure)
+                    case .checked(.failing(1, .ended(.status(22)), let text)) =
+                        tasks.addingDiagnostics(
+                            to: failure)
                 else { throw Unexpected() }
                 #expect(text == "one; [2Jtwo")
             })
@@ -137,7 +138,7 @@ struct GuardTasksTests {
                 throw Unexpected()
             }
             let reason = "its interpreter /no/such/python is missing"
-            let report = tasks.addingDetails(to: .cannotStart(Term(1), errno: 2))
+            let report = tasks.addingDiagnostics(to: .cannotStart(Term(1), errno: 2))
             #expect(report == .cannotStart(Term(1), errno: 2, because: reason))
         }
     }
@@ -167,7 +168,7 @@ struct GuardTasksTests {
                     // The worker keeps running, and exits later by itself.
                     let end = Instant.now + .seconds(20)
                     var first: GuardInput?
-                    while first == nil, Instant.now < end { first = try tasks.nextEvent() }
+                    while first == nil, Instant.now < end { first = try tasks.nextExitEvent() }
                     guard first == .taskEnded(.command, .status(0), leavingOthers: true) else {
                         throw Unexpected()
                     }
@@ -209,7 +210,7 @@ struct GuardTasksTests {
             for task in [GuardTask.check, .command] { _ = tasks.spawn(task, in: Term(1)) }
             let end = Instant.now + .seconds(20)
             var first: GuardInput?
-            while first == nil, Instant.now < end { first = try tasks.nextEvent() }
+            while first == nil, Instant.now < end { first = try tasks.nextExitEvent() }
             #expect(first == .taskEnded(.command, .status(0), leavingOthers: false))
             _ = try Self.collectEvents(&tasks, killing: true)
         }
@@ -229,7 +230,7 @@ struct GuardTasksTests {
             tasks.terminateAll()
             let end = Instant.now + .seconds(20)
             while command.state != .ended, Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
-            #expect(try tasks.nextEvent() == .taskEnded(.command, .signal(15)))
+            #expect(try tasks.nextExitEvent() == .taskEnded(.command, .signal(15)))
             tasks.kill(.check)
             #expect(
                 try Self.collectEvents(&tasks) == [
@@ -271,13 +272,15 @@ struct GuardTasksTests {
             var tasks = try GuardTasks(GuardOptions(command: ["sleep", "1000"]))
             let nothing = "no process of it can be found"
             #expect(
-                tasks.addingDetails(to: .lingers(Term(1))) == .lingers(Term(1), because: nothing))
+                tasks.addingDiagnostics(to: .lingers(Term(1)))
+                    == .lingers(Term(1), because: nothing))
             guard case .spawned(_, let process) = tasks.spawn(.command, in: Term(1)) else {
                 throw Unexpected()
             }
             let reason = "process \(process) (sleep) has not ended yet"
             #expect(
-                tasks.addingDetails(to: .lingers(Term(1))) == .lingers(Term(1), because: reason))
+                tasks.addingDiagnostics(to: .lingers(Term(1))) == .lingers(Term(1), because: reason)
+            )
             _ = try Self.collectEvents(&tasks, killing: true)
         }
     }

@@ -59,7 +59,9 @@ struct StoreSocketDriverTests {
             #expect(driver.openIfNeeded(for: Self.start(term), at: .now) == [])
             var inputs: [ServiceInput] = []
             let end = Instant.now + Self.timeout
-            while inputs.isEmpty, Instant.now < end { inputs = driver.receive { _ in true } }
+            while inputs.isEmpty, Instant.now < end {
+                inputs = driver.receiveRequests { _ in true }
+            }
             guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
             #expect(driver.respondToClients(Self.allowing(ticket), of: leader) == [])
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
@@ -106,7 +108,9 @@ struct StoreSocketDriverTests {
             let client = try StoreSocketTests.sendRequest("GET /store/a", at: "\(path)/1")
             var inputs: [ServiceInput] = []
             let end = Instant.now + Self.timeout
-            while inputs.isEmpty, Instant.now < end { inputs = driver.receive { _ in true } }
+            while inputs.isEmpty, Instant.now < end {
+                inputs = driver.receiveRequests { _ in true }
+            }
             #expect(inputs.count == 1)
             _ = consume client
             driver.closeSocketAndRemoveDirectory()

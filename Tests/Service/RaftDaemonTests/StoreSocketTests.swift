@@ -16,7 +16,7 @@ struct StoreSocketTests {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             _ = try Poll.wait(for: [socket.descriptor], until: end)
-            let inputs = try socket.receive(from: { _ in true }, at: .now)
+            let inputs = try socket.receiveRequests(from: { _ in true }, at: .now)
             if !inputs.isEmpty { return inputs }
         }
         return []
@@ -59,7 +59,7 @@ struct StoreSocketTests {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             _ = try Poll.wait(for: [socket.descriptor, client.rawValue], until: end)
-            _ = try socket.receive(from: { _ in true }, at: .now)
+            _ = try socket.receiveRequests(from: { _ in true }, at: .now)
             switch try client.read(maximumBytes: 1 << 16) {
             case .bytes(let bytes): received += bytes
             case .wouldBlock: continue
@@ -112,7 +112,7 @@ struct StoreSocketTests {
             let client = try FileDescriptor(connectedTo: directory.file("3"))
             let request = Array("GET /store/a HTTP/1.1\r\nHost: raft\r\n\r\n".utf8)[...]
             if asksFirst { #expect(try client.write(request) == .written(request.count)) }
-            #expect(try socket.receive(from: { _ in false }, at: .now) == [])
+            #expect(try socket.receiveRequests(from: { _ in false }, at: .now) == [])
             if !asksFirst { #expect(try client.write(request) == .written(request.count)) }
             #expect(try Self.status(client) == "HTTP/1.1 403 Forbidden")
             // Call `read` directly, because `FileDescriptor` reports a reset as the end of the
@@ -120,7 +120,7 @@ struct StoreSocketTests {
             var byte: UInt8 = 0
             let count = unsafe read(client.rawValue, &byte, 1)
             #expect(count == 0)
-            #expect(try socket.receive(from: { _ in false }, at: .now) == [])
+            #expect(try socket.receiveRequests(from: { _ in false }, at: .now) == [])
         }
     }
 
@@ -133,7 +133,7 @@ struct StoreSocketTests {
             let now = Instant.now
             let clients = try (1...20).map { _ in
                 let client = try FileDescriptor(connectedTo: directory.file("3"))
-                _ = try socket.receive(from: { _ in false }, at: now)
+                _ = try socket.receiveRequests(from: { _ in false }, at: now)
                 return dup(client.rawValue)
             }
             func connected() -> [Int] {
@@ -141,7 +141,7 @@ struct StoreSocketTests {
             }
             #expect(connected() == Array(4..<20))
             #expect(socket.deadline == now + .seconds(5))
-            _ = try socket.receive(from: { _ in false }, at: now + .seconds(5))
+            _ = try socket.receiveRequests(from: { _ in false }, at: now + .seconds(5))
             #expect(connected() == [])
             #expect(socket.deadline == nil)
         }
@@ -196,12 +196,14 @@ struct StoreSocketTests {
             let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
             let client = try Self.sendRequest("GET /store/a", at: directory.file("3"))
             let now = Instant.now
-            let inputs = try withoutDescriptors { try socket.receive(from: { _ in true }, at: now) }
+            let inputs = try withoutDescriptors {
+                try socket.receiveRequests(from: { _ in true }, at: now)
+            }
             #expect(inputs == [])
             let deadline = try #require(socket.deadline)
             #expect(deadline > now)
             #expect(try Poll.wait(for: [socket.descriptor], until: now) == [[]])
-            _ = try socket.receive(from: { _ in true }, at: deadline)
+            _ = try socket.receiveRequests(from: { _ in true }, at: deadline)
             #expect(socket.deadline != deadline)
             #expect(try Self.waitForRequest(socket).count == 1)
             _ = client
@@ -219,7 +221,7 @@ struct StoreSocketTests {
         guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
-        _ = try socket.receive(from: { _ in true }, at: .now)
+        _ = try socket.receiveRequests(from: { _ in true }, at: .now)
         #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
         _ = socket.respond(
             with: [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
@@ -235,9 +237,9 @@ struct StoreSocketTests {
         _ = try client.write(Array("GET /store/a HTTP/1.1\r\n".utf8)[...])
         let now = Instant.now
         // The first call accepts the connection, and the second reads from it.
-        for _ in 1...2 { #expect(try socket.receive(from: { _ in true }, at: now) == []) }
+        for _ in 1...2 { #expect(try socket.receiveRequests(from: { _ in true }, at: now) == []) }
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        _ = try socket.receive(from: { _ in true }, at: try #require(socket.deadline))
+        _ = try socket.receiveRequests(from: { _ in true }, at: try #require(socket.deadline))
         #expect(try Self.status(client) == "HTTP/1.1 408 Request Timeout")
     }
 
@@ -254,7 +256,7 @@ struct StoreSocketTests {
         let end = Instant.now + .seconds(20)
         while socket.deadline != nil, Instant.now < end {
             _ = try Poll.wait(for: [socket.descriptor], until: end)
-            _ = try socket.receive(from: { _ in true }, at: .now)
+            _ = try socket.receiveRequests(from: { _ in true }, at: .now)
         }
         #expect(socket.deadline == nil)
         #expect(try Poll.wait(for: [socket.descriptor], until: Instant.now) == [[]])

@@ -31,7 +31,7 @@ struct GuardDriver: ~Copyable {
     /// The value is `nil` until the current guard has started a command.
     private var commandProcess: ProcessID?
     private var channel: FileDescriptor?
-    private var lines = GuardMessageReader<GuardReport>()
+    private var reportDecoder = GuardMessageReader<GuardReport>()
 
     /// Starts a guard process.
     ///
@@ -73,7 +73,7 @@ struct GuardDriver: ~Copyable {
         guardProcess = try launch.start()
         commandProcess = nil
         channel = pair.takeSecond()
-        lines = GuardMessageReader()
+        reportDecoder = GuardMessageReader()
     }
 
     /// The descriptor that becomes readable when the guard sends a report or exits.
@@ -121,7 +121,7 @@ struct GuardDriver: ~Copyable {
         var inputs: [GuardSupervisor.Input] = []
         while channel != nil {
             switch (try? channel?.read(maximumBytes: 4_096)) ?? .ended {
-            case .bytes(let bytes): inputs += lines.decode(bytes).map { .report($0) }
+            case .bytes(let bytes): inputs += reportDecoder.decode(bytes).map { .report($0) }
             case .wouldBlock: return inputs
             case .ended: return inputs + [.guardLost]
             }

@@ -32,7 +32,7 @@ package final class GuardProcess {
     private let lock: FileDescriptor?
     private let signals: SignalPipe
     private let timer: SuspendAwareTimer
-    private var lines = GuardMessageReader<GuardOrder>()
+    private var orderDecoder = GuardMessageReader<GuardOrder>()
     private var hasChannelEnded = false
     private var hasDaemonDied = false
     /// Whether the guard has killed its children since it last checked which of them have exited.
@@ -125,7 +125,7 @@ package final class GuardProcess {
         let deadline = Instant.now + GuardPlan.longestLifeAfterDaemon
         while Instant.now < deadline {
             _ = tasks.killAll()
-            while let input = try? tasks.nextEvent() { if input == .descendantsGone { return } }
+            while let input = try? tasks.nextExitEvent() { if input == .descendantsGone { return } }
             Poll.sleep(for: .milliseconds(1))
         }
     }
@@ -177,7 +177,7 @@ package final class GuardProcess {
     /// Handles the child processes that have exited, and returns whether the guard should exit.
     private func handleExitedChildren() throws(SystemError) -> Bool {
         needsReapAfterKill = false
-        while let input = try tasks.nextEvent() {
+        while let input = try tasks.nextExitEvent() {
             if handleInput(input) { return true }
             if input == .descendantsGone { break }
         }
@@ -188,7 +188,7 @@ package final class GuardProcess {
         var orders: [GuardOrder] = []
         while !hasChannelEnded {
             switch try channel.read(maximumBytes: 4_096) {
-            case .bytes(let bytes): orders += lines.decode(bytes)
+            case .bytes(let bytes): orders += orderDecoder.decode(bytes)
             case .wouldBlock: return orders
             case .ended: hasChannelEnded = true
             }
@@ -228,7 +228,7 @@ package final class GuardProcess {
         case .releaseAddress: resources.addresses?.release()
         case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []
         case .report(let report):
-            sendReport(tasks.addingDetails(to: report, units: resources.units))
+            sendReport(tasks.addingDiagnostics(to: report, units: resources.units))
         case .send(let bytes, let address): sendDatagram(bytes, to: address)
         case .closeSocket: socket = nil
         case .exit: break

@@ -108,7 +108,7 @@ struct GuardTasks {
     ///
     /// - Returns: `taskEnded` if a task has exited, or `nil` if all children are still running.
     ///   Once no children are left, every call returns `descendantsGone`.
-    mutating func nextEvent() throws(SystemError) -> GuardInput? {
+    mutating func nextExitEvent() throws(SystemError) -> GuardInput? {
         while true {
             reapLastExitedChild()
             switch try ChildReaper.findEndedChild() {
@@ -227,7 +227,7 @@ extension GuardTasks {
     ///
     /// Examples are the reason why the command could not start, and the output of a failed health
     /// check.
-    func addingDetails(to report: GuardReport, units: UnitDriver? = nil) -> GuardReport {
+    func addingDiagnostics(to report: GuardReport, units: UnitDriver? = nil) -> GuardReport {
         switch report {
         case .cannotStart(let term, let errno, _):
             let problem = options.command.first.flatMap {

@@ -18,7 +18,7 @@ where HostedServer == ServiceServer<Store>, Failure == HostFailure {
 }
 
 extension DaemonHost where Self: ~Copyable {
-    func endsLoop(_ actions: ServiceActions) -> Bool { actions.exitStatus != nil }
+    func shouldEndLoop(after actions: ServiceActions) -> Bool { actions.exitStatus != nil }
 
     /// Runs the event loop until the server stops, and returns the exit status for `raftd`.
     ///
@@ -72,7 +72,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     var settingsReader = SettingsReader()
     var networkWatch = NetworkInterfaceWatch()
     var serviceWatch = ServiceStartabilityWatch()
-    var systemState = SystemStateWatch()
+    var bootAndShutdownWatch = BootAndShutdownWatch()
     var watchdog = SystemdWatchdog()
 
     /// The deadline of the event loop's most recent wait.
@@ -108,9 +108,9 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     mutating func collectLocalInputs() throws(HostFailure) -> [ServiceInput] {
         defer { write(peerIO.drainLogLines()) }
         let results = peerIO.collectBackgroundResults().map(ServiceInput.peer)
-        var inputs = peerIO.isReady(signals.descriptor) ? processSignals() : []
+        var inputs = peerIO.isReady(signals.descriptor) ? handlePendingSignals() : []
         let now = now
-        if let change = systemState.advance(at: now, isUrgent: !inputs.isEmpty) {
+        if let change = bootAndShutdownWatch.advance(at: now, isUrgent: !inputs.isEmpty) {
             inputs.insert(change, at: 0)
         }
         if let contents = settingsReader.advance(settingsFiles, at: now) {
@@ -126,7 +126,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         if inputs.contains(where: \.isEndOfChildProcess) { log.mayFollowPartialLine = true }
         inputs += results
         if now >= waitDeadline || peerIO.isReady(storeDriver.descriptor) {
-            inputs += storeDriver.receive(
+            inputs += storeDriver.receiveRequests(
                 from: { $0.isPrivileged || guardDriver.isDescendantOfGuard($0) },
                 isCommand: { guardDriver.isDescendantOfGuard($0) && $0.isKillable })
         }
@@ -147,7 +147,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         return read.map(ServiceInput.peer)
     }
 
-    private mutating func processSignals() -> [ServiceInput] {
+    private mutating func handlePendingSignals() -> [ServiceInput] {
         var inputs: [ServiceInput] = []
         while let signal = signals.next() {
             if signal == .childChanged {

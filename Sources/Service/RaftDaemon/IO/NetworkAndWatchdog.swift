@@ -9,29 +9,29 @@ internal import RaftService
 /// has any of them.
 struct NetworkInterfaceWatch {
     private let addresses: [FloatingAddress]
-    private let changes: InterfaceMonitor?
+    private let monitor: InterfaceMonitor?
     private var problem: String?
     private var isPresent = false
 
     /// Creates an inactive watch, for a peer without floating addresses.
     init() {
         addresses = []
-        changes = nil
+        monitor = nil
     }
 
     init(_ addresses: [FloatingAddress]) throws(SystemError) {
         self.addresses = addresses
-        changes = addresses.isEmpty ? nil : try InterfaceMonitor()
+        monitor = addresses.isEmpty ? nil : try InterfaceMonitor()
     }
 
     /// The descriptor that becomes readable when a network interface changes.
     ///
     /// The value is `nil` if there are no floating addresses to watch.
-    var descriptor: CInt? { changes?.descriptor }
+    var descriptor: CInt? { monitor?.descriptor }
 
     /// Checks the network interfaces, and returns an input for each change since the last check.
     mutating func checkInterfaces() -> [ServiceInput] {
-        changes?.consumeChanges()
+        monitor?.consumeChanges()
         let previous = self
         problem = addresses.compactMap(\.problem).first
         isPresent = addresses.contains(where: \.isAssignedLocally)

@@ -13,11 +13,11 @@ final class StoreSocket {
     ///
     /// A standby (a command that warms up before it leads) has no term at first. The value is then
     /// `nil` until its request to lead is granted.
-    var term: Term? { service.term }
+    var term: Term? { handler.term }
 
     private var listener: UnixSocketListener
     private var sockets: HTTPSockets
-    private var service: StoreHTTPHandler
+    private var handler: StoreHTTPHandler
 
     /// The rejected clients whose connections are still open, oldest first.
     private var rejectedClients: [RejectedClient] = []
@@ -46,11 +46,11 @@ final class StoreSocket {
         try self.init(at: path, StoreHTTPHandler(in: term))
     }
 
-    init(at path: String, _ service: StoreHTTPHandler) throws(SystemError) {
+    init(at path: String, _ handler: StoreHTTPHandler) throws(SystemError) {
         listener = try UnixSocketListener(at: path)
         sockets = try HTTPSockets(
             listener: listener.descriptor, bytesPerRead: 1 << 15, acceptsPerIteration: 16)
-        self.service = service
+        self.handler = handler
     }
 
     /// Recreates the socket's file after it was deleted.
@@ -67,7 +67,7 @@ final class StoreSocket {
     /// The latest time at which `receiveRequests(from:isCommand:at:)` must be called, even if no
     /// client sends anything.
     var deadline: Instant? {
-        (service.deadline ?? sockets.deadline ?? rejectedClients.first?.closeTime)?
+        (handler.deadline ?? sockets.deadline ?? rejectedClients.first?.closeTime)?
             .orEarlier(sockets.deadline).orEarlier(rejectedClients.first?.closeTime)
     }
 
@@ -79,24 +79,24 @@ final class StoreSocket {
     /// processes of the service's command, which are the only clients that may ask to lead.
     ///
     /// - Throws: `SystemError` if the system has no memory for another connection.
-    func receive(
+    func receiveRequests(
         from isAdmitted: (UnixSocketClient) -> Bool,
         isCommand: (UnixSocketClient) -> Bool = { _ in false },
         at now: Instant
     ) throws(SystemError) -> [ServiceInput] {
         rejectedClients.removeAll { $0.closeTime <= now }
         // Any of the connections may have timed out, so all of them are checked at the deadline.
-        let isDue = service.server.deadline.map { $0 <= now } ?? false
-        var connectionNumbers = isDue ? service.server.connectionNumbers : []
-        connectionNumbers += try sockets.receive(into: &service.server, at: now) {
+        let isDue = handler.server.deadline.map { $0 <= now } ?? false
+        var connectionNumbers = isDue ? handler.server.connectionNumbers : []
+        connectionNumbers += try sockets.receive(into: &handler.server, at: now) {
             () throws(SystemError) in
             try accept(isAdmitted, at: now)
         }
-        service.advance(to: now)
-        let inputs = service.takeRequests(at: now) {
+        handler.advance(to: now)
+        let inputs = handler.takeRequests(at: now) {
             sockets.client(of: $0).map(isCommand) ?? false
         }
-        try flushConnections(connectionNumbers + service.takeAnsweredConnections(), at: now)
+        try flushConnections(connectionNumbers + handler.takeAnsweredConnections(), at: now)
         return inputs
     }
 
@@ -129,12 +129,12 @@ final class StoreSocket {
         with results: [ClientResponse], listings: [FinishedKeyListing] = [], from store: Store,
         lead: PermissionToLead = .notYet, at now: Instant
     ) -> [ServiceInput] {
-        service.respondToLeadRequests(with: lead, at: now)
-        service.sendListings(listings, at: now)
-        let inputs = service.handleResults(results, from: store, at: now)
+        handler.respondToLeadRequests(with: lead, at: now)
+        handler.sendListings(listings, at: now)
+        let inputs = handler.handleResults(results, from: store, at: now)
         // If sending fails with a system error, a client that waits too long gets an error
         // response.
-        try? flushConnections(service.takeAnsweredConnections(), at: now)
+        try? flushConnections(handler.takeAnsweredConnections(), at: now)
         return inputs
     }
 
@@ -142,14 +142,14 @@ final class StoreSocket {
     ///
     /// The responses are sent as far as that is possible without blocking.
     func endAllRequests(at now: Instant) {
-        service.failAllRequests(at: now)
-        for number in service.server.connectionNumbers { try? flushConnections([number], at: now) }
+        handler.failAllRequests(at: now)
+        for number in handler.server.connectionNumbers { try? flushConnections([number], at: now) }
     }
 
     private func flushConnections(_ numbers: [Int], at now: Instant) throws(SystemError) {
         for number in numbers {
-            try sockets.send(to: number, from: &service.server, at: now)
-            if service.server.isClosed(number) { service.removeConnection(number) }
+            try sockets.send(to: number, from: &handler.server, at: now)
+            if handler.server.isClosed(number) { handler.removeConnection(number) }
         }
     }
 }

@@ -34,7 +34,7 @@ struct StoreSocketDriver {
             }
         }
 
-        fileprivate var service: StoreHTTPHandler {
+        fileprivate var httpHandler: StoreHTTPHandler {
             switch self {
             case .leadership(let term): StoreHTTPHandler(in: term)
             case .standby(let run): StoreHTTPHandler(standby: run)
@@ -146,7 +146,7 @@ struct StoreSocketDriver {
         do throws(SystemError) {
             try directory.restore()
             try socket?.recreateSocketFile()
-            if socket == nil { socket = try StoreSocket(at: path, lifetime.service) }
+            if socket == nil { socket = try StoreSocket(at: path, lifetime.httpHandler) }
             hasFailed = false
             return needsRestoring ? [.socketRestored] : []
         } catch {
@@ -157,13 +157,13 @@ struct StoreSocketDriver {
 
     /// Reads requests from the clients that are allowed to connect, and returns them as inputs for
     /// the server.
-    func receive(
+    func receiveRequests(
         from isAdmitted: (UnixSocketClient) -> Bool,
         isCommand: (UnixSocketClient) -> Bool = { _ in false }
     ) -> [ServiceInput] {
         // After a system error, the next iteration tries again. A client that waits too long gets
         // an error response.
-        (try? socket?.receive(from: isAdmitted, isCommand: isCommand, at: .now)) ?? []
+        (try? socket?.receiveRequests(from: isAdmitted, isCommand: isCommand, at: .now)) ?? []
     }
 
     /// Sends the server's responses to the socket's clients, and closes the socket if its term or

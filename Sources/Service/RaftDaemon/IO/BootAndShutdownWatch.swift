@@ -9,7 +9,7 @@ internal import RaftService
 ///
 /// So the helper unit `raft-system-state.service` writes the state to a file, which this watch
 /// reads. If the file is missing, as on a machine without systemd, the machine counts as running.
-struct SystemStateWatch {
+struct BootAndShutdownWatch {
     private var state = SystemState.running
     private var nextReading = Instant.zero
 
