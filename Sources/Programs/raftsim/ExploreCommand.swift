@@ -95,8 +95,8 @@ enum ExploreCommand {
         bounds.startsWithEmptyDisks = arguments.has(fresh)
         bounds.takesSnapshots = arguments.has(snapshots)
         bounds.isThorough = arguments.has(thorough)
-        bounds.replacement = try arguments.choice(replace)
-        guard let replacement = bounds.replacement else { return bounds }
+        bounds.membershipScenario = try arguments.choice(replace)
+        guard let replacement = bounds.membershipScenario else { return bounds }
         guard bounds.wipes == 0, !bounds.startsWithEmptyDisks else {
             throw UsageError("--replace goes with neither --wipes nor --fresh")
         }

@@ -43,11 +43,11 @@ private struct PathReplayer {
         let generator = minimization.graph.generator
         let variants = generator.timeAbstraction.copiesWithConcreteTimes(of: state.node)
         for action in candidateActions(for: step.move, in: state) {
-            for outcome in generator.outcomes(of: action, to: state, timedAs: variants)
+            for outcome in generator.outcomes(of: action, in: state, timingVariants: variants)
             where edge(to: outcome) == step.move.edge {
                 peers[step.peer] = outcome.state
                 sent += outcome.messages
-                return "\(action.summary(state.node.id)): \(outcome.summary(of: action))"
+                return "\(action.summary(forPeer: state.node.id)): \(outcome.summary(of: action))"
             }
         }
         preconditionFailure("every state can take the steps of its class")
@@ -59,7 +59,7 @@ private struct PathReplayer {
     /// may fit.
     private func candidateActions(for move: PeerAutomaton.Move, in state: PeerState) -> [PeerAction]
     {
-        guard let trigger = move.trigger else {
+        guard let trigger = move.receivedMessage else {
             return minimization.graph.generator.spontaneousActions(of: state.node.id).filter {
                 ($0 == .crash) == move.isCrash && ($0 == .wipe) == move.isWipe
             }
@@ -85,7 +85,7 @@ private struct PathReplayer {
 }
 
 extension PeerAction {
-    fileprivate func summary(_ peer: NodeID) -> String {
+    fileprivate func summary(forPeer peer: NodeID) -> String {
         switch self {
         case .clockAdvance: "peer \(peer)'s clock goes on"
         case .crash: "peer \(peer) crashes"

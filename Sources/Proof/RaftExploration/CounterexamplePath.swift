@@ -12,7 +12,7 @@ struct CounterexamplePath {
         /// The earlier step that sent the message received in this step, as an index into `steps`.
         ///
         /// This is `nil` if this step receives no message.
-        let cause: Int?
+        let senderStepIndex: Int?
 
         /// Whether the step must be shown in the counterexample.
         ///
@@ -36,7 +36,7 @@ struct CounterexamplePath {
     init(to state: Int, in search: BreadthFirstSearch) {
         relation = search.relation
         cluster = search.relation.initialState
-        appendReplies()
+        appendPossibleReplies()
         for number in search.path(to: state).dropFirst() { advance(to: search.table[number]) }
         for (peer, move) in relation.enabledMoves(in: cluster) where violations.isEmpty {
             violations = relation.violations(of: move, of: peer, in: cluster)
@@ -51,7 +51,7 @@ struct CounterexamplePath {
     var neededSteps: [Step] {
         var steps = steps
         for step in steps.indices.reversed() where steps[step].isNeeded {
-            if let cause = steps[step].cause { steps[cause].isNeeded = true }
+            if let cause = steps[step].senderStepIndex { steps[cause].isNeeded = true }
         }
         return steps.filter(\.isNeeded)
     }
@@ -71,12 +71,12 @@ struct CounterexamplePath {
         }
         sendingSteps = Dictionary(remaining, uniquingKeysWith: min)
         recordSentMessages(step.move.edge.messages)
-        appendReplies()
+        appendPossibleReplies()
     }
 
     private mutating func appendStep(_ move: PeerAutomaton.Move, of peer: Int, isNeeded: Bool) {
-        let cause = move.trigger.flatMap { sendingSteps[$0] }
-        steps.append(Step(peer: peer, move: move, cause: cause, isNeeded: isNeeded))
+        let cause = move.receivedMessage.flatMap { sendingSteps[$0] }
+        steps.append(Step(peer: peer, move: move, senderStepIndex: cause, isNeeded: isNeeded))
     }
 
     /// Records that the latest step has sent the given messages, and returns whether any of them is
@@ -100,7 +100,7 @@ struct CounterexamplePath {
     ///
     /// One reply can trigger another, so this repeats until no new message appears. The steps are
     /// marked as not needed, so `neededSteps` may leave them out.
-    private mutating func appendReplies() {
+    private mutating func appendPossibleReplies() {
         var isComplete = false
         while !isComplete {
             isComplete = true
@@ -118,6 +118,6 @@ struct CounterexamplePath {
     ///
     /// If the reply is triggered by a message, that message must be in the network.
     private func canSend(_ reply: PeerAutomaton.Move) -> Bool {
-        reply.trigger.map { sendingSteps[$0] != nil } ?? true
+        reply.receivedMessage.map { sendingSteps[$0] != nil } ?? true
     }
 }

@@ -66,7 +66,7 @@ package enum Explorer {
         /// The membership change to explore, or `nil` if the membership is fixed.
         ///
         /// Set `wipes` to 1 for `.disk`, and to 0 for `.peer`.
-        package var replacement: MembershipScenario?
+        package var membershipScenario: MembershipScenario?
 
         /// Whether to let similar timers expire independently, instead of all at the same time.
         ///
@@ -166,7 +166,7 @@ extension Explorer.Bounds: CustomStringConvertible {
             (wipes > 0, "a lost disk"), (entries > 0, "entries up to \(entries)"),
             (takesSnapshots, "snapshots"), (isProbing, "probing"),
             (transfersLeadership, "handing over"), (startsWithEmptyDisks, "with empty disks"),
-            (replacement != nil, "a \(replacement?.rawValue ?? "") is replaced"),
+            (membershipScenario != nil, "a \(membershipScenario?.rawValue ?? "") is replaced"),
             (isThorough, "all dates"),
         ]
         let more: String = options.filter { $0.isOn }.map { ", \($0.text)" }.joined()

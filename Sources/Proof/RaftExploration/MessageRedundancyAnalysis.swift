@@ -25,7 +25,9 @@ struct MessageRedundancyAnalysis {
         let successors = automaton.moves.map { Set($0.map(\.edge.target)).sorted() }
         representatives = automaton.moves.indices.map { state in
             let moves = automaton.moves[state] + automaton.replies[state]
-            let effects = Dictionary(grouping: moves, by: \.trigger).mapValues { $0.map(\.edge) }
+            let effects = Dictionary(grouping: moves, by: \.receivedMessage).mapValues {
+                $0.map(\.edge)
+            }
             return Self.groupMessages(for: state, automaton, dropping: []) { effects[$0] ?? [] }
         }
         // Split each group whose messages have different effects in a successor state, and repeat

@@ -12,7 +12,7 @@ struct PeerAutomaton {
         /// equivalence class.
         ///
         /// This is `nil` if the transition needs no message, as with a timeout or a crash.
-        let trigger: Int?
+        let receivedMessage: Int?
         /// Whether the peer crashes and restarts from its disk, which counts against the limit of
         /// crashes.
         let isCrash: Bool
@@ -81,9 +81,9 @@ struct PeerAutomaton {
             let trigger = inboxIndex < 0 ? nil : minimization.classOfMessage[inbox[inboxIndex]]
             // All messages of a class have the same effect, so only the first one is needed.
             if let trigger, !triggers.insert(trigger).inserted { return [] }
-            return minimization.edges(state, column).map { edge in
+            return minimization.classEdges(fromState: state, column: column).map { edge in
                 Move(
-                    trigger: trigger, isCrash: inboxIndex < 0 && actions[column] == .crash,
+                    receivedMessage: trigger, isCrash: inboxIndex < 0 && actions[column] == .crash,
                     isWipe: inboxIndex < 0 && actions[column] == .wipe, edge: edge)
             }
         }

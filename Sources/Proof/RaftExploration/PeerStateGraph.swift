@@ -88,7 +88,7 @@ struct PeerStateGraph {
             let action =
                 column < actions.count
                 ? actions[column] : .receive(messages[inbox[column - actions.count]])
-            let outcomes = generator.outcomes(of: action, to: state, timedAs: variants)
+            let outcomes = generator.outcomes(of: action, in: state, timingVariants: variants)
             rows[number].append(makeEdges(from: outcomes))
         }
         return true

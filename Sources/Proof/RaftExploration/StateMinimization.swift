@@ -50,7 +50,7 @@ struct StateMinimization {
     ///
     /// `column` selects the action, as in `PeerStateGraph.rows`. A result is left out if it has no
     /// effect, which means that the peer stays in its class, sends nothing and breaks no rule.
-    func edges(_ state: Int, _ column: Int) -> [PeerStateGraph.Edge] {
+    func classEdges(fromState state: Int, column: Int) -> [PeerStateGraph.Edge] {
         let ownClass = classOfState[state]
         let edges = graph.rows[state][column].map { edge in
             PeerStateGraph.Edge(
@@ -69,15 +69,17 @@ struct StateMinimization {
     private mutating func refinePartition() -> Bool {
         var rows = InternTable<[PeerStateGraph.Edge]>()
         let columns = graph.rows.indices.map { state in
-            graph.rows[state].indices.map { rows.number(of: edges(state, $0)) }
+            graph.rows[state].indices.map {
+                rows.number(of: classEdges(fromState: state, column: $0))
+            }
         }
         let before = (stateClassCount, messageClassCount)
-        refineMessages(by: columns)
-        refineStates(by: columns)
+        splitMessageClasses(byTransitions: columns)
+        splitStateClasses(byTransitions: columns)
         return before != (stateClassCount, messageClassCount)
     }
 
-    private mutating func refineStates(by columns: [[Int]]) {
+    private mutating func splitStateClasses(byTransitions columns: [[Int]]) {
         var classes = InternTable<[Int]>()
         classOfState = classOfState.indices.map {
             classes.number(of: [classOfState[$0]] + columns[$0])
@@ -85,7 +87,7 @@ struct StateMinimization {
         stateClassCount = classes.values.count
     }
 
-    private mutating func refineMessages(by columns: [[Int]]) {
+    private mutating func splitMessageClasses(byTransitions columns: [[Int]]) {
         var classes = InternTable<[Int]>()
         var signatures = classOfMessage.map { [$0] }
         for (state, row) in columns.enumerated() {

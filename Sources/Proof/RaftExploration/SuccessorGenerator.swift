@@ -10,14 +10,14 @@ struct SuccessorGenerator {
     let timing: Timing
     let timeAbstraction: TimeAbstraction
     private let bounds: Explorer.Bounds
-    private let transition: Explorer.NodeImplementation
+    private let implementation: Explorer.NodeImplementation
 
-    init(_ bounds: Explorer.Bounds, _ transition: Explorer.NodeImplementation) {
+    init(_ bounds: Explorer.Bounds, _ implementation: Explorer.NodeImplementation) {
         membership = Membership((1...bounds.peers).map { NodeID(UInt64($0)) })
         timing = Timing(isProbing: bounds.isProbing)
         timeAbstraction = TimeAbstraction(timing, isThorough: bounds.isThorough)
         self.bounds = bounds
-        self.transition = transition
+        self.implementation = implementation
     }
 
     /// The state of each peer when it starts for the first time.
@@ -33,12 +33,13 @@ struct SuccessorGenerator {
     /// timeout or a crash.
     func spontaneousActions(of id: NodeID) -> [PeerAction] {
         let others = membership.members.filter { $0 != id }
-        let isEligibleForWipe = bounds.replacement == nil || id == lastPeer
+        let isEligibleForWipe = bounds.membershipScenario == nil || id == lastPeer
         let mayBeWiped = bounds.wipes > 0 && isEligibleForWipe
         let choices: [(isOn: Bool, actions: [PeerAction])] = [
             (bounds.crashes > 0, [.crash]), (mayBeWiped, [.wipe]),
             (bounds.entries > 0, [.proposal]),
-            (bounds.takesSnapshots, [.snapshot]), (bounds.replacement != nil, [.writeRecord]),
+            (bounds.takesSnapshots, [.snapshot]),
+            (bounds.membershipScenario != nil, [.writeRecord]),
             (bounds.isProbing, others.map { .connectionRefused(by: $0) }),
             (bounds.transfersLeadership, others.map { .transfer(to: $0) }),
         ]
@@ -52,7 +53,7 @@ struct SuccessorGenerator {
     /// The outcome can depend on the peer's timers, but `state` holds no times. The action is
     /// therefore applied to each of the `variants`, which are copies of the peer's node with
     /// different times filled in (see `TimeAbstraction`).
-    func outcomes(of action: PeerAction, to state: PeerState, timedAs variants: [RaftNode])
+    func outcomes(of action: PeerAction, in state: PeerState, timingVariants variants: [RaftNode])
         -> [StepOutcome]
     {
         func steps(_ input: NodeInput, answering request: InFlightMessage? = nil) -> [StepOutcome] {
@@ -68,7 +69,7 @@ struct SuccessorGenerator {
         case .snapshot: return steps(.event(.snapshotTaken(state.node.snapshotOfTerms)))
         case .transfer(let peer): return steps(.event(.transferRequested(to: peer)))
         case .writeRecord:
-            guard let record = state.node.record, let replacement = bounds.replacement else {
+            guard let record = state.node.record, let replacement = bounds.membershipScenario else {
                 return []
             }
             return replacement.nextMembershipRecords(after: record, lastPeer: lastPeer).flatMap {
@@ -78,7 +79,7 @@ struct SuccessorGenerator {
             switch message.content {
             case .record(let record): return steps(.reconfiguration(.adopt(record)))
             case .rpc(let rpc, let membershipHeader):
-                return timeAbstraction.sequenceNumbers(for: message, to: state).flatMap {
+                return timeAbstraction.sequenceNumbersToTry(for: message, to: state).flatMap {
                     let event = Event.received(rpc, from: message.from, sequence: $0)
                     return steps(.event(event, membershipHeader), answering: message)
                 }
@@ -98,9 +99,9 @@ struct SuccessorGenerator {
         let now = TimeAbstraction.now
         return switch input {
         case .event(.received(let message, let peer, let sequence), let membershipHeader?):
-            transition.receive(&node, message, peer, membershipHeader, sequence, now)
-        case .event(let event, _): transition.handle(&node, event, now)
-        case .reconfiguration(let request): transition.reconfigure(&node, request, now)
+            implementation.receive(&node, message, peer, membershipHeader, sequence, now)
+        case .event(let event, _): implementation.handle(&node, event, now)
+        case .reconfiguration(let request): implementation.reconfigure(&node, request, now)
         }
     }
 
@@ -171,12 +172,12 @@ struct SuccessorGenerator {
     }
 
     /// Returns the state of a peer that has just started from the given disk.
-    private func start(_ id: NodeID, _ disk: PeerDisk, incarnation: Int) -> PeerState {
+    private func startPeer(_ id: NodeID, from disk: PeerDisk, incarnation: Int) -> PeerState {
         var generator = Explorer.ConstantGenerator()
         let now = TimeAbstraction.now
         let node =
             disk.record == nil
-            ? transition.start(id, membership, timing, disk.state, disk.log, disk.snapshot, now)
+            ? implementation.start(id, membership, timing, disk.state, disk.log, disk.snapshot, now)
             : RaftNode(
                 id, disk: Explorer.MembershipScenario.diskID(of: id, incarnation: incarnation),
                 file: membership, record: disk.record, timing: timing, limits: Limits.replication,
@@ -192,11 +193,15 @@ struct SuccessorGenerator {
     /// membership record. The peer then also knows the id of each other peer's first disk.
     private func startOnNewDisk(_ id: NodeID, isEmpty: Bool, incarnation: Int) -> PeerState {
         let voter = DurableState(term: .zero, vote: nil, votingRights: .unlimited)
-        guard let record = bounds.replacement?.initialMembershipRecord(among: membership.members)
+        guard
+            let record = bounds.membershipScenario?.initialMembershipRecord(
+                among: membership.members)
         else {
-            return start(id, PeerDisk(state: isEmpty ? .empty : voter), incarnation: incarnation)
+            return startPeer(
+                id, from: PeerDisk(state: isEmpty ? .empty : voter), incarnation: incarnation)
         }
-        var state = start(id, PeerDisk(state: voter, record: record), incarnation: incarnation)
+        var state = startPeer(
+            id, from: PeerDisk(state: voter, record: record), incarnation: incarnation)
         for peer in membership.members where peer != id {
             let diskID = Explorer.MembershipScenario.diskID(of: peer, incarnation: 0)
             _ = deliver(.reconfiguration(.diskObserved(peer, disk: diskID)), to: &state.node)
@@ -210,7 +215,7 @@ struct SuccessorGenerator {
     /// it. The outcome includes those messages.
     private func restart(_ state: PeerState) -> StepOutcome {
         var outcome = StepOutcome(
-            state: start(state.node.id, state.disk, incarnation: state.incarnation),
+            state: startPeer(state.node.id, from: state.disk, incarnation: state.incarnation),
             messages: takeoverRequests(afterCrashOf: state)
                 + voteRequestsSentBeforeSaving(by: state))
         checkTermAndVote(since: state, &outcome)
@@ -230,7 +235,7 @@ struct SuccessorGenerator {
                 + voteRequestsSentBeforeSaving(by: state))
         // With a membership record, a vote belongs to a disk, so the new disk is not bound by the
         // old disk's vote.
-        guard bounds.replacement == nil else { return outcome }
+        guard bounds.membershipScenario == nil else { return outcome }
         let durable = state.node.durable
         // A vote does not count if its candidate crashed before saving its own vote. The explorer
         // cannot tell which votes those are, so it checks only when crashes are ruled out.

@@ -74,7 +74,7 @@ struct TimeAbstraction {
         let choices = uses.indices.map {
             sourceIndices[$0] == $0 ? timesToTry(for: uses[$0]) : [.zero]
         }
-        return combinations(choices).map { dates in
+        return cartesianProduct(of: choices).map { dates in
             var remaining = sourceIndices[...]
             return node.mappingInstants { _, instant in
                 remaining.popFirst().map { dates[$0] } ?? instant
@@ -107,7 +107,7 @@ struct TimeAbstraction {
     ///
     /// If the peer has lost its disk since it sent the request, only the last of those cases is
     /// possible.
-    func sequenceNumbers(for message: InFlightMessage, to state: PeerState) -> [UInt64] {
+    func sequenceNumbersToTry(for message: InFlightMessage, to state: PeerState) -> [UInt64] {
         let node = state.node
         guard case .rpc(let rpc, _) = message.content, rpc.isReply else {
             return [node.sequenceNumber(at: Self.now)]
@@ -132,7 +132,7 @@ struct TimeAbstraction {
 
     /// Returns every way to pick one time from each list, which is the Cartesian product of the
     /// lists.
-    private func combinations(_ choices: [[Instant]]) -> [[Instant]] {
+    private func cartesianProduct(of choices: [[Instant]]) -> [[Instant]] {
         choices.reduce([[]]) { prefixes, choice in
             prefixes.flatMap { prefix in choice.map { prefix + [$0] } }
         }

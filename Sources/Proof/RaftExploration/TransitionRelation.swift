@@ -32,7 +32,7 @@ struct TransitionRelation {
     /// A move that receives a message needs that message to be in the network. A crash or a lost
     /// disk must stay within the bounds.
     private func isEnabled(_ move: PeerAutomaton.Move, in cluster: ClusterState) -> Bool {
-        if let trigger = move.trigger { return cluster.containsMessage(trigger) }
+        if let trigger = move.receivedMessage { return cluster.containsMessage(trigger) }
         if move.isCrash { return cluster.crashes < bounds.crashes }
         return !move.isWipe || cluster.wipes < bounds.wipes
     }

@@ -67,10 +67,10 @@ struct ExplorerTests {
                     Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)), nil),
             incarnation: state.incarnation)
         let now = state.node.sequenceNumber(at: TimeAbstraction.now)
-        #expect(generator.timeAbstraction.sequenceNumbers(for: reply, to: state).contains(now))
-        let lost = try #require(generator.outcomes(of: .wipe, to: state, timedAs: []).first)
+        #expect(generator.timeAbstraction.sequenceNumbersToTry(for: reply, to: state).contains(now))
+        let lost = try #require(generator.outcomes(of: .wipe, in: state, timingVariants: []).first)
         state = lost.state
-        let numbers = generator.timeAbstraction.sequenceNumbers(for: reply, to: state)
+        let numbers = generator.timeAbstraction.sequenceNumbersToTry(for: reply, to: state)
         #expect(!numbers.isEmpty)
         #expect(!numbers.contains(now))
     }

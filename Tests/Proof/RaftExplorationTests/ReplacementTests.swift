@@ -6,7 +6,7 @@ import Testing
 @Suite("Exploring a joint consensus", .long)
 struct ReplacementTests {
     private func violations(of transition: Explorer.NodeImplementation) -> [String]? {
-        let bounds = Explorer.Bounds(peers: 2, terms: 2, replacement: .peer)
+        let bounds = Explorer.Bounds(peers: 2, terms: 2, membershipScenario: .peer)
         let conclusion = Explorer.explore(bounds, of: transition).endReason
         if case .violation(let story) = conclusion { return story.violations }
         return conclusion == .exhausted ? [] : nil
