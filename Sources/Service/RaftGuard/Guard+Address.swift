@@ -9,7 +9,7 @@ extension Guard {
     /// When to renew and announce the floating IP addresses.
     ///
     /// The schedule exists while this machine holds the addresses or is adding them.
-    struct HeldAddressSchedule: Hashable {
+    struct FloatingAddressSchedule: Hashable {
         var lastRenewal: Instant
         var nextRenewal: Instant
         /// When to send the remaining announcements (ARP or neighbour advertisement), in ascending
@@ -40,7 +40,7 @@ extension Guard {
 
     /// Adds the floating addresses to this machine, and schedules their first renewal.
     mutating func acquireAddress(at now: Instant, _ actions: inout [GuardAction]) {
-        heldAddressSchedule = HeldAddressSchedule(
+        heldAddressSchedule = FloatingAddressSchedule(
             lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
         actions.append(.holdAddress)
     }
@@ -113,8 +113,9 @@ extension Guard {
         }
     }
 
-    private mutating func cancelStart(_ run: Run, _ end: CommandEnd, _ actions: inout [GuardAction])
-    {
+    private mutating func cancelStart(
+        _ run: ServiceRun, _ end: CommandEnd, _ actions: inout [GuardAction]
+    ) {
         phase = .idle
         releaseAddress(&actions)
         actions.append(.report(.ended(run.term, end)))

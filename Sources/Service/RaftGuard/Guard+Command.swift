@@ -31,18 +31,20 @@ extension Guard {
     /// If the guard sent SIGTERM only at 1,000 ms, the service could still be writing on peer 1
     /// after it has started on peer 2. With `--cleanup`, both signals are sent 50 ms earlier, and
     /// the cleanup is killed if it is still running at 990 ms.
-    func stopSignalTime(of run: Run) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
+    func stopSignalTime(of run: ServiceRun) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
 
     /// Returns the latest time to kill the service so that it is gone before its lease expires.
     ///
     /// This time applies even if the service was granted longer to stop.
-    private func latestKillTime(of run: Run) -> Instant { run.leaseUntil - plan.killBeforeEnd }
+    private func latestKillTime(of run: ServiceRun) -> Instant {
+        run.leaseUntil - plan.killBeforeEnd
+    }
 
     /// Returns the time by which the cleanup command must have finished.
     ///
     /// That is normally just before the lease expires. After `raftd` is gone, the guard has to exit
     /// soon, so the cleanup must also finish before that exit.
-    private func cleanupDeadline(of run: Run) -> Instant {
+    private func cleanupDeadline(of run: ServiceRun) -> Instant {
         min(run.leaseUntil, exitDeadline ?? .distantFuture) - GuardPlan.killMargin
     }
 
@@ -57,7 +59,7 @@ extension Guard {
         let limit = now + GuardPlan.cleanupTimeout
         let end = CommandEnd(nil, because: .ordered)
         phase = .cleaning(
-            Run(term: term, leaseUntil: limit, isCleanupRetry: isRetry), end, limit: limit)
+            ServiceRun(term: term, leaseUntil: limit, isCleanupRetry: isRetry), end, limit: limit)
         actions.append(.spawn(.cleanup, term))
     }
 
@@ -68,7 +70,7 @@ extension Guard {
         _ term: Term, _ leaseUntil: Instant, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard !isBusy else { return }
-        let run = Run(term: term, leaseUntil: leaseUntil)
+        let run = ServiceRun(term: term, leaseUntil: leaseUntil)
         guard now < stopSignalTime(of: run) else {
             return actions.append(.report(.ended(term, CommandEnd(nil, because: .lease))))
         }
@@ -118,7 +120,7 @@ extension Guard {
     /// Modifies the current run without changing the phase.
     ///
     /// This has no effect while the guard is idle.
-    mutating func updateRun(_ body: (inout Run) -> Void) {
+    mutating func updateRun(_ body: (inout ServiceRun) -> Void) {
         switch phase {
         case .idle: break
         case .starting(var run):
@@ -143,7 +145,7 @@ extension Guard {
     ///
     /// A running health check is killed immediately, because it would only delay the stop.
     mutating func beginGracefulStop(
-        _ run: Run, _ schedule: HealthCheckSchedule?, because reason: CommandEnd.Reason,
+        _ run: ServiceRun, _ schedule: HealthCheckSchedule?, because reason: CommandEnd.Reason,
         killAt: Instant,
         at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -162,7 +164,7 @@ extension Guard {
     ///
     /// The guard then repeats the kill until no process is left.
     mutating func beginKilling(
-        _ run: Run, because reason: CommandEnd.Reason, at now: Instant,
+        _ run: ServiceRun, because reason: CommandEnd.Reason, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
         let interval = GuardPlan.killIntervals.lowerBound
@@ -175,7 +177,7 @@ extension Guard {
     ///
     /// The end of the run is reported only after all of the cleanup's processes have exited.
     private mutating func killOverdueCleanup(
-        _ run: Run, _ end: CommandEnd, at now: Instant, _ actions: inout [GuardAction]
+        _ run: ServiceRun, _ end: CommandEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {
         var run = run
         run.skipsCleanup = true
@@ -230,7 +232,7 @@ extension Guard {
     /// Stops the running service if its lease is about to expire, and otherwise starts or times out
     /// its health check.
     private mutating func superviseRunningService(
-        _ run: Run, _ schedule: HealthCheckSchedule?, at now: Instant,
+        _ run: ServiceRun, _ schedule: HealthCheckSchedule?, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
         guard now < stopSignalTime(of: run) else {

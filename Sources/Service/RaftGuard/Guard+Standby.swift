@@ -15,7 +15,7 @@ extension Guard {
     }
 
     /// The current run of the service, or `nil` while the guard is idle.
-    var run: Run? {
+    var run: ServiceRun? {
         switch phase {
         case .idle: nil
         case .starting(let run), .running(let run, _), .terminating(let run, _, _),
@@ -32,7 +32,7 @@ extension Guard {
 
     mutating func startStandby(run number: UInt64, _ actions: inout [GuardAction]) {
         guard !isBusy else { return }
-        var run = Run(term: .zero, leaseUntil: .distantFuture)
+        var run = ServiceRun(term: .zero, leaseUntil: .distantFuture)
         // A standby has not acquired any of the leader's resources, so it needs no cleanup.
         run.isStandby = true
         run.skipsCleanup = true

@@ -107,7 +107,7 @@ extension Guard {
     /// Reports to `raftd` that a signal such as SIGSTOP has suspended a process of the command.
     ///
     /// If `process` is `nil`, the report says that the command is running again.
-    mutating func reportSuspension(of process: UInt32?, _ actions: inout [GuardAction]) {
+    mutating func reportSuspendedProcess(_ process: UInt32?, _ actions: inout [GuardAction]) {
         guard case .running(let run, _) = phase, run.suspendedProcess != process else { return }
         updateRun { $0.suspendedProcess = process }
         actions.append(.report(.suspended(process: process)))
@@ -118,14 +118,15 @@ extension Guard {
     ///
     /// The result has already been recorded in `schedule`.
     mutating func applyCheckResult(
-        _ result: HealthCheckResult?, _ schedule: HealthCheckSchedule, of run: Run, at now: Instant,
+        _ result: HealthCheckResult?, _ schedule: HealthCheckSchedule, of run: ServiceRun,
+        at now: Instant,
         _ actions: inout [GuardAction]
     ) {
         if let result { actions.append(.report(.checked(result))) }
         phase = .running(run, schedule)
         guard schedule.hasReachedFailureLimit else { return }
         beginGracefulStop(
-            run, schedule, because: .check, killAt: now + plan.grace, at: now, &actions)
+            run, schedule, because: .check, killAt: now + plan.stopGrace, at: now, &actions)
     }
 
     /// Removes the floating addresses and starts the cleanup, once all processes of an ending
@@ -134,7 +135,7 @@ extension Guard {
     /// If no cleanup has to run, the run is finished immediately.
     mutating func handleAllDescendantsExited(at now: Instant, _ actions: inout [GuardAction]) {
         guard units.isIdle else { return }
-        let run: Run
+        let run: ServiceRun
         let reason: CommandEnd.Reason
         switch phase {
         case .killing(let endingRun, let endReason, _, _):
@@ -158,7 +159,7 @@ extension Guard {
     ///
     /// `failure` is `nil` if the cleanup succeeded.
     mutating func recordCleanupOutcome(
-        of run: Run, failure: TaskFailure?, _ actions: inout [GuardAction]
+        of run: ServiceRun, failure: TaskFailure?, _ actions: inout [GuardAction]
     ) {
         failedCleanupTerm = failure == nil ? nil : run.term
         if let failure { actions.append(.report(.cleanupFailed(failure))) }
@@ -166,7 +167,7 @@ extension Guard {
 
     /// Returns to the idle phase, and reports to `raftd` that the run has ended.
     private mutating func finishRun(
-        _ run: Run, _ end: CommandEnd, _ actions: inout [GuardAction]
+        _ run: ServiceRun, _ end: CommandEnd, _ actions: inout [GuardAction]
     ) {
         phase = .idle
         guard !run.isCleanupRetry else {

@@ -32,7 +32,7 @@ extension Guard {
         _ event: UnitEvent, at now: Instant, _ actions: inout [GuardAction]
     ) {
         let stateChange = units.handle(event, at: now)
-        for crash in units.takeCrashes() {
+        for crash in units.takeUnreportedCrashes() {
             if let run { actions.append(.report(.crashed(run.term, crash))) }
         }
         switch (stateChange, phase) {

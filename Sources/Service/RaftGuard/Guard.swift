@@ -43,7 +43,7 @@ package struct Guard: Hashable, Sendable {
     /// When to renew and announce the floating addresses.
     ///
     /// The value is `nil` unless this machine holds them or is adding them.
-    var heldAddressSchedule: HeldAddressSchedule?
+    var heldAddressSchedule: FloatingAddressSchedule?
     /// The schedule of the health checks that run whether or not this peer leads (`--check-on
     /// all`).
     ///
@@ -74,26 +74,26 @@ package struct Guard: Hashable, Sendable {
         case idle
         /// The guard is waiting for the floating addresses to be added, or for the command to be
         /// spawned.
-        case starting(Run)
+        case starting(ServiceRun)
         /// The service is running.
         ///
         /// The schedule is `nil` if this run has no health checks of its own.
-        case running(Run, HealthCheckSchedule?)
+        case running(ServiceRun, HealthCheckSchedule?)
         /// The service has been asked to stop, and will be killed if it is still running at
         /// `killAt`.
-        case terminating(Run, because: CommandEnd.Reason, killAt: Instant)
+        case terminating(ServiceRun, because: CommandEnd.Reason, killAt: Instant)
         /// The guard repeatedly kills all remaining processes, at growing intervals, until none is
         /// left.
         ///
         /// This phase begins when the command has exited, or when the service or its cleanup has to
         /// be killed.
-        case killing(Run, because: CommandEnd.Reason, nextKill: Instant, interval: Duration)
+        case killing(ServiceRun, because: CommandEnd.Reason, nextKill: Instant, interval: Duration)
         /// All processes of the service have exited, and the cleanup is running.
-        case cleaning(Run, CommandEnd, limit: Instant)
+        case cleaning(ServiceRun, CommandEnd, limit: Instant)
     }
 
     /// One run of the service, either for a term in which this peer leads or as a standby.
-    struct Run: Hashable {
+    struct ServiceRun: Hashable {
         var term: Term
         var leaseUntil: Instant
         /// The id of the command's main process, or 0 if there is none.
@@ -206,7 +206,7 @@ package struct Guard: Hashable, Sendable {
         case .descendantsGone: handleAllDescendantsExited(at: now, &actions)
         case .killRefused(let process, let errno):
             actions.append(.report(.cannotEnd(process: process, errno: errno)))
-        case .suspensionChecked(let stopped): reportSuspension(of: stopped, &actions)
+        case .suspensionChecked(let stopped): reportSuspendedProcess(stopped, &actions)
         case .addressHeld(let isNew): handleAddressConfirmation(isNew: isNew, at: now, &actions)
         case .addressRefused(let reason): handleAddressRefusal(because: reason, at: now, &actions)
         case .addressNeedsRenewal: scheduleEarlyRenewal()

@@ -34,7 +34,7 @@ package struct GuardPlan: Hashable, Sendable {
 
     /// How long the service may take to stop after its health check has failed, before it is
     /// killed.
-    package let grace: Duration
+    package let stopGrace: Duration
 
     /// How long the service may take to stop when the stop is planned, as in a hand-over.
     ///
@@ -60,7 +60,7 @@ package struct GuardPlan: Hashable, Sendable {
     package let stopTimeAtLeaseEnd: Duration
 
     package init(
-        hasCleanup: Bool = false, check: HealthCheckPlan? = nil, grace: Duration = .seconds(10),
+        hasCleanup: Bool = false, check: HealthCheckPlan? = nil, stopGrace: Duration = .seconds(10),
         plannedGrace: Duration? = nil, stopSignal: StopSignal = .terminate,
         stopsMainFirst: Bool = false,
         service: ServiceKind = .command, holdsAddress: Bool = false,
@@ -72,8 +72,8 @@ package struct GuardPlan: Hashable, Sendable {
         self.holdsAddress = holdsAddress
         self.hasCleanup = hasCleanup
         self.check = check
-        self.grace = grace
-        self.plannedGrace = plannedGrace ?? grace
+        self.stopGrace = stopGrace
+        self.plannedGrace = plannedGrace ?? stopGrace
         self.stopSignal = stopSignal
         self.stopsMainFirst = stopsMainFirst
     }
@@ -205,15 +205,15 @@ package struct HealthCheckPlan: Hashable, Sendable {
     /// The grace period after the start of the service, during which failed checks are ignored.
     ///
     /// The first pass normally ends this period early.
-    package let grace: Duration
+    package let startupGrace: Duration
 
     package init(
         interval: Duration = .seconds(1), timeout: Duration = .seconds(1), failures: UInt32 = 3,
-        grace: Duration = .seconds(10)
+        startupGrace: Duration = .seconds(10)
     ) {
         self.interval = interval
         self.timeout = timeout
         self.failures = failures
-        self.grace = grace
+        self.startupGrace = startupGrace
     }
 }

@@ -99,7 +99,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// Creates the schedule for a service that starts now, beginning with a grace period.
     init(_ plan: HealthCheckPlan, from now: Instant) {
         self.plan = plan
-        graceEndTime = now + plan.grace
+        graceEndTime = now + plan.startupGrace
         phase = .waiting(until: now + plan.interval)
     }
 
@@ -128,7 +128,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         hasPassed = false
         isOutdated = isRunning
         keepsFullGracePeriod = false
-        graceEndTime = now + plan.grace
+        graceEndTime = now + plan.startupGrace
         if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
     }
 

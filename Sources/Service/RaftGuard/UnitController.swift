@@ -155,7 +155,7 @@ package struct UnitController: Hashable, Sendable {
     /// Returns the unit crashes since the previous call, and clears the list.
     ///
     /// A crash that has ended the service is not included.
-    mutating func takeCrashes() -> [CommandEnd] {
+    mutating func takeUnreportedCrashes() -> [CommandEnd] {
         defer { crashes = [] }
         return crashes
     }
@@ -326,7 +326,8 @@ extension UnitController {
             // `raftd` may get its own stop signal much later, and the followers must learn of the
             // shutdown now.
             if isShuttingDown, unit.hasStopJob, !isPaused { return markFailed(.atShutdown) }
-            guard !isPaused, let end = checkForServiceEnd(unit, number: index, at: now) else {
+            guard !isPaused, let end = detectServiceEnd(causedBy: unit, atIndex: index, at: now)
+            else {
                 continue
             }
             return markFailed(isShuttingDown ? .atShutdown : end)
@@ -355,7 +356,9 @@ extension UnitController {
     ///
     /// A crash does not end the service if systemd may still restart the unit. Such a crash is only
     /// recorded for `takeUnreportedCrashes()`.
-    private mutating func checkForServiceEnd(_ unit: UnitStatus, number index: Int, at now: Instant)
+    private mutating func detectServiceEnd(
+        causedBy unit: UnitStatus, atIndex index: Int, at now: Instant
+    )
         -> CommandEnd?
     {
         let isAlone = restartTrackers.count == 1

@@ -89,9 +89,9 @@ package struct ServiceOptions: Hashable, Sendable {
                 ?? defaults.check.timeout,
             failures: arguments.number(.checkFailures, in: 1...1_000).map { UInt32($0) }
                 ?? defaults.check.failures,
-            grace: arguments.parseDuration(.checkGrace) ?? defaults.check.grace)
+            startupGrace: arguments.parseDuration(.checkGrace) ?? defaults.check.startupGrace)
         checkScope = try arguments.choice(.checkOn) ?? .leader
-        grace = try arguments.parseDuration(.grace) ?? defaults.plan.grace
+        grace = try arguments.parseDuration(.grace) ?? defaults.plan.stopGrace
         // systemd enforces a unit's own stop timeout, which the unit may extend while it is
         // stopping.
         let usesUnitTimeout = !units.isEmpty && !arguments.has(.grace)

@@ -112,7 +112,7 @@ struct CommandCheckerTests {
 @Suite("The simulator's checks of the service's health check")
 struct HealthCheckerTests {
     private let plan = HealthCheckPlan(
-        interval: .seconds(1), timeout: .seconds(1), failures: 2, grace: .zero)
+        interval: .seconds(1), timeout: .seconds(1), failures: 2, startupGrace: .zero)
 
     /// Returns a checker that has seen the service and one health check start.
     private func running() -> HealthChecker {

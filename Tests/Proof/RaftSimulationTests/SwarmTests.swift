@@ -27,7 +27,7 @@ struct SwarmTests {
         let policies = CommandSettings.ExitPolicy.allCases
         simulation.settings.command = CommandSettings(
             name: "command", exitPolicy: policies[Int(seed) % policies.count],
-            plan: GuardPlan(hasCleanup: true, grace: .milliseconds(200)))
+            plan: GuardPlan(hasCleanup: true, stopGrace: .milliseconds(200)))
         for kind in [FaultKind.commandEnd, .partition, .guardCrash, .guardPause, .signal, .crash] {
             simulation.settings.requireFault(kind)
         }

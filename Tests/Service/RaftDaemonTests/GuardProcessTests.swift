@@ -111,7 +111,8 @@ struct GuardProcessTests {
                 // The check passes until the service has started.
                 options.check = "test -s \(directory.path)/pid || exit 0; printf 503; exit 22"
                 options.checkPlan = HealthCheckPlan(
-                    interval: .milliseconds(50), timeout: .seconds(20), failures: 1, grace: .zero)
+                    interval: .milliseconds(50), timeout: .seconds(20), failures: 1,
+                    startupGrace: .zero)
             }
             let failing = GuardReport.checked(
                 .failing(inARow: 1, .ended(.status(22)), output: "503"))

@@ -14,7 +14,7 @@ struct GuardTasksTests {
         var options = GuardOptions(
             command: ["./svc", "--guard", ""], cleanup: "rm -f a", check: "test -e a",
             checkPlan: HealthCheckPlan(
-                interval: .seconds(1), timeout: .seconds(2), failures: 3, grace: .seconds(4)),
+                interval: .seconds(1), timeout: .seconds(2), failures: 3, startupGrace: .seconds(4)),
             grace: .seconds(5))
         options.pendingCleanupTerm = Term(6)
         options.electionTimeout = .seconds(3)

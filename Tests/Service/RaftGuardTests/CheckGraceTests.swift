@@ -13,7 +13,7 @@ import Testing
     private var rig = GuardRig()
 
     private mutating func start(_ kind: Kind, keepingGrace: Bool = false) {
-        let check = HealthCheckPlan(grace: .seconds(20))
+        let check = HealthCheckPlan(startupGrace: .seconds(20))
         let leaseEnd = instant(600_000)
         switch kind {
         case .command, .standby: rig = GuardRig(GuardPlan(check: check))

@@ -8,7 +8,7 @@ struct CheckTests {
     private let plan = GuardPlan(
         check: HealthCheckPlan(
             interval: .milliseconds(100), timeout: .milliseconds(50), failures: 2,
-            grace: .milliseconds(250)), grace: .milliseconds(300))
+            startupGrace: .milliseconds(250)), stopGrace: .milliseconds(300))
 
     private func started() -> GuardRig {
         var rig = GuardRig(plan)

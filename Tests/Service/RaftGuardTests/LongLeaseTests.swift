@@ -99,7 +99,7 @@ struct LongLeaseTests {
         "a health check that times out does not count as a failure if the machine was frozen",
         arguments: [1_300, 3_000] as [UInt64])
     func frozenCheck(until end: UInt64) {
-        var rig = running(check: HealthCheckPlan(failures: 1, grace: .zero), until: 60_000)
+        var rig = running(check: HealthCheckPlan(failures: 1, startupGrace: .zero), until: 60_000)
         rig.advance(to: 1_000)
         rig.freeze(until: end)
         rig.advance(to: max(end, 2_000))
@@ -111,7 +111,7 @@ struct LongLeaseTests {
         "a health check with a 100 ms timeout does not count as failed if the machine froze for 150 ms"
     )
     func shortTimeout() {
-        let check = HealthCheckPlan(timeout: .milliseconds(100), failures: 1, grace: .zero)
+        let check = HealthCheckPlan(timeout: .milliseconds(100), failures: 1, startupGrace: .zero)
         var rig = running(check: check, until: 60_000)
         rig.advance(to: 1_000)
         rig.freeze(until: 1_150)
@@ -122,7 +122,7 @@ struct LongLeaseTests {
 
     @Test("at most five health check failures in a row are ignored because the machine was frozen")
     func stalls() {
-        var rig = running(check: HealthCheckPlan(failures: 1, grace: .zero), until: 60_000)
+        var rig = running(check: HealthCheckPlan(failures: 1, startupGrace: .zero), until: 60_000)
         for status: UInt32 in [1, 0, 1, 1, 1, 1, 1, 1] {
             rig.advance(to: rig.now + 1_000)
             rig.freeze(until: rig.now + 500)

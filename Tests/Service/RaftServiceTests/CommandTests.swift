@@ -140,7 +140,7 @@ struct CommandTests {
         #expect(!later.isEmpty)
         // The guard stops the command when the lease expires, if that is earlier.
         for order in later {
-            guard case .stop(let limit) = order, limit <= rig.now + GuardPlan().grace else {
+            guard case .stop(let limit) = order, limit <= rig.now + GuardPlan().stopGrace else {
                 Issue.record("\(later)")
                 continue
             }
@@ -223,7 +223,7 @@ struct CommandTests {
     @Test("a service is reported as unchecked until it has passed its health check")
     func unchecked() {
         let check = HealthCheckPlan(
-            interval: .seconds(1), timeout: .seconds(1), failures: 3, grace: .seconds(9))
+            interval: .seconds(1), timeout: .seconds(1), failures: 3, startupGrace: .seconds(9))
         var rig = Rig(
             command: CommandSettings(
                 name: "./svc", exitPolicy: .restart, plan: GuardPlan(check: check)))

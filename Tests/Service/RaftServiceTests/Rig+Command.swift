@@ -10,7 +10,7 @@ extension Rig {
         _ policy: CommandSettings.ExitPolicy = .restart, grace: Duration = .seconds(2),
         hasCleanup: Bool = false
     ) -> Rig {
-        let plan = GuardPlan(hasCleanup: hasCleanup, grace: grace)
+        let plan = GuardPlan(hasCleanup: hasCleanup, stopGrace: grace)
         return Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
     }
 

@@ -36,7 +36,7 @@ struct ServiceServerTests {
     )
     func room() throws {
         let command = CommandSettings(
-            name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: .seconds(1)))
+            name: "./svc", exitPolicy: .restart, plan: GuardPlan(stopGrace: .seconds(1)))
         var rig = Rig(command: command)
         let state = rig.state()
         let report = try #require(state)

@@ -12,7 +12,7 @@ struct ShutdownTests {
         hasCommand: Bool = false, hasHook: Bool = false, grace: Duration = .seconds(10)
     ) -> Rig {
         let command = CommandSettings(
-            name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: grace))
+            name: "./svc", exitPolicy: .restart, plan: GuardPlan(stopGrace: grace))
         return Rig(command: hasCommand ? command : nil, hasHook: hasHook)
     }
 

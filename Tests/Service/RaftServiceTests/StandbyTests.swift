@@ -15,7 +15,7 @@ struct StandbyTests {
         _ policy: CommandSettings.ExitPolicy = .restart, hasCleanup: Bool = false,
         _ settings: ServerSettings = Rig.settings()
     ) -> Rig {
-        let plan = GuardPlan(hasCleanup: hasCleanup, grace: .seconds(2))
+        let plan = GuardPlan(hasCleanup: hasCleanup, stopGrace: .seconds(2))
         var rig = Rig(
             settings,
             command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan, isStandby: true)

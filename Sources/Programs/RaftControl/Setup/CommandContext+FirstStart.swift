@@ -33,7 +33,7 @@ extension CommandContext {
         let startSeconds = WallClock.millisecondsSince1970 / 1_000
         let check = options.checkPlan
         var context = withDefaultTimeout(
-            .seconds(60) + check.grace + (check.interval + check.timeout) * check.failures
+            .seconds(60) + check.startupGrace + (check.interval + check.timeout) * check.failures
         ).withFreshDeadline
         context.configurationPath = installation.paths.clusterFile
         let client = try context.makeClient()

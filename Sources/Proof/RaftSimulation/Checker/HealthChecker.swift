@@ -155,7 +155,7 @@ struct HealthChecker: Sendable {
 
     private mutating func recordFailedCheck(at now: Instant, _ plan: HealthCheckPlan) {
         guard let (since, failures) = run, !isPaused else { return }
-        guard now >= since + plan.grace || grace.hasEndedEarly else { return }
+        guard now >= since + plan.startupGrace || grace.hasEndedEarly else { return }
         run?.failures += 1
         if failures == 0 { failuresWhileSuspended = 0 }
         if check?.isExcused == true { failuresWhileSuspended += 1 }

@@ -63,7 +63,7 @@ extension SimulatedOperator {
     /// moment later.
     mutating func requestShutdown(of victim: Int) {
         cluster.record(.custom(.stopRequest, "is asked to stop"), at: victim)
-        let grace = settings.command?.plan.grace ?? .zero
+        let grace = settings.command?.plan.stopGrace ?? .zero
         let stallCount = peers[victim].stallCount
         cluster.expectExit(
             of: victim, after: grace.microseconds + cluster.longestHookDelay, stallCount)

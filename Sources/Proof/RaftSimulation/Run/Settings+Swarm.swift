@@ -95,7 +95,7 @@ extension Settings {
         settings.proposalsPerSecond = generator.number(below: 3)
         if generator.oneIn(2) { settings.timing = Timing(isProbing: !generator.oneIn(4)) }
         let service = generator.pick([GuardPlan.ServiceKind.command, .command, .units, .nothing])
-        let check = HealthCheckPlan(grace: .seconds(generator.number(below: 20)))
+        let check = HealthCheckPlan(startupGrace: .seconds(generator.number(below: 20)))
         let plan = GuardPlan(
             check: service == .command && generator.oneIn(2) ? nil : check, service: service,
             holdsAddress: service == .nothing)
@@ -216,7 +216,7 @@ extension Settings {
             name: "command", exitPolicy: generator.pick(CommandSettings.ExitPolicy.allCases),
             plan: GuardPlan(
                 hasCleanup: generator.oneIn(4), check: Self.randomHealthCheck(&generator),
-                grace: .milliseconds(50 << Int64(generator.number(below: 6))),
+                stopGrace: .milliseconds(50 << Int64(generator.number(below: 6))),
                 stopsMainFirst: seed.isMultiple(of: 2)))
     }
 
@@ -226,7 +226,7 @@ extension Settings {
             interval: .milliseconds(50 << Int64(generator.number(below: 6))),
             timeout: .milliseconds(50 << Int64(generator.number(below: 6))),
             failures: UInt32(1 + generator.number(below: 3)),
-            grace: .milliseconds(Int64(generator.number(below: 3)) * 500))
+            startupGrace: .milliseconds(Int64(generator.number(below: 3)) * 500))
     }
 
     /// Returns a random range of one-way latencies, from 0.02 ms as within a rack to 300 ms as

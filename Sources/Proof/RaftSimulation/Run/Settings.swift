@@ -238,7 +238,7 @@ extension CommandSettings {
     /// address.
     func adapted(to timing: Timing, addingAddressTo service: GuardPlan.ServiceKind? = nil) -> Self {
         let plan = GuardPlan(
-            hasCleanup: plan.hasCleanup, check: plan.check, grace: plan.grace,
+            hasCleanup: plan.hasCleanup, check: plan.check, stopGrace: plan.stopGrace,
             stopsMainFirst: plan.stopsMainFirst, service: service ?? plan.service,
             holdsAddress: plan.holdsAddress || service != nil,
             electionTimeout: timing.electionTimeout.lowerBound)

@@ -68,7 +68,7 @@ package struct GuardOptions: Hashable, Sendable {
     /// The command lines are left out.
     package var plan: GuardPlan {
         GuardPlan(
-            hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
+            hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, stopGrace: grace,
             plannedGrace: plannedGrace, stopSignal: stopSignal, stopsMainFirst: stopsMainFirst,
             service: serviceKind,
             holdsAddress: !addresses.isEmpty, electionTimeout: electionTimeout)
@@ -161,7 +161,7 @@ extension GuardOptions {
     /// The command-line arguments that make the `raftd` executable act as a guard with these
     /// options.
     package var arguments: [String] {
-        let durations = [grace, checkPlan.interval, checkPlan.timeout, checkPlan.grace]
+        let durations = [grace, checkPlan.interval, checkPlan.timeout, checkPlan.startupGrace]
         return [Self.flag] + durations.map { "\($0.microseconds)" } + ["\(checkPlan.failures)"]
             + [pendingCleanupTerm.map { "after \($0)" } ?? "-"]
             + [cleanup.map { "cleanup \($0)" } ?? "-", check.map { "check \($0)" } ?? "-"]
@@ -187,7 +187,7 @@ extension GuardOptions {
             check: Self.value(afterPrefix: "check ", in: arguments[8]),
             checkPlan: HealthCheckPlan(
                 interval: durations[1], timeout: durations[2], failures: failures,
-                grace: durations[3]),
+                startupGrace: durations[3]),
             grace: durations[0], stopSignal: stopSignal,
             stopsMainFirst: arguments[10] == "main-first")
         plannedGrace = Int64(arguments[14]).map { .microseconds($0) }
