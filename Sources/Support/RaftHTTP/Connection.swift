@@ -216,7 +216,7 @@ struct Connection: Sendable {
 
     /// Handles a timeout by rejecting a partial request with status 408, or otherwise by closing
     /// the connection.
-    mutating func expire(at now: Instant) {
+    mutating func handleTimeout(at now: Instant) {
         if phase == .reading, hasPartialRequest {
             refuse(.requestTimeout, at: now)
         } else {

@@ -183,7 +183,7 @@ package struct HTTPServer: Sendable {
     /// streams if one is due.
     package mutating func advance(to now: Instant) {
         for (number, deadline) in deadlines where deadline <= now {
-            updateConnection(number) { $0.expire(at: now) }
+            updateConnection(number) { $0.handleTimeout(at: now) }
         }
         guard streamCount > 0, now >= lastKeepAliveTime + limits.keepAliveInterval else { return }
         lastKeepAliveTime = now
