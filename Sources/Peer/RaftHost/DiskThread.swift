@@ -22,7 +22,7 @@ struct DiskThread {
         ///
         /// If the disk is full, everything but the new log entries was saved, and the outcome says
         /// so.
-        case saved(WriteOutcome)
+        case writeEnded(WriteOutcome)
         /// The change to the Raft state failed permanently, and will not be retried.
         case failed(StorageError)
         /// An attempt to save the `ClusterMemory`, which is what this peer remembers about the
@@ -186,9 +186,9 @@ private final class DiskJobRunner: @unchecked Sendable {
         lastWrite = .now
         do throws(StorageError) {
             try storage.save(change)
-            return .saved(.saved(Instant.now - lastWrite))
+            return .writeEnded(.saved(Instant.now - lastWrite))
         } catch {
-            if storage.isFull { return .saved(.full(error.problem)) }
+            if storage.isFull { return .writeEnded(.full(error.problem)) }
             guard storage.saveBlocker != nil else { return .failed(error) }
             blockedChange = change
             return nil

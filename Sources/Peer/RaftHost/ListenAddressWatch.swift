@@ -103,7 +103,7 @@ package struct ListenAddressWatch {
             guard let outcome = try search?.poll(at: now) else { return [] }
             defer { endSearch(at: now) }
             return newProblems(among: outcome.problems)
-                + [compareCurrentAddresses(with: outcome.listenAddresses)].compactMap(\.self)
+                + [detectAddressChange(to: outcome.listenAddresses)].compactMap(\.self)
         } catch {
             // The name server may be down, so leave it to the next search to try again.
             endSearch(at: now)
@@ -129,7 +129,7 @@ package struct ListenAddressWatch {
     ///
     /// If `found` is just a subset of the current addresses, the peer keeps them all, because a
     /// name server may be down.
-    private mutating func compareCurrentAddresses(with found: ListenAddresses)
+    private mutating func detectAddressChange(to found: ListenAddresses)
         -> ListenAddressEvent?
     {
         guard let machineAddresses = try? SocketAddress.ownAddresses() else { return nil }

@@ -56,7 +56,7 @@ package struct PeerIO: ~Copyable {
     }
 
     /// Clears the list of watched descriptors, in preparation for the next wait.
-    package mutating func beginWait() { watched.removeAll() }
+    package mutating func clearWatchedDescriptors() { watched.removeAll() }
 
     /// Adds one of the host's descriptors to the next wait.
     package mutating func watch(_ descriptor: CInt?) { watched.add(descriptor) }
@@ -147,7 +147,8 @@ package struct PeerIO: ~Copyable {
         logging successLine: LogLine
     ) -> ServerInput? {
         do throws(SystemError) {
-            try sockets.listen(at: newAddresses.addresses, keepingOrigins: keepingSourceAddresses)
+            try sockets.listen(
+                at: newAddresses.addresses, keepingSourceAddresses: keepingSourceAddresses)
         } catch {
             if !didRebindFail {
                 pendingLogLines.append(.misconfigured("\(HostFailure.system(error))"))
@@ -183,7 +184,7 @@ package struct PeerIO: ~Copyable {
         guard watched.isReady(disk.descriptor) else { return nil }
         while let answer = try disk.nextResult() {
             switch answer {
-            case .saved(let outcome): return outcome
+            case .writeEnded(let outcome): return outcome
             case .failed(let error): throw .storage(error)
             case .memoryWritten(let failure): logMemorySaveFailure(failure)
             case .recordFailed(let error):

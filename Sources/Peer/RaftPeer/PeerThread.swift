@@ -86,7 +86,7 @@ struct PeerThread: Host, ~Copyable {
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         flushJobs()
-        peerIO.beginWait()
+        peerIO.clearWatchedDescriptors()
         peerIO.watch(mailbox.descriptor)
         try peerIO.wait(until: deadline)
     }

@@ -183,7 +183,7 @@ struct Connections {
             // Before it bootstraps a cluster, a peer queries the other peers like a client. They
             // reply to any source address, so such a reply does not confirm the address.
             if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) {
-                recordResponse(on: connection)
+                recordPeerResponse(on: connection)
             }
         }
         return connection.bufferedDatagrams.popFirst().map {
@@ -191,7 +191,7 @@ struct Connections {
         }
     }
 
-    private mutating func recordResponse(on connection: Connection) {
+    private mutating func recordPeerResponse(on connection: Connection) {
         lastHeard = .now
         connection.lastHeard = lastHeard
         connection.hasHeardFromPeer = true

@@ -37,13 +37,15 @@ package struct PeerSockets: ~Copyable {
     /// - Parameters:
     ///   - addresses: The new ``ListenAddresses``, with the same port and wildcard address as
     ///     before.
-    ///   - keepingOrigins: Whether peers that have responded keep getting datagrams from the same
+    ///   - keepingSourceAddresses: Whether peers that have responded keep getting datagrams from the same
     ///     source address.
     /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
     ///   changed.
-    mutating func listen(at addresses: [SocketAddress], keepingOrigins: Bool) throws(SystemError) {
+    mutating func listen(at addresses: [SocketAddress], keepingSourceAddresses: Bool)
+        throws(SystemError)
+    {
         let usable = try listeners.listen(at: addresses, sharingPortWith: connections.descriptors)
-        connections.setSourceAddresses(usable, keepingConfirmed: keepingOrigins)
+        connections.setSourceAddresses(usable, keepingConfirmed: keepingSourceAddresses)
     }
 
     /// When a datagram last arrived from any other peer.
@@ -80,7 +82,7 @@ package struct PeerSockets: ~Copyable {
             let end = rest.indices.first { rest[$0].destination != first.destination }
             var batch = rest[..<(end ?? rest.endIndex)]
             rest = rest.dropFirst(batch.count)
-            checkForSegmentLoss(of: batch, to: first.destination)
+            disableSegmentationIfLossy(for: batch, to: first.destination)
             if batch.count > 1, let peer = first.envelope?.to,
                 let connection = connections.connection(
                     to: peer, at: first.destination, sharingPortWith: listeners)
@@ -100,8 +102,8 @@ package struct PeerSockets: ~Copyable {
 
     /// Turns off UDP segmentation offload for a peer if the network path to that peer drops
     /// segmented packets.
-    private mutating func checkForSegmentLoss(
-        of batch: ArraySlice<OutgoingDatagram>, to destination: SocketAddress
+    private mutating func disableSegmentationIfLossy(
+        for batch: ArraySlice<OutgoingDatagram>, to destination: SocketAddress
     ) {
         guard let connection = connections[destination],
             connection.usesSegmentation

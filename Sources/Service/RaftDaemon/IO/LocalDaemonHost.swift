@@ -86,7 +86,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         waitDeadline = deadline.orEarlier(guardDriver.deadline).orEarlier(storeDriver.deadline)
             .orEarlier(settingsReader.deadline).orEarlier(watchdog.deadline)
-        peerIO.beginWait()
+        peerIO.clearWatchedDescriptors()
         peerIO.watch(signals.descriptor)
         peerIO.watch(guardDriver.descriptor)
         peerIO.watch(storeDriver.descriptor)
