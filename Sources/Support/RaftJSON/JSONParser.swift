@@ -95,7 +95,7 @@ extension JSONParser {
             }
             let start = parser.position
             parser.appendToken(try parser.skipString(), from: start)
-            guard parser.advancePastSpace(andOver: ":") else {
+            guard parser.skipSpaceAndConsume(":") else {
                 throw parser.syntaxError(expected: "a colon")
             }
             try parser.scanValue(depth: depth + 1)
@@ -119,12 +119,12 @@ extension JSONParser {
         appendToken(kind, from: start)
         defer { tokens[index] = .init(kind, from: start, to: position, next: tokens.count) }
         position += 1
-        if advancePastSpace(andOver: bracket) { return }
+        if skipSpaceAndConsume(bracket) { return }
         repeat {
             skipSpace()
             try element(&self)
-        } while advancePastSpace(andOver: ",")
-        guard advancePastSpace(andOver: bracket) else {
+        } while skipSpaceAndConsume(",")
+        guard skipSpaceAndConsume(bracket) else {
             throw syntaxError(expected: "a comma or \(bracket)")
         }
     }
@@ -172,7 +172,7 @@ extension JSONParser {
 
     /// Skips any whitespace, and then consumes the given character if it comes next.
     @inline(__always)
-    private mutating func advancePastSpace(andOver character: Unicode.Scalar) -> Bool {
+    private mutating func skipSpaceAndConsume(_ character: Unicode.Scalar) -> Bool {
         skipSpace()
         return advance(over: character)
     }
