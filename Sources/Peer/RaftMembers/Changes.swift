@@ -132,7 +132,7 @@ extension MembershipPlanner {
             reason = idBlocker ?? reason
         }
         guard next != record else { return MembershipChangeStep(blocker: reason, now: now) }
-        return stepToCommit(record)
+        return planCommitOfRecord(record)
             ?? MembershipChangeStep(decision: .write(next), blocker: reason, now: now)
     }
 
@@ -141,7 +141,7 @@ extension MembershipPlanner {
     /// If it cannot be completed yet, the returned step says why.
     func planEndOfChange() -> MembershipChangeStep {
         guard let record = node.record else { return MembershipChangeStep(now: now) }
-        if let step = stepToCommit(record) { return step }
+        if let step = planCommitOfRecord(record) { return step }
         let stays = record.nextIDs.contains(node.id)
         guard !stays, !isRemovalReverted(from: record) else {
             return MembershipChangeStep(
@@ -163,7 +163,7 @@ extension MembershipPlanner {
     /// Plans the next step towards committing the current membership record.
     ///
     /// The result is `nil` if the record is already committed.
-    private func stepToCommit(_ record: MembershipRecord) -> MembershipChangeStep? {
+    private func planCommitOfRecord(_ record: MembershipRecord) -> MembershipChangeStep? {
         guard !node.mayReplaceRecord(at: now) else { return nil }
         let rewrite: PolicyDecision =
             record.phase == .recovering ? .skipAhead(andWrite: record) : .write(record)

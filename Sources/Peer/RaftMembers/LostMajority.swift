@@ -1,7 +1,7 @@
 package import Raft
 
 /// The reply to an operator's request to recover from a lost majority.
-package enum RecoveryReply: Hashable, Sendable {
+package enum RecoveryRequestOutcome: Hashable, Sendable {
     /// The recovery starts with this membership record.
     case started(MembershipRecord)
     /// A recovery is already in progress, or has already been started for this same request.
@@ -55,10 +55,10 @@ extension MembersPolicy {
     package mutating func recover(
         gone: [NodeID]?, request: UInt64, _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
-    ) -> RecoveryReply {
+    ) -> RecoveryRequestOutcome {
         guard let old = node.record else {
             return .refused(
-                PeerPhase(of: node) == .empty
+                PeerMembershipPhase(of: node) == .empty
                     ? "it has no data to recover from; see raftctl state"
                     : "its cluster is fixed; see raftctl members")
         }

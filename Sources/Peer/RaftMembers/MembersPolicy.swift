@@ -191,7 +191,7 @@ package struct MembersPolicy: Hashable, Sendable {
             // A peer for which the operator has vouched can be bootstrapping even without
             // permission.
             if node.mayBootstrap || node.isBootstrapping { requests.append(.bootstrap(false)) }
-        } else if node.mayBootstrap == mustQuarantine, PeerPhase(of: node) == .empty {
+        } else if node.mayBootstrap == mustQuarantine, PeerMembershipPhase(of: node) == .empty {
             requests.append(.bootstrap(!mustQuarantine))
         }
         guard node.disk != nil else { return requests }
@@ -215,13 +215,13 @@ package struct MembersPolicy: Hashable, Sendable {
             return false
         }
         guard node.isLeader else { return true }
-        return PeerPhase(of: node) == .member && membersMatchFile(node, file, digest)
+        return PeerMembershipPhase(of: node) == .member && membersMatchFile(node, file, digest)
     }
 
     /// Returns the actions that the server should take next, and updates ``deadline``.
     ///
     /// The generator is used to choose a new cluster id.
-    package mutating func decide(
+    package mutating func decideActions(
         _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
     ) -> [PolicyDecision] {
@@ -229,7 +229,7 @@ package struct MembersPolicy: Hashable, Sendable {
         let leads = node.isLeader && node.storage == .writable
         if !leads { blockedChange = nil }
         markLeaderSearchIdleOrActive(of: node, context.file, at: context.now)
-        switch PeerPhase(of: node) {
+        switch PeerMembershipPhase(of: node) {
         case .empty:
             let waits =
                 !context.file.mayBootstrap && hasListenedLongEnoughForMembers(node, at: context.now)

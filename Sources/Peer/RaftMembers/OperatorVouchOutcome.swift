@@ -30,7 +30,7 @@ extension MembersPolicy {
             return file.mayBootstrap
                 ? .startsRecovery : .refused("bootstrap is false; see raftctl recover")
         }
-        guard file.mayBootstrap || PeerPhase(of: node) != .empty else {
+        guard file.mayBootstrap || PeerMembershipPhase(of: node) != .empty else {
             return .refused("it has heard no cluster, and may found none")
         }
         guard node.isMember else { return .refused("it is no member yet; see raftctl members") }

@@ -56,7 +56,7 @@ package struct PeerContact: Hashable, Sendable {
 }
 
 /// Whether a peer still uses the same disk as in its previous datagram.
-package enum SenderDiskComparison: Hashable, Sendable {
+package enum PeerDiskChangeStatus: Hashable, Sendable {
     /// The datagram comes from the same disk as the sender's previous datagram.
     case sameDisk
     /// This is the first datagram from the peer, or the peer now has a different disk.
@@ -75,7 +75,7 @@ extension MembersPolicy {
         _ peer: NodeID, with digest: ConfigurationDigest?, at source: SocketAddress,
         _ node: RaftNode,
         _ now: Instant
-    ) -> SenderDiskComparison {
+    ) -> PeerDiskChangeStatus {
         if let index = contacts.index(forKey: peer),
             contacts.values[index].membershipHeader?.disk == digest?.membershipHeader?.disk
         {

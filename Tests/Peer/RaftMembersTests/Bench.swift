@@ -64,10 +64,10 @@ struct Bench {
     mutating func decide() -> [PolicyDecision] {
         policy.updateLeaderSearch(node, at: now)
         for next in policy.reconfigurations(for: node, file, at: now) { reconfigure(next) }
-        return policy.decide(node, context, using: &generator)
+        return policy.decideActions(node, context, using: &generator)
     }
 
-    mutating func recover(gone: [UInt64]) -> RecoveryReply {
+    mutating func recover(gone: [UInt64]) -> RecoveryRequestOutcome {
         policy.recover(
             gone: gone.map { NodeID($0) }, request: 9, node, context, using: &generator)
     }

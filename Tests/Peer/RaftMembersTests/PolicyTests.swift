@@ -56,7 +56,7 @@ struct PolicyTests {
         bench.lead([2: bench.file, 3: bench.file])
         #expect(bench.decide() == [])
         #expect(bench.policy.deadline == nil)
-        #expect(PeerPhase(of: bench.node) == .member)
+        #expect(PeerMembershipPhase(of: bench.node) == .member)
     }
 
     @Test(

@@ -54,7 +54,8 @@ extension RaftServer {
         syncNodeWithPolicy(&step)
         let decisions =
             membersPolicy.hasNothingToDecide(node, settings.file, digest)
-            ? [] : membersPolicy.decide(node, policyContext(at: step.now), using: &step.generator)
+            ? []
+            : membersPolicy.decideActions(node, policyContext(at: step.now), using: &step.generator)
         for decision in decisions { applyPolicyDecision(decision, &step) }
         if membersPolicy.hasUnfinishedMembershipChange(node) { syncNodeWithPolicy(&step) }
         saveRecordIfNeeded(&step)

@@ -1,7 +1,7 @@
 package import Raft
 
 /// A peer's stage in the life cycle of cluster membership, from empty through member to removed.
-package enum PeerPhase: Hashable, Sendable {
+package enum PeerMembershipPhase: Hashable, Sendable {
     /// The peer has no term, vote or membership record, so it will either bootstrap a cluster or
     /// join one.
     case empty
