@@ -164,7 +164,7 @@ package struct HTTPSockets: ~Copyable {
             }
         }
         guard !server.isClosed(number) else { return close(number, of: &server) }
-        if server.isLingering(number) { connection.stream.endWriting() }
+        if server.isLingering(number) { connection.stream.shutDownWriting() }
         // A socket stays readable forever once its input has ended, so watch for input only if the
         // server wants more.
         let inputInterest: EpollSet.Interest = server.wantsBytes(from: number) ? .reading : []

@@ -217,7 +217,7 @@ struct StoreSocketTests {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
         let client = try Self.sendRequest("GET /store/a", at: directory.file("3"))
-        client.endWriting()
+        client.shutDownWriting()
         guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }

@@ -133,7 +133,7 @@ struct HTTPSocketsTests {
         #expect(try client.read())
         #expect(client.received.hasPrefix("HTTP/1.1 400 "))
         #expect(fixture.server.connectionNumbers == [1])
-        client.stream?.endWriting()
+        client.stream?.shutDownWriting()
         try fixture.step()
         #expect(fixture.server.connectionNumbers == [])
     }
@@ -144,7 +144,7 @@ struct HTTPSocketsTests {
     func leavingClient() throws {
         let fixture = try Fixture()
         let client = try fixture.connect(get)
-        client.stream?.endWriting()
+        client.stream?.shutDownWriting()
         for _ in 1...3 { try fixture.step() }
         #expect(fixture.server.waitingConnections == [1])
         #expect(try !fixture.wakes())

@@ -41,7 +41,7 @@ struct ServiceManagerTests {
             (["LISTEN_FDS": "1"], false), (["LISTEN_PID": "7"], false), ([:], false),
         ])
     func passedSocket(variables: [String: String], isThere: Bool) {
-        let number = ServiceManager.passedSocket(to: 7, in: Environment(variables))
+        let number = ServiceManager.activationSocket(for: 7, in: Environment(variables))
         #expect(number == (isThere ? 3 : nil))
     }
 

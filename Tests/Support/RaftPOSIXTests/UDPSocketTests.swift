@@ -27,7 +27,7 @@ struct UDPSocketTests {
         _ = other.prepareForBatches()
         let lengths = Array(repeating: 90, count: 70) + [40, 90, 0, 100, 101, 101, 1]
         let sent = lengths.enumerated().map { [UInt8](repeating: UInt8($0), count: $1) }
-        #expect(one.send(sent, to: other.localAddress, hasSegments: hasSegments) == sent.count)
+        #expect(one.send(sent, to: other.localAddress, usesSegmentation: hasSegments) == sent.count)
         let buffer = ReceiveBuffer()
         var received: [Datagram] = []
         while received.count < sent.count {

@@ -35,7 +35,7 @@ struct UnixSocketTests {
             #expect(found?.descends(from: parent) == true)
             #expect(found?.descends(from: .current) == false)
             #expect(try client.write([1, 2]) == .written(2))
-            client.endWriting()
+            client.shutDownWriting()
             #expect(try stream.read(maximumBytes: 9) == .bytes([1, 2]))
             #expect(try stream.read(maximumBytes: 9) == .ended)
             let isAlone = try listener.accept() == nil

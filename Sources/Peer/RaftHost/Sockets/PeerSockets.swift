@@ -90,7 +90,7 @@ package struct PeerSockets: ~Copyable {
                 batch = batch.dropFirst(
                     connection.socket.send(
                         batch.map { $0.bytes }, to: first.destination,
-                        hasSegments: connection.usesSegmentation))
+                        usesSegmentation: connection.usesSegmentation))
             }
             for datagram in batch {
                 let outcome = send(datagram)

@@ -31,7 +31,7 @@ struct NetworkInterfaceWatch {
 
     /// Checks the network interfaces, and returns an input for each change since the last check.
     mutating func checkInterfaces() -> [ServiceInput] {
-        monitor?.consumeChanges()
+        monitor?.drainNotifications()
         let previous = self
         problem = addresses.compactMap(\.problem).first
         isPresent = addresses.contains(where: \.isAssignedLocally)

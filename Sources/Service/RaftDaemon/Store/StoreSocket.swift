@@ -112,7 +112,7 @@ final class StoreSocket {
         guard let stream = try listener.accept() else { return nil }
         if let client = UnixSocketClient(of: stream), isAdmitted(client) { return stream }
         _ = try? stream.write(StoreHTTPHandler.forbiddenResponse[...])
-        stream.endWriting()
+        stream.shutDownWriting()
         if rejectedClients.count == Self.maximumRejectedClients { rejectedClients.removeFirst() }
         rejectedClients.append(RejectedClient(stream, closeTime: now + Self.rejectedClientTimeout))
         return nil

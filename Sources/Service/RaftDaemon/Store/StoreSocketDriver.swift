@@ -144,7 +144,7 @@ struct StoreSocketDriver {
         let needsRestoring = hasFailed || !directory.isIntact || isSocketFileMissing
         guard socket == nil || needsRestoring else { return [] }
         do throws(SystemError) {
-            try directory.restore()
+            try directory.recreateIfMissing()
             try socket?.recreateSocketFile()
             if socket == nil { socket = try StoreSocket(at: path, lifetime.httpHandler) }
             hasFailed = false

@@ -55,7 +55,7 @@ package final class FloatingAddressDriver {
     /// Returns whether the kernel has reported that an address has disappeared, or that its
     /// interface or network has changed.
     package func needsRenewal() -> Bool {
-        guard !held.isEmpty, interfaceWatch?.consumeChanges() == true else { return false }
+        guard !held.isEmpty, interfaceWatch?.drainNotifications() == true else { return false }
         return zip(addresses, held).contains { floating, held in
             let present = (try? floating.readLocalAddresses(routing)) ?? []
             return !present.contains(held.address)

@@ -38,7 +38,7 @@ package final class LocalFile: File {
         while !rest.isEmpty {
             let position = offset + bytes.count - rest.count
             let part = rest.prefix(Self.maximumWriteSize - position % Self.maximumWriteSize)
-            let written = try writePart(part, at: position)
+            let written = try writeOnce(part, at: position)
             // Linux never reports that it wrote 0 bytes of a nonempty buffer. If a file system did,
             // this loop would never end.
             guard written > 0 else {
@@ -65,7 +65,7 @@ package final class LocalFile: File {
         try systemCall("fdatasync", path) { fdatasync(descriptor.rawValue) }
     }
 
-    private func writePart(_ part: ArraySlice<UInt8>, at offset: Int) throws(SystemError) -> Int {
+    private func writeOnce(_ part: ArraySlice<UInt8>, at offset: Int) throws(SystemError) -> Int {
         try systemCall("pwrite", path) {
             unsafe part.withUnsafeBytes { buffer in
                 unsafe pwrite(descriptor.rawValue, buffer.baseAddress, buffer.count, offset)

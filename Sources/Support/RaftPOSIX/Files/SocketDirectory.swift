@@ -56,7 +56,7 @@ package struct SocketDirectory: Hashable, Sendable {
     }
 
     /// Recreates the directory, and its parent if necessary, after somebody has removed it.
-    package func restore() throws(SystemError) {
+    package func recreateIfMissing() throws(SystemError) {
         guard !isIntact else { return }
         let parent = SocketDirectory(
             existing: String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]))

@@ -217,7 +217,7 @@ package final class InterfaceMonitor {
     /// An overflow of the socket's buffer counts as a change too.
     ///
     /// - Returns: Whether there was at least one change.
-    @discardableResult package func consumeChanges() -> Bool {
+    @discardableResult package func drainNotifications() -> Bool {
         let changeCount = (0..<64).first { _ in
             (try? ownedDescriptor.read(maximumBytes: 16)) == .wouldBlock
         }

@@ -35,7 +35,7 @@ package struct TCPListener: ~Copyable, Sendable {
     ///
     /// - Throws: ``SystemError`` if the socket does not accept TCP connections.
     package static func inherited() throws(SystemError) -> TCPListener? {
-        guard let number = ServiceManager.passedSocket(to: getpid(), in: .inherited)
+        guard let number = ServiceManager.activationSocket(for: getpid(), in: .inherited)
         else { return nil }
         guard let passed = FileDescriptor(inherited: number) else {
             throw SystemError(call: "fcntl")

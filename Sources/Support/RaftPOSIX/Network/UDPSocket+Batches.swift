@@ -17,8 +17,9 @@ package final class ReceiveBuffer {
     /// Splits one received message into its datagrams, and appends them to `datagrams`.
     ///
     /// The kernel may have coalesced several datagrams into the message at `index`.
-    fileprivate func splitMessage(_ index: Int, maximumBytes: Int, into datagrams: inout [Datagram])
-    {
+    fileprivate func splitCoalescedMessage(
+        _ index: Int, maximumBytes: Int, into datagrams: inout [Datagram]
+    ) {
         let message = messages[index]
         let source = unsafe withUnsafeBytes(of: message.source) {
             unsafe SocketAddress(at: $0.baseAddress)
@@ -70,11 +71,11 @@ extension UDPSocket {
     /// - Parameters:
     ///   - datagrams: The payloads to send.
     ///   - destination: The address to send them to.
-    ///   - hasSegments: Whether to use segmentation offload (`UDP_SEGMENT`), which passes
+    ///   - usesSegmentation: Whether to use segmentation offload (`UDP_SEGMENT`), which passes
     ///     datagrams of equal length through the kernel as one message.
     /// - Returns: The number of datagrams that the kernel accepted.
     package borrowing func send(
-        _ datagrams: [[UInt8]], to destination: SocketAddress, hasSegments: Bool
+        _ datagrams: [[UInt8]], to destination: SocketAddress, usesSegmentation: Bool
     ) -> Int {
         let lengths = datagrams.map { $0.count }
         var bytes: [UInt8] = []
@@ -82,7 +83,7 @@ extension UDPSocket {
         for datagram in datagrams { bytes += datagram }
         return unsafe destination.withSystemAddress(for: localAddress.family) { address, length in
             unsafe csystem_send_many(
-                descriptor, bytes, lengths, lengths.count, hasSegments, address, length)
+                descriptor, bytes, lengths, lengths.count, usesSegmentation, address, length)
         }
     }
 
@@ -102,7 +103,8 @@ extension UDPSocket {
             guard count < 0 else {
                 var datagrams: [Datagram] = []
                 for index in 0..<count {
-                    buffer.splitMessage(index, maximumBytes: maximumBytes, into: &datagrams)
+                    buffer.splitCoalescedMessage(
+                        index, maximumBytes: maximumBytes, into: &datagrams)
                 }
                 return (datagrams, count == csystem_most_messages)
             }

@@ -60,7 +60,7 @@ extension FileDescriptor {
     }
 
     /// Half-closes a connection: this end stops sending, but can still receive.
-    package borrowing func endWriting() { shutdown(rawValue, CInt(SHUT_WR)) }
+    package borrowing func shutDownWriting() { shutdown(rawValue, CInt(SHUT_WR)) }
 }
 
 /// The process and the user at the other end of a Unix domain socket, as reported by the kernel.

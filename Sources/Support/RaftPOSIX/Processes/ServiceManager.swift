@@ -48,7 +48,7 @@ package enum ServiceManager {
     ///
     /// The result is also `nil` unless `process` matches `LISTEN_PID`. That check is needed because
     /// a child process can inherit the environment variables without inheriting the socket.
-    static func passedSocket(to process: pid_t, in environment: Environment) -> CInt? {
+    static func activationSocket(for process: pid_t, in environment: Environment) -> CInt? {
         guard environment["LISTEN_PID"].flatMap(pid_t.init) == process,
             let count = environment["LISTEN_FDS"].flatMap(Int.init), count > 0
         else { return nil }

@@ -33,7 +33,7 @@ extension String {
                 text.append(scalar)
                 rest.removeFirst(length)
             } else {
-                text.append(Self.escape(first))
+                text.append(Self.escapeScalar(for: first))
                 rest.removeFirst()
             }
         }
@@ -58,7 +58,7 @@ extension String {
         }
     }
 
-    private static func escape(_ byte: UInt8) -> Unicode.Scalar {
+    private static func escapeScalar(for byte: UInt8) -> Unicode.Scalar {
         guard let scalar = Unicode.Scalar(0x10FF00 + UInt32(byte)) else {
             preconditionFailure("the last plane has no surrogates")
         }

@@ -85,7 +85,7 @@ final class WebConnection {
         #expect(written == .written(text.utf8.count))
     }
 
-    func endWriting() { socket.endWriting() }
+    func endWriting() { socket.shutDownWriting() }
 
     /// Reads until the connection ends, or until `isEnough` accepts the text received so far.
     func read(until isEnough: (String) -> Bool = { _ in false }) throws -> String {
