@@ -10,7 +10,9 @@ extension Options {
         let lessons = Lesson.all
         try makeDirectories(directory)
         for lesson in lessons {
-            try write(Page(playing: lesson.json).html, to: "\(directory)/\(lesson.name).html")
+            try write(
+                ClusterVisualizationPage(playing: lesson.json).html,
+                to: "\(directory)/\(lesson.name).html")
         }
         try write(indexPage(for: lessons), to: "\(directory)/index.html")
         let errors = lessons.flatMap { lesson in

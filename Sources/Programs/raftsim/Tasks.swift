@@ -11,7 +11,8 @@ extension Options {
         let cluster = simulation.run()
         if let pagePath, var recording = cluster.recording {
             recording.command = commandLine(for: simulation)
-            try FileUtilities.write(Page(playing: recording.json).html, to: pagePath)
+            try FileUtilities.write(
+                ClusterVisualizationPage(playing: recording.json).html, to: pagePath)
         }
         if let svgPath, let recording = cluster.recording {
             try FileUtilities.write(recording.svgImage, to: svgPath)

@@ -4,7 +4,9 @@ import Testing
 
 @Suite("The web page that visualizes a cluster")
 struct PageTests {
-    private let html = Page(playing: #"{"recordings":[],"title":"</script><b>"}"#).html
+    private let html = ClusterVisualizationPage(
+        playing: #"{"recordings":[],"title":"</script><b>"}"#
+    ).html
 
     @Test("the web page is a single HTML file that loads no external resources")
     func isOneFile() {
@@ -24,14 +26,15 @@ struct PageTests {
         #expect(
             html.contains(#"id="data">{"recordings":[],"title":"\u003c/script>\u003cb>"}</script>"#)
         )
-        #expect(Page.live.html.contains(#"id="data">{"live":"events"}</script>"#))
+        #expect(
+            ClusterVisualizationPage.live.html.contains(#"id="data">{"live":"events"}</script>"#))
     }
 
     @Test(
         "the web page's Content-Security-Policy allows only its own style and script, identified by their hashes"
     )
     func hasPolicy() {
-        let contentSecurityPolicy = Page(playing: "{}").contentSecurityPolicy
+        let contentSecurityPolicy = ClusterVisualizationPage(playing: "{}").contentSecurityPolicy
         #expect(
             html.contains(
                 "http-equiv=\"Content-Security-Policy\" content=\"\(contentSecurityPolicy)\">"))
@@ -39,7 +42,8 @@ struct PageTests {
         #expect(occurrences(of: "'sha256-", in: contentSecurityPolicy) == 2)
         #expect(occurrences(of: "unsafe", in: contentSecurityPolicy) == 0)
         #expect(contentSecurityPolicy.contains("; connect-src 'none'; "))
-        #expect(Page.live.contentSecurityPolicy.contains("; connect-src 'self'; "))
+        #expect(
+            ClusterVisualizationPage.live.contentSecurityPolicy.contains("; connect-src 'self'; "))
         #expect(occurrences(of: "onclick=", in: html) + occurrences(of: "style=", in: html) == 0)
     }
 

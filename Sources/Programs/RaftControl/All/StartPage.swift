@@ -113,7 +113,7 @@ extension StartPage {
         let columns = (["service"] + overview.machines + ["state"])
             .map { #"<th scope="col">\#($0.htmlEscaped)</th>"# }
         let rows = zip(overview.rows, headlines).map { htmlRow(for: $0, $1, in: overview) }
-        let page = StaticPage(
+        let page = ServerRenderedPage(
             title: title,
             body: """
                 <header><div id="headline" data-tone="\(tone.rawValue)"><h1>\(title)</h1>

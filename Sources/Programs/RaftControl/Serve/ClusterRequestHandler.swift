@@ -61,8 +61,9 @@ struct ClusterRequestHandler {
         self.hosts = hosts
         headlineBuilder = HeadlineBuilder(MachineNames(configuration))
         page = Response(
-            .ok, .html, Page.live.html,
-            contentSecurityPolicy: Page.live.contentSecurityPolicy + "; frame-ancestors 'none'")
+            .ok, .html, ClusterVisualizationPage.live.html,
+            contentSecurityPolicy: ClusterVisualizationPage.live.contentSecurityPolicy
+                + "; frame-ancestors 'none'")
     }
 
     /// The ids of the open connections that receive this cluster's event stream.

@@ -10,7 +10,7 @@ internal import RaftJSON
 /// The sources are the HTML, CSS and JavaScript files in `CRaftPage/Source`, which a browser can
 /// also open directly. This type inlines them into one file, and adds the data to display and a
 /// content security policy.
-package struct Page: Sendable {
+package struct ClusterVisualizationPage: Sendable {
     /// The JSON that tells the page what to show.
     private let data: String
 
@@ -31,7 +31,8 @@ package struct Page: Sendable {
 
     /// The page that shows a live cluster, using the `events` stream of the server that it was
     /// loaded from.
-    package static let live = Page(#"{"live":"events"}"#, fetchingFrom: "'self'")
+    package static let live = ClusterVisualizationPage(
+        #"{"live":"events"}"#, fetchingFrom: "'self'")
 
     /// The content security policy that is embedded in the page, and that a server may also send as
     /// a header.
@@ -69,7 +70,7 @@ package struct Page: Sendable {
 }
 
 /// A server-rendered web page that has the same style as ``Page`` and reloads itself every 5 s.
-package struct StaticPage: Sendable {
+package struct ServerRenderedPage: Sendable {
     /// A script that applies the light or dark theme that the user chose on a live page, or else
     /// the system's theme.
     private static let script = """
