@@ -147,7 +147,7 @@ final class Mailbox: Sendable {
         }
     }
 
-    func takeFiles() -> PeerFiles? { files.withLock { $0.take() } }
+    func takeOwnershipOfPeerFiles() -> PeerFiles? { files.withLock { $0.take() } }
 
     func drainRequests() -> [PeerRequest] {
         bell.reset()
@@ -168,7 +168,7 @@ final class Mailbox: Sendable {
     /// Marks the peer as stopped, which fails all pending and future requests and ends the status
     /// streams.
     func close() {
-        _ = takeFiles()
+        _ = takeOwnershipOfPeerFiles()
         var last = status
         last.leader = nil
         last.isLeader = false

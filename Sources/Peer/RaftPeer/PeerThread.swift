@@ -40,7 +40,7 @@ struct PeerThread: Host, ~Copyable {
             callers.failAll()
         }
         try PeerError.wrappingErrors {
-            guard let files = mailbox.takeFiles() else { return }
+            guard let files = mailbox.takeOwnershipOfPeerFiles() else { return }
             try bindAndRun(files, mailbox, machine, listening, log, unfinishedCalls: &callers)
         }
         if let failure = callers.failure { throw failure }
@@ -74,8 +74,8 @@ struct PeerThread: Host, ~Copyable {
             stateMachineThread: stateMachineThread, id: id,
             log: log, logLevel: level, wantedLogLevel: level)
         defer {
-            thread.pendingCalls.cancelWork()
-            thread.flushJobs()
+            thread.pendingCalls.cancelLeaderWork()
+            thread.flushStateMachineJobs()
             pendingCalls = thread.pendingCalls
             thread.peerIO.closeDisk()
         }
@@ -85,7 +85,7 @@ struct PeerThread: Host, ~Copyable {
     var now: Instant { .now }
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
-        flushJobs()
+        flushStateMachineJobs()
         peerIO.clearWatchedDescriptors()
         peerIO.watch(mailbox.descriptor)
         try peerIO.wait(until: deadline)
@@ -95,8 +95,8 @@ struct PeerThread: Host, ~Copyable {
     ///
     /// This is done just before the event loop waits, so that thread is woken only once per
     /// iteration. By then, the datagrams have been sent and any disk write has started.
-    private mutating func flushJobs() {
-        let jobs = pendingCalls.drainJobs()
+    private mutating func flushStateMachineJobs() {
+        let jobs = pendingCalls.drainStateMachineJobs()
         if !jobs.isEmpty { stateMachineThread.enqueue(jobs) }
     }
 

@@ -62,7 +62,7 @@ struct PendingCalls {
         case .propose(let proposal):
             if backlog.count > sweepThreshold { removeCancelledProposals() }
             backlog.append(proposal)
-            return admitProposals()
+            return admitProposalsFromBacklog()
         case .read(let reader):
             lastTicket += 1
             reads[lastTicket] = reader
@@ -99,7 +99,7 @@ struct PendingCalls {
         var unqueued = actions.jobs[...]
         for answer in actions.responses { completeCall(with: answer, after: &unqueued) }
         jobs += unqueued.lazy.map { .server($0) }
-        return admitProposals()
+        return admitProposalsFromBacklog()
     }
 
     /// Completes the `propose` or `read` call that the server has answered.
@@ -131,12 +131,12 @@ struct PendingCalls {
     }
 
     /// Removes and returns the jobs that have been collected for the state machine's thread.
-    mutating func drainJobs() -> [Job] {
+    mutating func drainStateMachineJobs() -> [Job] {
         defer { jobs = [] }
         return jobs
     }
 
-    private mutating func admitProposals() -> [Input] {
+    private mutating func admitProposalsFromBacklog() -> [Input] {
         var inputs: [Input] = []
         while !isShuttingDown, proposedBytes < Self.maximumProposedBytes,
             let proposal = backlog.popFirst()
@@ -159,7 +159,7 @@ struct PendingCalls {
 
     /// Cancels the closure that `lead` is running, because a stopped peer can no longer renew its
     /// lease.
-    func cancelWork() { leadCalls.first?.scheduleCancellation(at: .zero) }
+    func cancelLeaderWork() { leadCalls.first?.scheduleCancellation(at: .zero) }
 
     /// Fails all waiting calls, because the peer has stopped.
     func failAll() {

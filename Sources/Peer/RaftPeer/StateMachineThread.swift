@@ -68,7 +68,7 @@ final class StateMachineThread: Sendable {
         )
         try SystemThread.startWithoutSignals { [state, wakeup] in
             guard var worker = state.withLock({ $0.worker.take() }) else { return }
-            while worker.runNext(from: state, wakeup) {}
+            while worker.runNextJobOrRead(from: state, wakeup) {}
         }
     }
 
@@ -126,7 +126,8 @@ final class StateMachineThread: Sendable {
         ///
         /// The result is `false` when the thread should exit, because nothing is queued and the
         /// `StateMachineThread` has been deallocated.
-        mutating func runNext(from state: Locked<State>, _ wakeup: WakeupCondition) -> Bool {
+        mutating func runNextJobOrRead(from state: Locked<State>, _ wakeup: WakeupCondition) -> Bool
+        {
             if let snapshot = initialSnapshot.take() {
                 restore(snapshot, from: "in the data directory")
             }
