@@ -29,7 +29,7 @@ extension Preflight {
                     + "\(runOptions.configuration.cluster.shellQuoted), or replace its drop-in as below"
             )
         }
-        let missing = units.filter { !$0.settings.canBeBlocked(by: $0.gate) }
+        let missing = units.filter { !$0.settings.canStartBeBlocked(by: $0.gate) }
         if !missing.isEmpty { report.add(.bad, "\(MissingGatesError(units: missing))") }
         let toWrite = units.filter { $0.hasOutdatedGate || missing.contains($0) }
         if !toWrite.isEmpty { appendix = MissingGatesError(units: toWrite).dropIns }

@@ -43,7 +43,7 @@ extension RunOptions {
             // needs the address to reach the other peers.
             let owner =
                 peers.first { $0.address.hostBytes == floating.address.hostBytes }?.id
-                ?? (floating.isNeeded(toReach: peers.map(\.address)) ? id : nil)
+                ?? (floating.isOnlySourceAddress(toReach: peers.map(\.address)) ? id : nil)
             guard let owner else { continue }
             return ResourceError(
                 "--floating-ip \(floating.host) is the address of peer \(owner): choose an address "

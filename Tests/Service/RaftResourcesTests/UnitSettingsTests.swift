@@ -39,7 +39,7 @@ struct UnitSettingsTests {
             "Wants": Self.texts("work.service", "log.service"),
             "ConsistsOf": Self.texts("work.service"),
         ])
-        #expect(settings.pulledInWorkerUnits(excluding: [app]) == ["work.service"])
+        #expect(settings.workersBehindUmbrellaUnit(excluding: [app]) == ["work.service"])
         #expect(
             settings.reasonToRejectUnit(serviceUnits: [app, try #require(UnitName("work"))]) == nil)
     }

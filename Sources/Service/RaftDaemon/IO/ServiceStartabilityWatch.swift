@@ -130,9 +130,9 @@ private struct ServiceInspector: Sendable {
         let loaded = units.filter(\.isLoaded)
         let isDropInRemoved = !dropIns.allSatisfy(FileUtilities.exists)
         inspection.lacksGate =
-            isDropInRemoved || loaded.contains { !$0.settings.canBeBlocked(by: $0.gate) }
+            isDropInRemoved || loaded.contains { !$0.settings.canStartBeBlocked(by: $0.gate) }
         inspection.ungatedUnit =
-            loaded.flatMap { $0.settings.pulledInWorkerUnits(excluding: unitNames) }.first
+            loaded.flatMap { $0.settings.workersBehindUmbrellaUnit(excluding: unitNames) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
         inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
         if !loaded.isEmpty, loaded.count == unitNames.count {

@@ -95,7 +95,7 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
     ///
     /// That is the case if the address is assigned here, and the machine has no other address to
     /// reach them from.
-    package func isNeeded(toReach peers: [SocketAddress]) -> Bool {
+    package func isOnlySourceAddress(toReach peers: [SocketAddress]) -> Bool {
         let localAddresses = localAddresses.filter { !$0.address.isLoopback }
         guard let own = localAddresses.first(where: { $0.address == address }),
             !localAddresses.contains(where: { $0.address != address && $0.networkContains(address) }

@@ -13,7 +13,7 @@ internal import RaftPOSIX
 package final class FloatingAddressDriver {
     private let addresses: [FloatingAddress]
     private let routing: RoutingSocket
-    private let frames: EthernetSocket?
+    private let ethernetSocket: EthernetSocket?
     private let interfaceWatch: InterfaceMonitor?
 
     /// The addresses as they were last added, each with its interface and prefix length.
@@ -40,7 +40,7 @@ package final class FloatingAddressDriver {
                     + "root, or give its unit AmbientCapabilities=\(capabilities) and "
                     + "CapabilityBoundingSet=\(capabilities)")
         }
-        self.frames = announces ? socket : nil
+        self.ethernetSocket = announces ? socket : nil
         interfaceWatch =
             announces
             ? try ResourceError.wrappingSystemErrors(for: "--floating-ip", InterfaceMonitor.init)
@@ -124,7 +124,7 @@ package final class FloatingAddressDriver {
             guard let hardwareAddress = interface.hardwareAddress else { continue }
             let frame = AddressResolutionFrames(about: held.address, from: hardwareAddress)
                 .announcement(isRouter: held.address.family == .ipv6 && interface.forwardsIPv6)
-            try? frames?.send(frame, through: interface.index)
+            try? ethernetSocket?.send(frame, through: interface.index)
         }
     }
 

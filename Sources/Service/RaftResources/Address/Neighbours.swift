@@ -48,13 +48,13 @@ struct AddressResolutionFrames {
     /// Returns the sender's Ethernet address if the frame shows that another machine has the IP
     /// address, and `nil` otherwise.
     func conflictingHardwareAddress(in frame: [UInt8]) -> [UInt8]? {
-        func part(_ start: Int, _ count: Int) -> [UInt8] {
+        func frameBytes(_ start: Int, _ count: Int) -> [UInt8] {
             Array(frame.dropFirst(start).prefix(count))
         }
-        let isAdvertisement = part(20, 1) == [58] && part(54, 1) == [136]
-        let isNeighbourClaim = isAdvertisement && part(62, 16) == address
-        let isClaim = isIPv4 ? part(28, 4) == address : isNeighbourClaim
-        return isClaim && part(6, 6) != ownHardwareAddress ? part(6, 6) : nil
+        let isAdvertisement = frameBytes(20, 1) == [58] && frameBytes(54, 1) == [136]
+        let isNeighbourClaim = isAdvertisement && frameBytes(62, 16) == address
+        let isClaim = isIPv4 ? frameBytes(28, 4) == address : isNeighbourClaim
+        return isClaim && frameBytes(6, 6) != ownHardwareAddress ? frameBytes(6, 6) : nil
     }
 
     private func zeros(_ count: Int) -> [UInt8] { Array(repeating: 0, count: count) }

@@ -71,7 +71,7 @@ package final class UnitDriver {
     ///
     /// The previous `raftd` recorded these exemptions in marker files. They have to be created
     /// again, because systemd has since emptied the runtime directory.
-    package func spareLeftoverContainersFromKill() {
+    package func exemptRunningDockerUnitsFromKill() {
         for (index, settings) in initialSettings.enumerated() {
             let state = SystemdUnitState(
                 activeState: settings["ActiveState"].text, subState: settings["SubState"].text,
@@ -79,7 +79,7 @@ package final class UnitDriver {
             let observation = UnitObservation(state) { settings[$0] }
             guard observation.inspect(groups[index]).isContainer else { continue }
             try? makeDirectory(of: gates[index])
-            setSparedFromKill(true, gates[index])
+            setExemptFromKill(true, for: gates[index])
         }
     }
 
@@ -131,15 +131,15 @@ package final class UnitDriver {
         // The processes may have changed since the last inspection.
         for (index, unit) in observations.enumerated() where FileUtilities.exists(gates[index].path)
         {
-            guard let isSpared = unit.mustSpareFromKillWhenStopping(unit.inspect(groups[index]))
+            guard let isSpared = unit.needsKillExemptionAtStop(given: unit.inspect(groups[index]))
             else { continue }
-            setSparedFromKill(isSpared, gates[index])
+            setExemptFromKill(isSpared, for: gates[index])
         }
         return gates.map { try? FileUtilities.remove($0.path) }.allSatisfy { $0 != nil }
     }
 
     /// Creates or removes the marker file that exempts a unit from being killed.
-    private func setSparedFromKill(_ isSpared: Bool, _ gate: UnitGate) {
+    private func setExemptFromKill(_ isSpared: Bool, for gate: UnitGate) {
         try? isSpared
             ? FileUtilities.write("", to: gate.doNotKillMarkerPath)
             : FileUtilities.remove(gate.doNotKillMarkerPath)
@@ -228,15 +228,15 @@ extension UnitDriver {
         for (index, state) in states.enumerated() {
             let gate = gates[index]
             if state.hasEnded {
-                setSparedFromKill(false, gate)
+                setExemptFromKill(false, for: gate)
             } else if isWatching, FileUtilities.exists(gate.path) {
                 let unit = observations[index]
-                if let isSpared = unit.mustSpareFromKill(unit.contents) {
-                    setSparedFromKill(isSpared, gate)
+                if let isSpared = unit.needsKillExemption(given: unit.contents) {
+                    setExemptFromKill(isSpared, for: gate)
                 }
             } else if !state.isInTransition, !state.isExited, !groups[index].containsDockerClient {
                 // The unit has started again since it was spared.
-                setSparedFromKill(false, gate)
+                setExemptFromKill(false, for: gate)
             }
         }
     }
@@ -247,16 +247,16 @@ extension UnitDriver {
         let exchanges = Array(zip(calls, replies))
         calls = []
         replies = []
-        func value(_ call: BusCall) -> BusValue {
+        func replyValue(_ call: BusCall) -> BusValue {
             exchanges.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
         }
-        let entries = value(.listUnits(units)).list
+        let entries = replyValue(.listUnits(units)).list
         guard entries.count == units.count else {
             disconnect()
             return [.disconnected]
         }
         for (index, unit) in units.enumerated() {
-            let group = value(.property("ControlGroup", of: unit)).text
+            let group = replyValue(.property("ControlGroup", of: unit)).text
             if !group.isEmpty {
                 groups[index] = ControlGroup(path: InstalledUnit.cgroupMountPoint + group)
             }
@@ -266,30 +266,30 @@ extension UnitDriver {
         observations = []
         for index in gates.indices where isWatching {
             let unit = gates[index].unit
-            var observation = UnitObservation(states[index]) { value(.property($0, of: unit)) }
+            var observation = UnitObservation(states[index]) { replyValue(.property($0, of: unit)) }
             observation.contents = observation.inspect(groups[index])
             observations.append(observation)
         }
         updateDoNotKillMarkers(states, isWatching: isWatching)
-        let jobs = value(.listJobs).list.map {
+        let jobs = replyValue(.listJobs).list.map {
             SystemdJobQueue.Job(
                 unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")
         }
-        let queue = SystemdJobQueue(jobs, ownUnit: value(.ownUnitName).text)
+        let queue = SystemdJobQueue(jobs, ownUnit: replyValue(.ownUnitName).text)
         let statuses = gates.enumerated().map { index, gate in
             var status = UnitStatus(gate.unit, entries[index]) {
-                value(.property($0, of: gate.unit))
+                replyValue(.property($0, of: gate.unit))
             }
             status.isSpared = FileUtilities.exists(gate.doNotKillMarkerPath)
             status.isStopDeadlocked = queue.isStopJobDeadlocked(for: status.name)
-            status.stopsAfter = value(.listUnitsOrdered(after: gate.unit)).texts
+            status.stopsAfter = replyValue(.listUnitsOrdered(after: gate.unit)).texts
             if isWatching {
                 status.processes = observations[index].contents.processes
                 status.needsInspection = observations[index].needsInspection
             }
             return status
         }
-        let isShuttingDown = value(.property("SystemState")).text == "stopping"
+        let isShuttingDown = replyValue(.property("SystemState")).text == "stopping"
         let refusal = exchanges.first { $0.member == "StartUnit" && $1.kind == .error }
         let refused = isShuttingDown ? nil : refusal?.1.body[0].text
         return (refused.map { [.refused($0.printable)] } ?? [])

@@ -19,7 +19,7 @@ struct UnitObservation {
     /// The names of the systemd properties that ``init(_:property:)`` reads.
     static let properties = ["Type", "RemainAfterExit", "ExecStart", "ExecStop", "ControlPID"]
 
-    private let phase: SystemdUnitState
+    private let unitState: SystemdUnitState
     private let remainsAfterExit: Bool
     private let hasStopCommand: Bool
     private let controlProcess: ProcessID?
@@ -31,16 +31,16 @@ struct UnitObservation {
     /// The contents of the control group at the time of systemd's reply.
     var contents = ControlGroupContents()
 
-    init(_ phase: SystemdUnitState, property: (String) -> BusValue) {
-        func process(_ value: BusValue) -> ProcessID? {
+    init(_ unitState: SystemdUnitState, property: (String) -> BusValue) {
+        func processID(_ value: BusValue) -> ProcessID? {
             ProcessID(rawValue: CInt(truncatingIfNeeded: value.number))
         }
-        self.phase = phase
+        self.unitState = unitState
         remainsAfterExit = property("RemainAfterExit").number != 0
         hasStopCommand = !property("ExecStop").list.isEmpty
-        controlProcess = process(property("ControlPID"))
-        let hasForked = property("Type").text == "forking" && phase.subState == "running"
-        startProcess = hasForked ? process(property("ExecStart")[0][7]) : nil
+        controlProcess = processID(property("ControlPID"))
+        let hasForked = property("Type").text == "forking" && unitState.subState == "running"
+        startProcess = hasForked ? processID(property("ExecStart")[0][7]) : nil
     }
 
     /// Whether the processes in the unit's control group have to be inspected.
@@ -48,7 +48,7 @@ struct UnitObservation {
     /// That is needed if the unit's daemon could die without systemd noticing, or if the unit could
     /// be running a Docker container.
     var needsInspection: Bool {
-        guard !phase.hasEnded else { return false }
+        guard !unitState.hasEnded else { return false }
         return remainsAfterExit || hasStopCommand
     }
 
@@ -73,9 +73,9 @@ struct UnitObservation {
     ///
     /// The result is `nil` while the unit is stopping or reloading, in which case the earlier
     /// decision still applies.
-    func mustSpareFromKill(_ contents: ControlGroupContents) -> Bool? {
-        guard !phase.isInTransition else { return nil }
-        let isActiveWithoutProcess = phase.isExited && contents.processes == .empty
+    func needsKillExemption(given contents: ControlGroupContents) -> Bool? {
+        guard !unitState.isInTransition else { return nil }
+        let isActiveWithoutProcess = unitState.isExited && contents.processes == .empty
         return contents.isContainer || isActiveWithoutProcess
     }
 
@@ -86,8 +86,8 @@ struct UnitObservation {
     /// This differs from `needsKillExemption(given:)` in one case. Suppose that systemd last
     /// reported the unit as `active (exited)`, but `contents` now shows a process. That process is
     /// most likely the unit's `ExecStop=`, so the earlier decision is kept.
-    func mustSpareFromKillWhenStopping(_ contents: ControlGroupContents) -> Bool? {
-        guard phase.isExited else { return mustSpareFromKill(contents) }
+    func needsKillExemptionAtStop(given contents: ControlGroupContents) -> Bool? {
+        guard unitState.isExited else { return needsKillExemption(given: contents) }
         return contents.processes == .empty ? true : nil
     }
 }

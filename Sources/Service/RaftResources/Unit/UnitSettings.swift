@@ -77,7 +77,7 @@ package struct UnitSettings: Hashable, Sendable {
     ///
     /// The gate's `ExecCondition=` commands exit with 1 or 254 if the file is missing. If the unit
     /// lists those statuses in `SuccessExitStatus=`, systemd starts it anyway.
-    package func canBeBlocked(by gate: UnitGate) -> Bool {
+    package func canStartBeBlocked(by gate: UnitGate) -> Bool {
         let isBlockedByTest = hasGate(gate) && !treatsAsSuccess(exitStatus: 1)
         let hasScript = commandLines(inSetting: "ExecCondition").contains {
             $0.last == gate.conditionScript
@@ -93,7 +93,7 @@ package struct UnitSettings: Hashable, Sendable {
     ///
     /// Units in `held` are left out, because they are already part of the service. The result is
     /// empty for a unit that does work of its own, such as `nfs-server`.
-    package func pulledInWorkerUnits(excluding held: [UnitName]) -> [String] {
+    package func workersBehindUmbrellaUnit(excluding held: [UnitName]) -> [String] {
         guard isOneshot, remainsAfterExit,
             parsedCommands(inSetting: "ExecStart").allSatisfy(\.doesNothing)
         else {
@@ -111,10 +111,10 @@ package struct UnitSettings: Hashable, Sendable {
     /// `held` lists all units of the service.
     package func reasonToRejectUnit(serviceUnits held: [UnitName]) -> String? {
         if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
-        if case let workers = pulledInWorkerUnits(excluding: held), !workers.isEmpty {
+        if case let workers = workersBehindUmbrellaUnit(excluding: held), !workers.isEmpty {
             return
                 "\(name) only pulls in \(workers.joinedAsList(with: "and")), which would run on any machine: "
-                + "write \(Self.commandLineFlags(for: workers)) instead"
+                + "write \(Self.unitFlags(for: workers)) instead"
         }
         let timer = unitsListed(in: "TriggeredBy", ofType: "timer").first
         let isTimerJob = timer != nil && self["Restart"].text != "always"
@@ -129,7 +129,7 @@ package struct UnitSettings: Hashable, Sendable {
         return "no gate can hold \(name): remove 1 or 254 from its SuccessExitStatus="
     }
 
-    static func commandLineFlags(for units: [String]) -> String {
+    static func unitFlags(for units: [String]) -> String {
         units.map { "--unit \($0.shellQuoted)" }.joined(separator: " ")
     }
 }

@@ -25,7 +25,7 @@ extension GatedUnit {
         let othersMayProvideFiles = !isAlone || settings.startsUnitsThatMayProvideFiles
         let missing = (requiredEnvironmentFiles + firstProgram).first { path in
             !automounts.contains(path) && FileUtilities.isMissing(path)
-                && !Self.mayExistWhenUnitStarts(path, othersMayProvideFiles)
+                && !Self.fileMayExistWhenUnitStarts(path, othersMayProvideFiles)
         }
         return missing.map { "\($0) does not exist" }
     }
@@ -66,7 +66,7 @@ extension GatedUnit {
     }
 
     /// Returns whether a file that `raftd` cannot find now might still exist when the unit starts.
-    private static func mayExistWhenUnitStarts(_ path: String, _ othersMayProvideFiles: Bool)
+    private static func fileMayExistWhenUnitStarts(_ path: String, _ othersMayProvideFiles: Bool)
         -> Bool
     {
         // `raftd` has private temporary directories, and files appear in /run as units start.

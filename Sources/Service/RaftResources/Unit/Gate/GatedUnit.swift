@@ -98,7 +98,7 @@ package struct GatedUnit: Hashable, Sendable {
         if isGateDirectoryPrivate, !settings.runsAsRoot {
             return "the peer's RuntimeDirectoryMode="
         }
-        return settings.settingThatMayBlock(gate)
+        return settings.settingThatMayBreakGate(gate)
     }
 
     private var loadedGateHasRootPrefix: Bool {

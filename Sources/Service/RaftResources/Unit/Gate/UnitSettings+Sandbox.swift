@@ -34,7 +34,7 @@ extension UnitSettings {
     ///
     /// If in doubt, this method returns the setting. Otherwise the unit might be unable to start,
     /// and nobody would notice until a failover.
-    func settingThatMayBlock(_ gate: UnitGate) -> String? {
+    func settingThatMayBreakGate(_ gate: UnitGate) -> String? {
         // Only the kernel knows what these security profiles allow.
         for key in [
             "AppArmorProfile", "SELinuxContext", "SmackProcessLabel", "RestrictFileSystems",
@@ -80,11 +80,11 @@ extension UnitSettings {
     ///
     /// The setting with the longest matching path wins.
     private func mayExecute(_ file: String) -> Bool {
-        func longestMatch(in key: String) -> Int {
+        func longestMatchingPathLength(in key: String) -> Int {
             paths(inSetting: key).filter(file.isAtOrBelow).map(\.count).max() ?? 0
         }
-        let forbidden = longestMatch(in: "NoExecPaths")
-        return forbidden == 0 || longestMatch(in: "ExecPaths") > forbidden
+        let forbidden = longestMatchingPathLength(in: "NoExecPaths")
+        return forbidden == 0 || longestMatchingPathLength(in: "ExecPaths") > forbidden
     }
 
     /// A sandbox setting that may depend on preparations that the unit makes as root, or `nil` if

@@ -13,13 +13,15 @@ struct StartOrder {
         let earlier = units.map { reachableUnits(from: $0, by: "After") }
         let later = units.map { reachableUnits(from: $0, by: "Before") }
         var connected = Array(units.indices.prefix(1))
-        func isOrdered(_ unit: Int) -> Bool {
+        func isOrderedWithConnectedUnits(_ unit: Int) -> Bool {
             connected.contains {
                 !earlier[unit].isDisjoint(with: later[$0])
                     || !later[unit].isDisjoint(with: earlier[$0])
             }
         }
-        while let next = units.indices.first(where: { !connected.contains($0) && isOrdered($0) }) {
+        while let next = units.indices.first(where: {
+            !connected.contains($0) && isOrderedWithConnectedUnits($0)
+        }) {
             connected.append(next)
         }
         return connected.count == units.count

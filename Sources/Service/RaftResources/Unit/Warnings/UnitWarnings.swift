@@ -120,7 +120,7 @@ package struct UnitWarnings {
         return "\(companions.joinedAsList(with: "and")) \(isOne ? "stops" : "stop") with "
             + "\(causes.map(\.name.description).joinedAsList(with: "or")), but the next leader does not "
             + "start \(isOne ? "it" : "them"). To change that, give raftctl update the flags "
-            + UnitSettings.commandLineFlags(for: units.map(\.name.description) + companions)
+            + UnitSettings.unitFlags(for: units.map(\.name.description) + companions)
     }
 
     private func missingStartOrderWarning(about units: [UnitSettings]) -> String? {
