@@ -146,7 +146,7 @@ package struct EntryChecker: Sendable {
     ///
     /// `base` is the last index in the peer's snapshot, so the peer must next apply the entry after
     /// `base`.
-    package mutating func recordStart(of peerIndex: Int, after base: LogIndex = .zero) {
+    package mutating func recordPeerStart(of peerIndex: Int, snapshotIndex base: LogIndex = .zero) {
         lastApplied[peerIndex] = base
     }
 

@@ -22,8 +22,10 @@ package enum Linearizability {
     ///   are linearizable.
     package static func counterexample(in operations: [KeyOperation]) -> [KeyOperation]? {
         guard !isLinearizable(operations) else { return nil }
-        return simplified(shortestFailingPrefix(of: operations.sorted { $0.start < $1.start }))
-            .sorted { $0.start < $1.start }
+        return shrinkCounterexample(
+            shortestFailingPrefix(of: operations.sorted { $0.start < $1.start })
+        )
+        .sorted { $0.start < $1.start }
     }
 
     private static func isLinearizable(_ operations: [KeyOperation]) -> Bool {
@@ -49,7 +51,7 @@ package enum Linearizability {
     ///
     /// It first tries to remove large chunks of operations, and halves the chunk size after each
     /// pass.
-    private static func simplified(_ operations: [KeyOperation]) -> [KeyOperation] {
+    private static func shrinkCounterexample(_ operations: [KeyOperation]) -> [KeyOperation] {
         var operations = operations
         var chunkSize = max(1, operations.count / 2)
         while true {

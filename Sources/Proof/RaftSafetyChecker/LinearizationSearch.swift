@@ -25,7 +25,7 @@ struct LinearizationSearch {
         var hasResponse: Bool
 
         /// Returns whether this operation can take effect while the key has the given value.
-        func isPossible(at value: Int) -> Bool {
+        func canTakeEffect(onValue value: Int) -> Bool {
             let hasRequiredValue = requiredValue == nil || requiredValue == value
             return hasRequiredValue && excludedValue != value
         }
@@ -73,7 +73,7 @@ struct LinearizationSearch {
     /// Whether any operation in the history requires the key *not* to have some value.
     ///
     /// A rejected conditional write is such an operation.
-    private var hasConflicts = false
+    private var hasRejectedWrites = false
 
     /// The indexes of the operations that are in progress, between their request and their
     /// response.
@@ -109,7 +109,7 @@ struct LinearizationSearch {
                 lastRequestRequiring[requiredValue] = now
             }
         }
-        hasConflicts = operations.contains { $0.excludedValue != nil }
+        hasRejectedWrites = operations.contains { $0.excludedValue != nil }
     }
 
     /// Runs the search, and returns whether some order of the operations explains all responses.
@@ -134,7 +134,7 @@ struct LinearizationSearch {
         // Skip a write whose effect no client can observe.
         guard let writtenValue = operation.writtenValue,
             operation.requiredValue != Self.unobservedValue,
-            writtenValue != Self.unobservedValue || hasConflicts
+            writtenValue != Self.unobservedValue || hasRejectedWrites
         else { return }
         unansweredWrites[operation.requiredValue, default: [:]][writtenValue, default: []].append(
             index)
@@ -154,7 +154,7 @@ struct LinearizationSearch {
             if let position = state.applied.firstIndex(of: index) {
                 state.applied.remove(at: position)
                 found.insert(state)
-            } else if !mustKeepValue(state.value, after: now) {
+            } else if !isValueStillNeeded(state.value, after: now) {
                 open += candidateWrites(in: state, for: index, now).map {
                     applyingWrite($0, to: state)
                 }
@@ -168,7 +168,8 @@ struct LinearizationSearch {
     /// Any operation that writes nothing counts as a read, including a rejected conditional write.
     private func applyReads(to state: inout State) {
         for index in pendingOperations
-        where operations[index].writtenValue == nil && operations[index].isPossible(at: state.value)
+        where operations[index].writtenValue == nil
+            && operations[index].canTakeEffect(onValue: state.value)
             && !state.applied.contains(index)
         {
             state.apply(index, writing: nil)
@@ -179,7 +180,7 @@ struct LinearizationSearch {
     ///
     /// That is the case if the value is written only once, and a later operation still needs to
     /// find it.
-    private func mustKeepValue(_ value: Int, after now: Int) -> Bool {
+    private func isValueStillNeeded(_ value: Int, after now: Int) -> Bool {
         guard writeCounts[value] == 1, let lastRequest = lastRequestRequiring[value] else {
             return false
         }
@@ -193,12 +194,12 @@ struct LinearizationSearch {
     private func candidateWrites(in state: State, for index: Int, _ now: Int) -> [Int] {
         let answered = pendingOperations.filter { other in
             guard let writtenValue = operations[other].writtenValue, !state.applied.contains(other),
-                operations[other].isPossible(at: state.value)
+                operations[other].canTakeEffect(onValue: state.value)
             else { return false }
             if other == index || unblocksOperation(byWriting: writtenValue, in: state) {
                 return true
             }
-            return !isUnobservableWrite(other) && !mustKeepValue(writtenValue, after: now)
+            return !isUnobservableWrite(other) && !isValueStillNeeded(writtenValue, after: now)
         }
         let kinds = [unansweredWrites[nil], unansweredWrites[state.value]].compactMap(\.self)
             .joined()
@@ -216,8 +217,9 @@ struct LinearizationSearch {
     private func unblocksOperation(byWriting value: Int, in state: State) -> Bool {
         unansweredWrites[value] != nil
             || pendingOperations.contains { other in
-                !operations[other].isPossible(at: state.value)
-                    && operations[other].isPossible(at: value) && !state.applied.contains(other)
+                !operations[other].canTakeEffect(onValue: state.value)
+                    && operations[other].canTakeEffect(onValue: value)
+                    && !state.applied.contains(other)
             }
     }
 
@@ -228,7 +230,7 @@ struct LinearizationSearch {
     /// The result is always `false` if the history contains a rejected conditional write, because
     /// even an unseen value could explain the rejection.
     private func isUnobservableWrite(_ index: Int) -> Bool {
-        !hasConflicts && operations[index].requiredValue == nil
+        !hasRejectedWrites && operations[index].requiredValue == nil
             && operations[index].writtenValue == Self.unobservedValue
     }
 

@@ -117,9 +117,9 @@ struct EntryCheckerTests {
     func restart() {
         let log = entries(1, 2)
         var checker = checker(log, committed: 2)
-        checker.recordStart(of: 0)
+        checker.recordPeerStart(of: 0)
         #expect(checker.checkApplied(log, by: 0, node(log, committed: 2)) == [])
-        checker.recordStart(of: 0)
+        checker.recordPeerStart(of: 0)
         let other = entries(3)
         #expect(checker.checkApplied(other, by: 0, node(other, committed: 1)).count == 1)
     }

@@ -65,7 +65,7 @@ extension SimulationChecker {
         clusters[cluster].bootstrapIDs = ids
         machines[index].clusterIndex = cluster
         machines[index].bootstrappedCluster = cluster
-        clusters[cluster].entries.recordStart(of: index)
+        clusters[cluster].entries.recordPeerStart(of: index)
         let bootstrapsAnotherCluster = cluster > 0 && node.durable.vote == node.id
         machines[index].bootstrapViolation =
             bootstrapsAnotherCluster
@@ -128,7 +128,7 @@ extension SimulationChecker {
         else { return [] }
         clusterIndicesByID[record.clusterID] = cluster
         if cluster != machines[index].clusterIndex {
-            clusters[cluster].entries.recordStart(of: index, after: applied)
+            clusters[cluster].entries.recordPeerStart(of: index, snapshotIndex: applied)
         }
         machines[index].clusterIndex = cluster
         machines[index].clusterID = record.clusterID

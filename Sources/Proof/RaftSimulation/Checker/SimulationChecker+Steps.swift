@@ -204,7 +204,8 @@ extension SimulationChecker {
             recordStamp: peer.disk.record?.stamp,
             bootstrappedCluster: peer.disk.record == nil ? known : nil, startTime: now,
             runningSince: now)
-        clusters[own].entries.recordStart(of: index, after: peer.disk.readable.log.base.index)
+        clusters[own].entries.recordPeerStart(
+            of: index, snapshotIndex: peer.disk.readable.log.base.index)
         // Peers that keep a membership record accept a cluster file with different ids.
         let usual = settings.clusterFile(of: index)
         let hasWrongPeers = !settings.recordsMembers && peer.file.hosts != usual.hosts
