@@ -95,7 +95,7 @@ extension Host where Self: ~Copyable {
         while let effect = loop.next(at: now, using: &generator) {
             switch consume effect {
             case .step(_, let output):
-                for failure in send(output.requests) { loop.add(failure) }
+                for failure in send(output.immediateDatagrams) { loop.add(failure) }
                 write(output.log)
             case .perform(let actions):
                 let results = perform(actions, of: loop.server)

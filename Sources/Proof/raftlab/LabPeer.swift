@@ -191,7 +191,7 @@ struct LabPeer: ~Copyable {
         throws
     {
         switch effect {
-        case .step(_, let output): send(output.requests)
+        case .step(_, let output): send(output.immediateDatagrams)
         case .perform(let actions):
             send(actions.peer.datagrams)
             for job in actions.peer.snapshotJobs { loop.add(job.run()) }

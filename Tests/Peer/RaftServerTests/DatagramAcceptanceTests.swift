@@ -157,7 +157,7 @@ struct DatagramAcceptanceTests {
     func budget() {
         var budget = DatagramRateLimiter(at: .zero)
         let taken = (1...25_000).count { query in
-            budget.spend(at: .zero + .microseconds(400 * query))
+            budget.spendTokens(at: .zero + .microseconds(400 * query))
         }
         #expect(taken == DatagramRateLimiter.burst + 10 * 2_000)
     }

@@ -57,7 +57,7 @@ struct DetachedRig {
         queue += output.actions.jobs
         responses += output.actions.responses
         orders += output.actions.orders
-        sent += (output.requests + output.actions.peer.datagrams).compactMap(\.envelope)
+        sent += (output.immediateDatagrams + output.actions.peer.datagrams).compactMap(\.envelope)
         if let change = output.durableChange { take(.peer(.event(.persisted(change)))) }
         if output.actions.peer.record != nil { take(.peer(.recordSaved(failure: nil))) }
     }

@@ -130,7 +130,7 @@ struct DiskFaultTests {
         for case .step(_, let output) in effects(
             of: .peer(.datagram(.init(query, from: Rig.client))))
         {
-            receivers += output.requests.map(\.destination)
+            receivers += output.immediateDatagrams.map(\.destination)
         }
         #expect(receivers == [Rig.client])
         var stops: [Bool] = []

@@ -162,7 +162,7 @@ struct GroupCommitTests {
             [.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(2))))],
             at: rig.now + .seconds(1),
             using: &rig.generator)
-        let replies = [output.requests, output.actions.datagrams].map { datagrams in
+        let replies = [output.immediateDatagrams, output.actions.datagrams].map { datagrams in
             datagrams.count { $0.envelope?.message.isReply == true }
         }
         #expect(replies == (isPreVote && isGranted ? [1, 0] : [0, 1]))

@@ -26,7 +26,7 @@ struct LongLeaseTests {
     mutating func cancellationTime() {
         var work = LeaderWorkController()
         var step = ServerStep(at: rig.now, seed: 1)
-        work.markWaiting()
+        work.markWorkWaitingForLease()
         #expect(
             work.update(rig.server.node, isWanted: true, mayStart: true, &step)
                 == .start(Term(5), cancelAt: rig.now + .milliseconds(2_470)))

@@ -196,7 +196,7 @@ struct RepairTests {
         #expect(!rig.server.node.isLeader)
         #expect(replyToDamagedPeer(&rig)?.ledTerm == Term(5))
         var settings = Rig.settings()
-        settings.memory = rig.server.peer.memoryKeeper.memory
+        settings.memory = rig.server.peer.memoryTracker.memory
         var restarted = Rig(settings, restoring: rig.server.node.durable)
         #expect(replyToDamagedPeer(&restarted).map(\.ledTerm) == .some(nil))
         rig.take(.disk(.unwritable("gone", isReadOnly: false)))

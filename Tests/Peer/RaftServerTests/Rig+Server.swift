@@ -38,7 +38,7 @@ extension Rig {
 extension EmbeddedServer {
     var node: RaftNode { peer.node }
 
-    func state(at now: Instant) -> StateReport { peer.state(at: now) }
+    func state(at now: Instant) -> StateReport { peer.stateReport(at: now) }
 
     func prometheus(at now: Instant) -> PrometheusText { peer.prometheusMetrics(at: now) }
 }

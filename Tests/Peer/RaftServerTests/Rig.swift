@@ -84,7 +84,7 @@ struct Rig {
         log += output.log
         if let change = output.durableChange { saved.append(change) }
         actions = output.actions
-        actions.datagrams = output.requests + actions.datagrams
+        actions.datagrams = output.immediateDatagrams + actions.datagrams
         jobs += actions.peer.snapshotJobs.map { .peer($0.run()) } + work.note(actions)
         let saves = output.durableChange.map { [ServerInput.event(.persisted($0))] } ?? []
         let record = actions.peer.record == nil ? [] : [ServerInput.recordSaved(failure: nil)]

@@ -63,7 +63,7 @@ final class StoryTests {
 
     var follower: Host { world.running.first { !$0.isLeader } ?? world[1] }
 
-    func state(_ host: Int) -> StateReport? { world[host].server?.state(at: world.now) }
+    func state(_ host: Int) -> StateReport? { world[host].server?.stateReport(at: world.now) }
 
     /// Expects the cluster to confirm another write.
     func expectWrites(at line: SourceLocation = #_sourceLocation) {

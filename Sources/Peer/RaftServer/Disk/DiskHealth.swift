@@ -81,7 +81,7 @@ struct DiskHealth: Hashable, Sendable {
         case .lowSpace: return nil
         case .inspection(let isLate):
             isInspectionLate = isLate
-            return advance(to: now)
+            return updateTimeBasedFaults(at: now)
         case .unwritable(let reason, let isReadOnly):
             let old = writeFault
             writeFault = isReadOnly ? .readOnly : .unwritable
@@ -98,7 +98,7 @@ struct DiskHealth: Hashable, Sendable {
 
     /// Updates the state that depends only on time: whether the disk is hung, and whether rewritten
     /// files are still reported.
-    mutating func advance(to now: Instant) -> LogLine? {
+    mutating func updateTimeBasedFaults(at now: Instant) -> LogLine? {
         if let end = rewriteReportEnd, now >= end { rewriteReportEnd = nil }
         let writeDuration = now - (writeStartTime ?? now)
         let isLate = isInspectionLate || writeDuration >= Timing.longestTimeout

@@ -5,7 +5,7 @@ internal import Raft
 extension RaftServer {
     /// The peers whose replies this peer needs before it may vote.
     var awaitedPeers: [NodeID] {
-        if let repair { return repair.waitReasons(for: node, memoryKeeper.memory).keys.sorted() }
+        if let repair { return repair.waitReasons(for: node, memoryTracker.memory).keys.sorted() }
         guard !node.isMember, node.record?[node.id]?.isVoting == true else {
             return node.awaitedPeers
         }
@@ -15,7 +15,7 @@ extension RaftServer {
     /// Replaces a damaged log as soon as the replies of the other peers show that this is safe.
     mutating func advanceRepair(_ step: inout ServerStep) {
         guard let repair,
-            let (change, newest) = node.replaceDamagedLog(after: repair, memoryKeeper.memory)
+            let (change, newest) = node.replaceDamagedLog(after: repair, memoryTracker.memory)
         else { return }
         self.repair = nil
         step.save(change)
@@ -28,7 +28,7 @@ extension RaftServer {
     /// This method also logs which peers the repair is still waiting for.
     mutating func queryPeerLogs(_ step: inout ServerStep) {
         for query in repair?.beginRound(of: node, at: step.now) ?? [] { send(query, &step) }
-        guard let waits = repair?.waitReasonsToReport(of: node, memoryKeeper.memory, at: step.now)
+        guard let waits = repair?.waitReasonsToReport(of: node, memoryTracker.memory, at: step.now)
         else { return }
         step.log(.logRepairWaiting(waits, hasRecord: node.hasRecord))
     }

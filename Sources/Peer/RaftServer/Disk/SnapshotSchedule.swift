@@ -158,7 +158,7 @@ extension RaftServer {
     /// The log is not compacted if the snapshot is too large to send, or if the state machine
     /// cannot restore it (`isRefused`). No other peer could use such a snapshot.
     /// The log is also kept if the snapshot was a trial that failed.
-    mutating func handleTakenSnapshot(
+    mutating func handleFinishedSnapshot(
         _ snapshot: Snapshot, isRefused: Bool = false,
         _ step: inout ServerStep
     ) {

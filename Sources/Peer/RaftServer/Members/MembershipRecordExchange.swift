@@ -81,7 +81,7 @@ extension RaftServer {
     /// The record gives the cluster a cluster id. The cluster needs that id before it meets new
     /// peers, which may have bootstrapped a cluster of their own.
     mutating func createSingleMemberRecordIfNeeded(_ step: inout ServerStep) {
-        guard membersPolicy.needsSingleMemberRecord(node, remembered: memoryKeeper.memory.members)
+        guard membersPolicy.needsSingleMemberRecord(node, remembered: memoryTracker.memory.members)
         else { return }
         let record = membersPolicy.makeSingleMemberRecord(
             of: node, policyContext(at: step.now), using: &step.generator)

@@ -26,7 +26,7 @@ extension RaftServer {
         let isReplayWorthInspecting = node.isEmpty && [.challenged, .replayed].contains(reason)
         let mayRevealForeignPeer = hasPassedSession || isWrongPeerOrKey || isReplayWorthInspecting
         guard mayRevealForeignPeer, node.disk != nil, node.isEmpty || node.hasRecord,
-            recordExchange.rateLimiter.spend(at: step.now),
+            recordExchange.rateLimiter.spendTokens(at: step.now),
             let (from, to, header) = (try? codec.decode(datagram.bytes))?.memberOrigin
         else { return }
         guard !node.isEmpty else {

@@ -108,7 +108,7 @@ extension RaftServer {
     /// - Returns: `false` while the state machine is still taking the snapshot.
     private mutating func skipLogToHigherIndex(_ step: inout ServerStep) -> Bool {
         stepNode(.commitWholeLog, &step)
-        guard let data = fullSnapshot(&step) else { return !isStateMachineDetached }
+        guard let data = snapshotOfWholeLog(&step) else { return !isStateMachineDetached }
         guard data.count <= Limits.snapshotBytes, !snapshotSchedule.isLastSnapshotUnrestorable
         else { return true }
         let index = LogIndex(node.log.last.index.number + Self.indexJump)
@@ -137,7 +137,7 @@ extension RaftServer {
             step.log(.newMembershipRecord(record, after: old, at: node.id, disk: node.disk))
         }
         applyPostponedFile(&step)
-        if record.members != old?.members { updateDirectory(&step) }
+        if record.members != old?.members { rebuildPeerDirectory(&step) }
         // A member with a new disk may be on a new machine, so look its name up again. Otherwise
         // the replaced machine, still running at the old address, would itself look like a new
         // disk.
@@ -174,7 +174,7 @@ extension RaftServer {
 
     /// Rebuilds the peer directory from the cluster file and the membership record, and drops the
     /// state of peers that are in neither.
-    mutating func updateDirectory(_ step: inout ServerStep) {
+    mutating func rebuildPeerDirectory(_ step: inout ServerStep) {
         peers.update(listed: settings.peers, node.record, without: node.id, at: step.now)
         let ids = peers.ids
         membersPolicy.removeContacts(except: ids)

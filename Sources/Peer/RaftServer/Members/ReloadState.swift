@@ -168,7 +168,7 @@ extension RaftServer {
         if file.isProbing != settings.timing.isProbing { stepNode(.probing(file.isProbing), &step) }
         settings.file = file
         digest = settings.digest
-        updateDirectory(&step)
+        rebuildPeerDirectory(&step)
         stepNode(.file(file.membership), &step)
     }
 }

@@ -47,8 +47,9 @@ struct ClusterHealthMonitor: Hashable, Sendable {
 
     /// Logs any changes in the health of the cluster, and returns whether it has just logged that
     /// there is no leader.
-    mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ step: inout ServerStep) -> Bool
-    {
+    mutating func logHealthChanges(
+        _ node: RaftNode, _ peers: PeerDirectory, _ step: inout ServerStep
+    ) -> Bool {
         let silenceTimeout = max(Self.minimumSilence, node.timing.electionTimeout.upperBound)
         updateFollowers(of: node, peers, silenceTimeout, &step)
         let isDue = deadline.map { step.now >= $0 } ?? false

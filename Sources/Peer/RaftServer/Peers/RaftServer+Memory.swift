@@ -21,17 +21,17 @@ extension RaftServer {
     ///
     /// - Returns: Whether this call has made the node start over.
     mutating func handleDiskRollback(_ step: inout ServerStep) -> Bool {
-        guard memoryKeeper.isRollbackPending else { return false }
+        guard memoryTracker.isRollbackPending else { return false }
         guard !node.isLeader else {
             guard lifecycle == .running, canHandOver(at: step.now) else { return false }
             lifecycle = .transferring(to: nil)
             return false
         }
-        memoryKeeper.markRollbackHandled()
+        memoryTracker.markRollbackHandled()
         stepNode(.promisesForgotten, &step)
         return true
     }
 
     /// Whether this peer has learned that its disk was restored from an old copy.
-    package var isRolledBack: Bool { memoryKeeper.isRolledBack }
+    package var isRolledBack: Bool { memoryTracker.isRolledBack }
 }

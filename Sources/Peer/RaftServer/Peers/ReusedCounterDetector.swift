@@ -29,7 +29,7 @@ struct ReusedCounterDetector: Hashable, Sendable {
     /// Counts a datagram with a reused counter.
     ///
     /// Returns whether its sender is now suspected of having been reverted to a VM snapshot.
-    mutating func countReuse(_ peer: NodeID, at now: Instant) -> Bool {
+    mutating func recordReusedCounter(from peer: NodeID, at now: Instant) -> Bool {
         let count = min(Self.threshold, (streaks[peer]?.count ?? 0) + 1)
         streaks[peer] = ReuseStreak(count: count, last: now)
         return count == Self.threshold

@@ -5,7 +5,7 @@ internal import Raft
 /// Followers do not normally talk to each other, so a broken network path between two of them would
 /// go unnoticed until the next election. The checks run only when a client asks for them.
 struct ConnectivityChecks: Hashable, Sendable {
-    private struct Check: Hashable {
+    private struct UnansweredCheck: Hashable {
         let peer: NodeID
 
         /// The deadline for the member's reply, after which the network path counts as broken.
@@ -16,7 +16,7 @@ struct ConnectivityChecks: Hashable, Sendable {
     }
 
     /// The unanswered checks, one for each silent member.
-    private var checks: [Check] = []
+    private var checks: [UnansweredCheck] = []
 
     /// The time between two probes.
     ///
@@ -74,7 +74,7 @@ struct ConnectivityChecks: Hashable, Sendable {
 
     /// Returns the members that this peer cannot reach (`unheard`), and those whose check has no
     /// result yet (`untried`).
-    func results(_ node: RaftNode, _ peers: PeerDirectory, at now: Instant) -> (
+    func unresponsiveMembers(_ node: RaftNode, _ peers: PeerDirectory, at now: Instant) -> (
         unheard: [NodeID], untried: [NodeID]
     ) {
         let threshold = silenceThreshold(node) * 2

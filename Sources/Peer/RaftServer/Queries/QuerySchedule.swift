@@ -85,7 +85,7 @@ extension RaftServer {
                 open.append(.init(topic: .newMachines, interval: interval))
             }
         }
-        for peer in memoryKeeper.peersToProbe(at: now) where !node.awaitsProbeReply(from: peer) {
+        for peer in memoryTracker.peersToProbe(at: now) where !node.awaitsProbeReply(from: peer) {
             open.append(
                 .init(topic: .rememberedTerm(peer), interval: ClusterMemoryTracker.saveDelay))
         }

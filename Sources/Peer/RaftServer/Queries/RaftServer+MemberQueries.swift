@@ -71,7 +71,7 @@ extension RaftServer {
     private var unheardPeers: [NodeID] {
         guard !node.hasRecord else { return [] }
         return node.others.filter { peer in
-            peers.lastContact(of: peer) == nil && memoryKeeper.memory.latestTerm(of: peer) == nil
+            peers.lastContact(of: peer) == nil && memoryTracker.memory.latestTerm(of: peer) == nil
         }
     }
 

@@ -59,8 +59,8 @@ struct LeaderChangeHistory: Hashable, Sendable {
     ///   loss under term 4.
     ///
     /// Clients can tell from the term which estimate was used.
-    mutating func record(
-        _ observation: Observation, after event: Event?, of node: RaftNode, at now: Instant
+    mutating func recordLeaderChange(
+        in observation: Observation, after event: Event?, of node: RaftNode, at now: Instant
     ) {
         let term = node.durable.term
         func add(_ leader: NodeID?, in term: Term, because cause: String?, at instant: Instant) {
@@ -147,7 +147,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
     ///
     /// This also fills in the cause of the last election, which a restarted peer learns shortly
     /// after it first hears the leader.
-    mutating func update(from node: RaftNode) {
+    mutating func updateLeaderContactAndCause(from node: RaftNode) {
         if let contact = node.lastLeaderContact { lastLeaderContact = contact }
         guard let cause = node.cause, let last = changes.indices.last,
             changes[last].change.leader != nil, changes[last].change.cause == nil

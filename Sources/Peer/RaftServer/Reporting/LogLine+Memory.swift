@@ -53,7 +53,7 @@ extension LogLine {
     /// A follower promises not to vote against its leader for one minimum election timeout. `saved`
     /// is the timeout that was in use before the restart. If it is `nil`, the peer assumes the
     /// longest possible timeout.
-    static func notVotingUntilPromiseExpires(_ saved: Duration?) -> LogLine {
+    static func notVotingUntilLeasePromiseExpires(_ saved: Duration?) -> LogLine {
         let milliseconds = (saved ?? Timing.longestMinimumTimeout).milliseconds
         let reason =
             saved == nil

@@ -26,7 +26,7 @@ struct AppendEntriesBatch {
     /// A decoder that extracts just the entries from datagrams that otherwise match `template`.
     ///
     /// It is created when first needed.
-    private var frame: AppendEntriesBurstCodec?
+    private var burstCodec: AppendEntriesBurstCodec?
 
     init(
         _ request: AppendEntries, _ membershipHeader: MembershipHeader?, sequence: UInt64,
@@ -54,7 +54,7 @@ struct AppendEntriesBatch {
 
     mutating func setTemplateDatagram(_ datagram: IncomingDatagram, _ proof: SenderProof) {
         template = (datagram, proof)
-        frame = nil
+        burstCodec = nil
     }
 
     /// Appends the entries of a datagram without fully decoding it, and returns whether that was
@@ -68,11 +68,12 @@ struct AppendEntriesBatch {
         guard template?.datagram.source == datagram.source, template?.proof == proof else {
             return false
         }
-        if frame == nil, let first = template?.datagram.bytes {
-            frame = AppendEntriesBurstCodec(
+        if burstCodec == nil, let first = template?.datagram.bytes {
+            burstCodec = AppendEntriesBurstCodec(
                 of: first, signatureBytes: proof == .signed ? Authenticator.signatureBytes + 1 : 0)
         }
-        guard frame?.decodeEntries(datagram.bytes, into: &entries, in: last.term) == true else {
+        guard burstCodec?.decodeEntries(datagram.bytes, into: &entries, in: last.term) == true
+        else {
             return false
         }
         self.inputIndex = inputIndex
@@ -126,7 +127,7 @@ extension RaftServer {
         stepNode(
             appendEntriesBatch.message, from: appendEntriesBatch.leader,
             appendEntriesBatch.membershipHeader, sequence: appendEntriesBatch.sequence, &step)
-        updateHasCaughtUp(after: appendEntriesBatch.message)
+        checkIfStateMachineCaughtUp(after: appendEntriesBatch.message)
         step.inputIndex = inputIndex
     }
 }

@@ -83,7 +83,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     package var deadline: Instant {
         @_specialize(where Machine == DetachedStateMachine)
-        get { peer.deadline.orEarlier(work.deadline(of: peer.node)) }
+        get { peer.deadline.orEarlier(work.nextUpdateTime(for: peer.node)) }
     }
 
     package static func input(_ input: ServerInput) -> Input { .peer(input) }
@@ -109,14 +109,14 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             peer.workState = work.state
             step.inputIndex += 1
         }
-        updateWorkStateAndFitness(at: now)
+        reportWorkStatusToRaftServer(at: now)
         peer.planStep(&step)
         let backoffEnd = attempts?.failures.backoffEnd ?? now
         let mayStart = peer.hasAppliedAllAcknowledged && now >= backoffEnd
         let order = work.update(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
         if case .start(let term, _) = order { peer.recordWorkStarted(in: term, at: now) }
         attempts?.update(work, peer.node, at: now)
-        updateWorkStateAndFitness(at: now)
+        reportWorkStatusToRaftServer(at: now)
         return order
     }
 
@@ -132,7 +132,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         return step.end(adding: actions)
     }
 
-    private mutating func updateWorkStateAndFitness(at now: Instant) {
+    private mutating func reportWorkStatusToRaftServer(at now: Instant) {
         peer.workState = work.state
         var fitness = Fitness(isWarming ? .warming : .cold, failure: attempts?.failures.last)
         let unpreferredUntil = attempts?.failures.unpreferredUntil ?? now
@@ -161,7 +161,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         let isWorkStillWanted = work.isRunning(at: step.now) && peer.wantsWork
         guard error == nil || isWorkStillWanted, peer.node.isLeader else { return }
         attempts?.recordWorkFinished(in: peer.node.durable.term, error: error, &step)
-        if error != nil { peer.resign() }
+        if error != nil { peer.planResignation() }
     }
 
     private mutating func handleInput(_ input: Input, _ step: inout ServerStep) {
@@ -174,11 +174,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .stateMachineSampled(let activity):
             health.recordSample(activity, committed: peer.node.commitIndex, &step)
         case .snapshotRefused(let snapshot):
-            peer.handleTakenSnapshot(snapshot, isRefused: true, &step)
+            peer.handleFinishedSnapshot(snapshot, isRefused: true, &step)
         case .workExpected: attempts = LeaderWorkAttempts(at: step.now)
         case .workFinished(let error): finishWork(error: error, &step)
-        case .workWaiting: work.markWaiting()
-        case .workEnded: work.markEnded()
+        case .workWaiting: work.markWorkWaitingForLease()
+        case .workEnded: work.markWorkEnded()
         case .stop: if !peer.isStopping { peer.beginShutdown(&step) }
         }
     }
@@ -186,7 +186,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     private mutating func answerQuery(_ query: ClientQuery, _ step: inout ServerStep) {
         switch query {
         case .state(let asksForLease, let client):
-            var state = peer.state(at: step.now)
+            var state = peer.stateReport(at: step.now)
             state.command = attempts?.report(peer.fitness, at: step.now)
             if health.isBlocked {
                 state.stateMachineFault = .blocked

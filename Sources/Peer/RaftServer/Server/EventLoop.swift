@@ -56,9 +56,9 @@ package enum WriteOutcome: Hashable, Sendable {
 /// The methods are inlinable, so that each program gets a specialized copy. Generic code would
 /// spend an eighth of the time for each change on looking up type metadata.
 @usableFromInline
-package struct EventLoop<Composition: Server>: Sendable {
-    @usableFromInline package typealias Input = Composition.Input
-    @usableFromInline package typealias Actions = Composition.Actions
+package struct EventLoop<HostedServer: Server>: Sendable {
+    @usableFromInline package typealias Input = HostedServer.Input
+    @usableFromInline package typealias Actions = HostedServer.Actions
 
     /// Something that the host must do for the event loop.
     @usableFromInline
@@ -74,7 +74,7 @@ package struct EventLoop<Composition: Server>: Sendable {
         case save(DurableChange)
     }
 
-    @usableFromInline package internal(set) var server: Composition
+    @usableFromInline package internal(set) var server: HostedServer
     @usableFromInline var groupCommit = GroupCommit<Actions>()
     @usableFromInline var inputs: [Input] = []
     @usableFromInline var readyActions: [Actions] = []
@@ -88,12 +88,12 @@ package struct EventLoop<Composition: Server>: Sendable {
     /// The value is `nil` if no retry is scheduled.
     @usableFromInline var saveRetryTime: Instant?
 
-    package init(_ server: Composition) { self.server = server }
+    package init(_ server: HostedServer) { self.server = server }
 
     @inlinable package var deadline: Instant { server.deadline.orEarlier(saveRetryTime) }
 
     @inlinable
-    package mutating func add(_ input: ServerInput) { inputs.append(Composition.input(input)) }
+    package mutating func add(_ input: ServerInput) { inputs.append(HostedServer.input(input)) }
 
     @inlinable
     package mutating func add(_ more: [Input]) { if !more.isEmpty { inputs += more } }

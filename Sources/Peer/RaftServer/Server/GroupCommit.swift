@@ -47,7 +47,8 @@ struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
     @inlinable
     mutating func submit(_ output: ServerOutput<Actions>) -> Actions? {
         if let change = output.durableChange { addToPendingChange(change) }
-        return heldOutputs.isEmpty && !output.holdsActions ? output.actions : hold(output)
+        return heldOutputs.isEmpty && !output.holdsActions
+            ? output.actions : holdBackActions(of: output)
     }
 
     @usableFromInline
@@ -57,7 +58,7 @@ struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
 
     /// Holds back the actions of a step, except for the urgent ones, which it returns.
     @usableFromInline
-    mutating func hold(_ output: ServerOutput<Actions>) -> Actions? {
+    mutating func holdBackActions(of output: ServerOutput<Actions>) -> Actions? {
         var output = output
         let urgent = output.actions.takeUrgent()
         if heldOutputs.count >= Self.heldOutputLimit { output.actions.peer.datagrams = [] }

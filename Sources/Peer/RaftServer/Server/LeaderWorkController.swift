@@ -61,7 +61,7 @@ struct LeaderWorkController: Hashable, Sendable {
         if case .running(_, let cancelAt) = phase { now < cancelAt } else { false }
     }
 
-    func deadline(of node: RaftNode) -> Instant? {
+    func nextUpdateTime(for node: RaftNode) -> Instant? {
         switch phase {
         case .idle, .stuck: nil
         case .waiting: node.leaseFreeFrom.flatMap { $0 > lastStartCheck ? $0 : nil }
@@ -69,9 +69,9 @@ struct LeaderWorkController: Hashable, Sendable {
         }
     }
 
-    mutating func markWaiting() { phase = .waiting }
+    mutating func markWorkWaitingForLease() { phase = .waiting }
 
-    mutating func markEnded() { phase = .idle }
+    mutating func markWorkEnded() { phase = .idle }
 
     /// Decides whether to start the work, cancel it, or postpone its cancellation, based on the
     /// current lease.

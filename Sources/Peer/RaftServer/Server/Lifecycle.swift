@@ -93,7 +93,7 @@ extension RaftServer {
             step.log(.clusterFileMayBeOutdated(settings.memory.members, node, mismatch))
         }
         if node.abstains(because: .earlierPromise) {
-            step.log(.notVotingUntilPromiseExpires(settings.promiseDuration))
+            step.log(.notVotingUntilLeasePromiseExpires(settings.promiseDuration))
         }
         if node.hasRecord { updateStorageState(&step) }
         probePeersToDetectDiskRollback(&step)
@@ -118,7 +118,7 @@ extension RaftServer {
     /// Plans a hand-over because the leader's work has failed.
     ///
     /// The caller must also record the failure in ``fitness``.
-    package mutating func resign() { lifecycle = .resigning }
+    package mutating func planResignation() { lifecycle = .resigning }
 
     /// Plans a hand-over if another peer would be a better leader.
     ///

@@ -105,7 +105,7 @@ struct PendingClientRequests: Hashable, Sendable {
     ///
     /// The result is `nil` if no request is pending, or if the requests have already been checked
     /// since that time.
-    func deadline(of node: RaftNode) -> Instant? {
+    func nextCheckTime(for node: RaftNode) -> Instant? {
         guard !commands.isEmpty || !reads.isEmpty else { return nil }
         return node.leaseFreeFrom.flatMap { $0 > lastCheckTime ? $0 : nil }
     }

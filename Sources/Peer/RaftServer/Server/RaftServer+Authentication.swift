@@ -79,7 +79,7 @@ extension RaftServer {
         guard peers.isSilent(peer, for: ReusedCounterDetector.minimumSilence, at: step.now),
             authentication.authenticator?.hasReusedCounter(datagram.bytes, from: peer.number)
                 == true,
-            authentication.reusedCounters.countReuse(peer, at: step.now)
+            authentication.reusedCounters.recordReusedCounter(from: peer, at: step.now)
         else { return }
         step.log(authentication.reportProblem(.reverted(peer), at: step.now))
     }
@@ -147,7 +147,7 @@ extension RaftServer {
             reply(.forbidden, to: client, &step)
             return nil
         }
-        unknownSenderLimiter.refund()
+        unknownSenderLimiter.refundToken()
         return .store(request, client)
     }
 

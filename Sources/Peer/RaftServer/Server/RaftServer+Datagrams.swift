@@ -42,7 +42,9 @@ extension RaftServer {
         // A query counts as a client's even if it comes from a peer's address, because peers ask
         // for each other's cluster id as clients.
         var sender = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
-        guard sender != nil || unknownSenderLimiter.spend(at: step.now) else { throw .tooMany }
+        guard sender != nil || unknownSenderLimiter.spendTokens(at: step.now) else {
+            throw .tooMany
+        }
         if receiveLeaderServiceReply(datagram) || receiveClusterIDReply(datagram, &step) {
             return nil
         }
@@ -69,7 +71,7 @@ extension RaftServer {
                 repair?.recordReply(reply, from: from, configuration?.membershipHeader, sequence)
             }
             guard node.storageAllowsHandling(message) else { return nil }
-            let rollback = memoryKeeper.checkForRollback(
+            let rollback = memoryTracker.checkForRollback(
                 message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
                 to: node,
                 at: step.now)
@@ -83,7 +85,7 @@ extension RaftServer {
                 message, from: from, configuration?.membershipHeader, sequence: sequence,
                 in: datagram,
                 proof, &step)
-            updateHasCaughtUp(after: message)
+            checkIfStateMachineCaughtUp(after: message)
             return nil
         case .record(let piece, let from, let to, let configuration):
             // A peer that runs on another port with a copy of a data directory must not be able to
@@ -103,7 +105,7 @@ extension RaftServer {
             // A query from a peer's address has not been charged to the rate limiter yet.
             let baseCost = sender == nil ? 0 : 1
             let pageCost = query.asksForPage ? DatagramRateLimiter.pageCost : 0
-            guard unknownSenderLimiter.spend(baseCost + pageCost, at: step.now) else {
+            guard unknownSenderLimiter.spendTokens(baseCost + pageCost, at: step.now) else {
                 throw .tooMany
             }
             guard let client = try admitQuery(query, sequence, in: datagram, proof, &step) else {
@@ -286,7 +288,7 @@ struct DatagramRateLimiter: Hashable, Sendable {
     /// Spends `cost` tokens, and returns `false` without spending any if too few are left.
     ///
     /// One datagram costs one token.
-    mutating func spend(_ cost: Int = 1, at now: Instant) -> Bool {
+    mutating func spendTokens(_ cost: Int = 1, at now: Instant) -> Bool {
         let earned = (now - lastRefillTime).microseconds / Self.interval.microseconds
         if earned > 0 {
             tokens = Int(min(Int64(Self.burst), Int64(tokens) + earned))
@@ -298,5 +300,5 @@ struct DatagramRateLimiter: Hashable, Sendable {
     }
 
     /// Refunds the token for a datagram whose sender turned out to be trusted.
-    mutating func refund() { tokens = min(Self.burst, tokens + 1) }
+    mutating func refundToken() { tokens = min(Self.burst, tokens + 1) }
 }

@@ -25,8 +25,8 @@ extension RaftServer {
     ///
     /// Call this just before collecting the responses of a step, so that a command and its response
     /// leave in the same step.
-    mutating func queueBacklog(_ step: inout ServerStep) {
-        updateHasCaughtUp()
+    mutating func queueCommittedEntries(_ step: inout ServerStep) {
+        checkIfStateMachineCaughtUp()
         if !isLogSealed { applyState?.queue?.cancelFullSnapshotRequest() }
         let isEarly = isWaitingForOldLeaseToExpire(at: step.now)
         let queued = applyState?.fillQueue(before: isEarly ? node.durable.term : nil, &step) ?? []
@@ -53,7 +53,7 @@ extension RaftServer {
     ///
     /// The state machine has caught up once it has applied everything that was committed when this
     /// peer first heard a leader.
-    mutating func updateHasCaughtUpFromQueue(after message: Message?) {
+    mutating func checkIfDetachedStateMachineCaughtUp(after message: Message?) {
         if applyState?.queue?.catchUpTarget == nil {
             let goal = leaderCommitPosition(message)
             applyState?.queue?.catchUpTarget = goal
@@ -97,7 +97,7 @@ extension ApplyState {
             restoredBytes = snapshot.data.count
             add(.restore(snapshot))
         }
-        add(queue.extendQueue(to: cursor.lastApplied, by: restoredBytes))
+        add(queue.recordQueuedEntries(upTo: cursor.lastApplied, bytes: restoredBytes))
         while queue.hasRoom, let entry = backlog.first, entry.term != term {
             backlog.removeFirst()
             queue.waitingBytes -= entry.bytes
@@ -106,7 +106,7 @@ extension ApplyState {
                 queued.append(command)
                 add(.apply(command.command, at: command.position))
             }
-            add(queue.extendQueue(to: entry.position, by: entry.bytes))
+            add(queue.recordQueuedEntries(upTo: entry.position, bytes: entry.bytes))
         }
         backlog.releaseRemovedElements()
         if isCurrent { add(queue.beginFullSnapshot()) }

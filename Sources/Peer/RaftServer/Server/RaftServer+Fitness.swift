@@ -106,9 +106,11 @@ extension RaftServer {
     ///
     /// A follower calls this after each message from a peer, and a leader calls it without a
     /// message.
-    mutating func updateHasCaughtUp(after message: Message? = nil) {
+    mutating func checkIfStateMachineCaughtUp(after message: Message? = nil) {
         guard !hasCaughtUp else { return }
-        guard !isStateMachineDetached else { return updateHasCaughtUpFromQueue(after: message) }
+        guard !isStateMachineDetached else {
+            return checkIfDetachedStateMachineCaughtUp(after: message)
+        }
         guard applyState?.isCurrent == true else { return }
         if case .appendEntries(let request) = message {
             hasCaughtUp = node.hasAllCommittedEntries(asOf: request)

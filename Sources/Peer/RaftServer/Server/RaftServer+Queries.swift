@@ -259,7 +259,7 @@ extension RaftServer {
     }
 
     /// Returns this peer's view of itself and of the cluster, as reported to clients.
-    package func state(at now: Instant) -> StateReport {
+    package func stateReport(at now: Instant) -> StateReport {
         var report = StateReport(
             id: node.id, role: StateReport.Role(node.role), term: node.durable.term,
             leader: node.leader, votedFor: node.durable.vote, commitIndex: node.commitIndex,
@@ -270,7 +270,7 @@ extension RaftServer {
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.peersWithClosedPort(at: now)
-        let connectivity = connectivityChecks.results(node, peers, at: now)
+        let connectivity = connectivityChecks.unresponsiveMembers(node, peers, at: now)
         report.silentMembers = connectivity.unheard
         report.membersBeingProbed = connectivity.untried
         report.replayingPeers = authentication.reusedCounters.peersReusingCounters(

@@ -15,7 +15,8 @@ extension RaftServer {
     /// fully encoded, and the rest reuse its `AppendEntriesBurstCodec`.
     mutating func send(_ requests: [Envelope], _ step: inout ServerStep) {
         guard !requests.isEmpty else { return }
-        step.output.requests.reserveCapacity(step.output.requests.count + requests.count)
+        step.output.immediateDatagrams.reserveCapacity(
+            step.output.immediateDatagrams.count + requests.count)
         var next = 0
         while next < requests.count {
             let first = requests[next]
@@ -73,7 +74,7 @@ extension RaftServer {
     mutating func fillInNonRaftFields(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
-        switch memoryKeeper.attachRememberedTerm(to: message, for: peer, at: now) {
+        switch memoryTracker.attachRememberedTerm(to: message, for: peer, at: now) {
         case .probe(var probe):
             probe.hasCommand = settings.hasCommand == true
             return .probe(probe)
@@ -136,7 +137,7 @@ extension RaftServer {
         let datagram = OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: envelope)
         counters.datagramsSent += 1
         if let envelope, !envelope.message.isReply || envelope.message.grantsPreVote {
-            step.output.requests.append(datagram)
+            step.output.immediateDatagrams.append(datagram)
         } else {
             step.output.actions.datagrams.append(datagram)
         }
@@ -147,7 +148,7 @@ extension RaftServer {
         _ bytes: [UInt8], to endpoint: SocketAddress, _ step: inout ServerStep
     ) {
         counters.datagramsSent += 1
-        step.output.requests.append(
+        step.output.immediateDatagrams.append(
             OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: nil))
     }
 }

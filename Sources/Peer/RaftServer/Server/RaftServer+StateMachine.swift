@@ -91,7 +91,7 @@ extension RaftServer {
         if node.lacksOwnEntry, applyState != nil, !isLogSealed {
             stepNode(.proposed(command: [EntryKind.empty.rawValue]), &step)
         }
-        if isStateMachineDetached { queueBacklog(&step) } else { applyBacklog(&step) }
+        if isStateMachineDetached { queueCommittedEntries(&step) } else { applyBacklog(&step) }
         step.responses += pendingRequests.takeResponses(of: node, applyState, at: step.now)
         startSnapshotIfDue(&step)
     }
@@ -139,9 +139,9 @@ extension RaftServer {
     ///
     /// A state machine on its own thread takes a while to produce the snapshot, so the caller
     /// should try again in a later step.
-    mutating func fullSnapshot(_ step: inout ServerStep) -> [UInt8]? {
+    mutating func snapshotOfWholeLog(_ step: inout ServerStep) -> [UInt8]? {
         guard !isStateMachineDetached else {
-            return applyState?.queue?.takeFullSnapshot(in: node.durable.term)
+            return applyState?.queue?.pollForFullSnapshot(in: node.durable.term)
         }
         restoreSnapshotNow(&step)
         while applyState?.backlog.isEmpty == false {

@@ -47,7 +47,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var clusterHealth = ClusterHealthMonitor()
     var dropSummary = DropSummary()
     var heartbeatDelay = HeartbeatDelayMonitor()
-    var memoryKeeper: ClusterMemoryTracker
+    var memoryTracker: ClusterMemoryTracker
     var membersPolicy: MembersPolicy
     var recordExchange: MembershipRecordExchange
     var querySchedule = QuerySchedule()
@@ -99,7 +99,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The value is `nil` if the server has no state machine.
     var applyState: ApplyState?
 
-    private let inPlace = PassByAddressMarker()
+    private let passByAddress = PassByAddressMarker()
 
     /// Creates a server from the state that it saved earlier, with a state machine that is still in
     /// its initial state.
@@ -139,7 +139,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         authentication = PeerAuthentication(settings, others: peers.ids, at: now, using: &generator)
         unknownSenderLimiter = DatagramRateLimiter(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
-        memoryKeeper = ClusterMemoryTracker(
+        memoryTracker = ClusterMemoryTracker(
             settings.memory, restoring: durable, others: peers.ids, at: now)
         electionTimeoutSaver = ElectionTimeoutSaver(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
@@ -159,15 +159,17 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         // While the log is damaged, the node gets no ticks, and the first query to the other peers
         // is due at once.
         let first = repair == nil ? node.deadline : querySchedule.deadline ?? .zero
-        return first.orEarlier(querySchedule.deadline).orEarlier(pendingRequests.deadline(of: node))
-            .orEarlier(applyState?.deadline).orEarlier(
-                peers.deadline(hasLeader: node.leader != nil)
-            )
-            .orEarlier(clusterHealth.deadline).orEarlier(dropSummary.deadline).orEarlier(
-                authentication.deadline
-            )
-            .orEarlier(membersPolicy.deadline).orEarlier(recordSave.deadline).orEarlier(
-                reloadState.awaitingProbes?.until)
+        return first.orEarlier(querySchedule.deadline).orEarlier(
+            pendingRequests.nextCheckTime(for: node)
+        )
+        .orEarlier(applyState?.deadline).orEarlier(
+            peers.deadline(hasLeader: node.leader != nil)
+        )
+        .orEarlier(clusterHealth.deadline).orEarlier(dropSummary.deadline).orEarlier(
+            authentication.deadline
+        )
+        .orEarlier(membersPolicy.deadline).orEarlier(recordSave.deadline).orEarlier(
+            reloadState.awaitingProbes?.until)
     }
 
     /// Begins a step of the server.
@@ -180,7 +182,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ) -> ServerStep {
         var step = ServerStep(at: now, seed: generator.next())
         if authentication.hasKeys { step.secrets.source = generator }
-        step.log(diskHealth.advance(to: now))
+        step.log(diskHealth.updateTimeBasedFaults(at: now))
         membersPolicy.beginEventLoopIteration(at: now)
         return step
     }
@@ -203,7 +205,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             stepNode(.clockAdvanced, &step)
         case .wallClock(let seconds):
             wallClock = WallClockReading(seconds: seconds, readTime: step.now)
-        case .event(.snapshotTaken(let snapshot)): handleTakenSnapshot(snapshot, &step)
+        case .event(.snapshotTaken(let snapshot)): handleFinishedSnapshot(snapshot, &step)
         case .snapshotRestored(let last, let applier):
             finishRestoringSnapshot(last, with: applier?.machine as? Machine, &step)
         case .event(let event): stepNode(event, &step)
@@ -273,11 +275,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if let lent = step.secrets.source.take() { Self.restoreGenerator(&generator, from: lent) }
         advanceLifecycle(&step)
         serveClients(&step)
-        updateHasCaughtUp()
+        checkIfStateMachineCaughtUp()
         guard repair == nil else { return }
         updateClusterHealth(&step)
         if let change = electionTimeoutSaver.changeToSave(for: node) { step.save(change) }
-        step.output.actions.memory = memoryKeeper.updateMemory(from: node, at: step.now)
+        step.output.actions.memory = memoryTracker.updateMemory(from: node, at: step.now)
     }
 
     /// Copies the state of the step's random number generator back into the caller's generator.
@@ -297,17 +299,17 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// If the event proposes a command, the result is the outcome of that proposal.
     @discardableResult
     mutating func stepNode(_ event: Event, _ step: inout ServerStep) -> ProposalOutcome? {
-        stepNode(for: event, &step) { $0.handle(event, at: $1, using: &$2) }
+        runNodeStep(for: event, &step) { $0.handle(event, at: $1, using: &$2) }
     }
 
     /// Passes a reconfiguration to the Raft node, and processes the node's output.
     mutating func stepNode(_ reconfiguration: Reconfiguration, _ step: inout ServerStep) {
         let wasWaiting = node.awaitsRecordSave
-        stepNode(for: nil, &step) { $0.reconfigure(reconfiguration, at: $1, using: &$2) }
+        runNodeStep(for: nil, &step) { $0.reconfigure(reconfiguration, at: $1, using: &$2) }
         // This peer has just joined a cluster in which it has promised nothing yet, so what it
         // remembers about other peers no longer applies.
         guard wasWaiting, !node.awaitsRecordSave else { return }
-        memoryKeeper = ClusterMemoryTracker(
+        memoryTracker = ClusterMemoryTracker(
             ClusterMemory(), restoring: .empty, others: [], at: step.now)
     }
 
@@ -319,7 +321,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ) {
         distantFollowers.measureRoundTrip(
             message, from: peer, sequence: sequence, node, at: step.now)
-        stepNode(for: .received(message, from: peer, sequence: sequence), &step) {
+        runNodeStep(for: .received(message, from: peer, sequence: sequence), &step) {
             $0.receive(
                 message, from: peer, membershipHeader, sequence: sequence, at: $1, using: &$2)
         }
@@ -331,7 +333,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Every step of the node goes through this method, which first delivers any batched
     /// AppendEntries requests so that the node sees its inputs in order.
     @discardableResult
-    private mutating func stepNode(
+    private mutating func runNodeStep(
         for event: Event?, _ step: inout ServerStep,
         _ body: (inout RaftNode, Instant, inout SplitMix64) -> Output
     ) -> ProposalOutcome? {
@@ -364,7 +366,7 @@ extension RaftServer {
     ) {
         for observation in observations {
             counters.countObservation(observation)
-            leaderHistory.record(observation, after: event, of: node, at: step.now)
+            leaderHistory.recordLeaderChange(in: observation, after: event, of: node, at: step.now)
             if clusterHealth.shouldLog(observation, at: step.now) {
                 step.log(LogLine(observation, of: node, isReconfiguration: event == nil))
             }
@@ -372,7 +374,7 @@ extension RaftServer {
                 step.log(.fencingTokenStartsAtOne)
             }
         }
-        leaderHistory.update(from: node)
+        leaderHistory.updateLeaderContactAndCause(from: node)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
         announceLeader(
             node.leader, because: node.cause?.rawValue ?? leaderHistory.leaderLossCause, &step)
@@ -382,7 +384,7 @@ extension RaftServer {
     ///
     /// The Raft node does not report these two events if the term stays the same.
     private mutating func updateClusterHealth(_ step: inout ServerStep) {
-        if clusterHealth.update(node, peers, &step), clusterHealth.hasNamedLeader {
+        if clusterHealth.logHealthChanges(node, peers, &step), clusterHealth.hasNamedLeader {
             announceLeader(
                 nil, because: leaderHistory.leaderLossCause ?? ElectionCause.timeout.rawValue, &step
             )

@@ -16,7 +16,7 @@ package struct ServerOutput<Actions: DeferrableActions>: Hashable, Sendable {
 
     /// The datagrams that may leave before anything is saved, such as requests to other peers and
     /// granted pre-votes.
-    @usableFromInline package internal(set) var requests: [OutgoingDatagram] = []
+    @usableFromInline package internal(set) var immediateDatagrams: [OutgoingDatagram] = []
 
     @usableFromInline package internal(set) var log: [LogLine] = []
 
@@ -209,7 +209,8 @@ package struct ServerStep {
     package func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions> {
         actions.peer = output.actions
         return ServerOutput(
-            durableChange: output.durableChange, actions: actions, requests: output.requests,
+            durableChange: output.durableChange, actions: actions,
+            immediateDatagrams: output.immediateDatagrams,
             log: output.log, steps: output.steps)
     }
 }

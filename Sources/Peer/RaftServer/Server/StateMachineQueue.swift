@@ -105,7 +105,7 @@ struct StateMachineQueue: Hashable, Sendable {
     /// needed. Each report wakes the server's thread, so most commands do not get one. The server
     /// needs a report only to learn that the queue has space, that the first entry of a term has
     /// been applied, or that `catchUpTarget` has been reached.
-    mutating func extendQueue(to position: LogPosition, by bytes: Int) -> StateMachineJob? {
+    mutating func recordQueuedEntries(upTo position: LogPosition, bytes: Int) -> StateMachineJob? {
         end.position = position
         end.bytes += bytes
         let reachesTarget =
@@ -150,7 +150,7 @@ struct StateMachineQueue: Hashable, Sendable {
     ///
     /// The snapshot is returned only once. Nothing may be appended to the log while the request is
     /// open.
-    mutating func takeFullSnapshot(in term: Term) -> [UInt8]? {
+    mutating func pollForFullSnapshot(in term: Term) -> [UInt8]? {
         if fullSnapshotRequest?.term != term {
             fullSnapshotRequest = FullSnapshotRequest(term: term)
         }

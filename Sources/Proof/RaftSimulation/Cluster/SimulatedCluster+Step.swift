@@ -129,7 +129,7 @@ extension SimulatedCluster {
         reportViolations(
             checker.checkServerStep(inputs, output, of: index, peers, at: clock(index)), by: index)
         statistics.faults[.priority] += output.log.count(where: PriorityChecker.isPriorityHandOver)
-        if !sendAll(output.requests, from: index) { crashMidStep(of: index) }
+        if !sendAll(output.immediateDatagrams, from: index) { crashMidStep(of: index) }
     }
 
     /// Tells the checker which cluster a machine belongs to after a step of its node.

@@ -16,7 +16,7 @@ struct StepCost: Hashable, Sendable {
     /// Returns the time that a step with this many inputs and this output takes, in microseconds.
     func time(forInputs inputs: Int, _ output: ServiceOutput) -> Int64 {
         let actions = output.actions.peer
-        let items = inputs + output.requests.count + actions.datagrams.count
+        let items = inputs + output.immediateDatagrams.count + actions.datagrams.count
         let bytes = actions.applied.reduce(0) { $0 + $1.command.count }
         return perStep + perItem * Int64(items) + perKibibyte * Int64(bytes) / 1_024
     }

@@ -231,7 +231,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         guard peer.wantsWork else { return }
         switch reaction {
         case nil, .restart: break
-        case .resign: peer.resign()
+        case .resign: peer.planResignation()
         case .exit(let status): beginShutdown(status: status, &step)
         }
     }
@@ -284,7 +284,7 @@ extension ServiceServer {
     /// Returns this peer's view of the cluster, together with the state of its service and its
     /// store.
     func state(at now: Instant) -> StateReport {
-        var report = peer.state(at: now)
+        var report = peer.stateReport(at: now)
         report.command = command?.report(on: peer, at: now)
         report.store = peer.stateMachine?.store?.makeStoreReport(for: peer.node)
         return report

@@ -83,7 +83,8 @@ extension StoryTests {
         try #require(world.run { !world[1].isUp })
         world.onRecord = { [world] machine in
             if machine.isLeader,
-                let version = machine.server?.state(at: world.now).configuration?.membershipHeader?
+                let version = machine.server?.stateReport(at: world.now).configuration?
+                    .membershipHeader?
                     .version
             {
                 versions.append(version)
