@@ -22,7 +22,7 @@ struct InterruptionTests {
         // The leader's attempt to hand over fails, and it is elected again after about 0.6 s of
         // silence.
         rig.leadOn(for: .seconds(1))
-        let report = rig.server.state(at: rig.now + .seconds(3_590)).command
+        let report = rig.server.makeStateReport(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)
         #expect(report?.suggestedElectionTimeout == .milliseconds(1_300))
         rig.pass(.seconds(3_600))

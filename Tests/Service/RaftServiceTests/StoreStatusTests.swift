@@ -26,12 +26,12 @@ struct StoreStatusTests {
     @Test("the state report includes the store's statistics once the log has an entry")
     func state() throws {
         var leader = leader()
-        #expect(leader.server.state(at: leader.now).store == nil)
+        #expect(leader.server.makeStateReport(at: leader.now).store == nil)
         leader.take(.command(try put("a", in: Term(5)), ticket: 1))
         leader.replyAsPeers([2])
         let entry = try #require(leader.server.node.log.entries.first)
         #expect(
-            leader.server.state(at: leader.now).store
+            leader.server.makeStateReport(at: leader.now).store
                 == StoreReport(
                     revision: LogIndex(1), keys: 1, bytes: 67,
                     logBytes: UInt64(entry.command.count + 24)))

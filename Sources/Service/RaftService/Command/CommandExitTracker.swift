@@ -74,7 +74,7 @@ struct CommandExitTracker: Hashable, Sendable {
     /// Returns `nil` if the service may start again at once. That is the case after a stop that
     /// `raftd` ordered. It is also the case after an expired lease, unless the previous run in this
     /// term ended in the same way.
-    mutating func recordEnd(
+    mutating func recordEndOfRun(
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
         _ step: inout ServiceStep
     ) -> FailureReaction? {

@@ -27,7 +27,7 @@ struct CommandRun: Hashable, Sendable {
     var hasLoggedSlowWarmUp = false
     /// Whether the health check has failed so often in a row that the guard process is stopping the
     /// service.
-    var hasFailedCheck = false
+    var hasReachedCheckFailureLimit = false
     /// Whether the health check has passed at least once during this run.
     var hasPassedCheck = false
     /// Whether the service has passed its health check, and that result still counts.
@@ -147,7 +147,7 @@ struct CommandRun: Hashable, Sendable {
     /// Sets the deadline by which the run must have ended.
     ///
     /// Does nothing if an earlier deadline is already set, or if the run is stuck.
-    mutating func expectEnd(by instant: Instant) {
+    mutating func setEndDeadline(_ instant: Instant) {
         if !isStuck { stopState = .due(min(instant, endDeadline ?? instant)) }
     }
 

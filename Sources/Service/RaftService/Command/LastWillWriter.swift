@@ -42,7 +42,7 @@ struct LastWillWriter: Hashable, Sendable {
         var leaseFreeFrom = Instant.zero
         var roundTrip = Duration.zero
         var addresses: [SocketAddress?] = []
-        var signatures: [SigningKeyAndSession?] = []
+        var signingKeysAndSessions: [SigningKeyAndSession?] = []
     }
 
     private static let roundTripIncrement = Duration.milliseconds(20)
@@ -112,7 +112,7 @@ struct LastWillWriter: Hashable, Sendable {
             leaseFreeFrom: max(leaseFreeFrom, peer.reportedLeaseEnd),
             roundTrip: updateLongestRoundTrip(with: roundTrip, in: node.durable.term),
             addresses: recipients.map { peer.endpoint(of: $0, at: now) },
-            signatures: recipients.map { peer.signingKeyAndSession(with: $0) })
+            signingKeysAndSessions: recipients.map { peer.signingKeyAndSession(with: $0) })
     }
 
     /// Returns the delays after the leader's death at which `successor` is sent the order to take

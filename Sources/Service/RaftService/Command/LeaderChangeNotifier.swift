@@ -27,7 +27,7 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     private static let exitTimeout = Duration.seconds(1)
 
     private var phase = Phase.idle
-    private var pendingNotices: [LeaderChangeEvent] = []
+    private var pendingEvents: [LeaderChangeEvent] = []
     private var isCancelled = false
 
     /// The state of the hook's process.
@@ -56,7 +56,7 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     /// That is the case once the hook has run for every queued change of leader, or if its process
     /// cannot be killed.
     var isDone: Bool {
-        let hasReportedEverything = phase == .idle && pendingNotices.isEmpty
+        let hasReportedEverything = phase == .idle && pendingEvents.isEmpty
         return hasReportedEverything || phase == .stuck
     }
 
@@ -65,15 +65,15 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     /// If two changes are already queued, the new change replaces the second one.
     mutating func enqueue(_ event: LeaderChangeEvent) {
         guard !isCancelled else { return }
-        if pendingNotices.count == 2 { pendingNotices.removeLast() }
-        pendingNotices.append(event)
+        if pendingEvents.count == 2 { pendingEvents.removeLast() }
+        pendingEvents.append(event)
     }
 
     /// Discards all queued and future changes of leader, and arranges for the running hook to be
     /// killed at once.
     mutating func cancel(at now: Instant) {
         isCancelled = true
-        pendingNotices = []
+        pendingEvents = []
         if case .running = phase { phase = .running(killAt: now) }
     }
 
@@ -86,9 +86,9 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     /// Returns `nil` if the host has nothing to do.
     mutating func advance(at now: Instant) -> HookAction? {
         switch phase {
-        case .idle where !pendingNotices.isEmpty:
+        case .idle where !pendingEvents.isEmpty:
             phase = .running(killAt: now + Self.timeout)
-            return .run(pendingNotices.removeFirst())
+            return .run(pendingEvents.removeFirst())
         case .running(let killAt) where now >= killAt:
             phase = .killed(giveUpAt: now + Self.exitTimeout)
             return .kill

@@ -50,7 +50,7 @@ extension LeaderCommand {
     }
 
     /// Adds the state of the floating addresses and of their network to a report for clients.
-    func addAddresses(to report: inout CommandReport, at now: Instant) {
+    func addFloatingAddressStatus(to report: inout CommandReport, at now: Instant) {
         guard settings.plan.holdsAddress else { return }
         report.addresses = CommandReport.summary(ofAddresses: settings.addresses)
         let presentSince = addressPresentSince ?? now

@@ -79,7 +79,7 @@ extension LeaderCommand {
     mutating func handleMachineHealthResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
     {
         machineHealthCheck?.result = result
-        applyCheckResult(result, at: step.now)
+        applyHealthCheckResult(result, at: step.now)
         // The checked server may be down for days, and its failures must not fill the log.
         if case .failing(let count, _, _) = result, count > failureLimit { return }
         step.log(.healthCheckFinished(settings.name, result))

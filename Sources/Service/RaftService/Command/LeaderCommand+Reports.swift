@@ -47,7 +47,7 @@ extension LeaderCommand {
         case .checked where isPaused: break
         case .checked(let result) where settings.checkScope == .all:
             handleMachineHealthResult(result, &step)
-        case .checked(let result): handleCheckResult(result, &step)
+        case .checked(let result): handleHealthCheckResult(result, &step)
         case .cleanupFailed(let failure): recordCleanupFailure(LogLine.describe(failure), &step)
         case .cleanupRetryEnded(let hasSucceeded):
             finishCleanupRetry(hasSucceeded: hasSucceeded, &step)
@@ -73,7 +73,7 @@ extension LeaderCommand {
         }
         let limit = step.now + settings.plan.longestTimeAfterKill
         run?.markCleaningUp()
-        run?.expectEnd(by: limit)
+        run?.setEndDeadline(limit)
         return nil
     }
 
@@ -119,7 +119,9 @@ extension LeaderCommand {
         case .starting:
             enterRunStage(.running(isFailingCheck: false), at: step.now)
             unkillableProcess = nil
-            if let result = machineHealthCheck?.result { applyCheckResult(result, at: step.now) }
+            if let result = machineHealthCheck?.result {
+                applyHealthCheckResult(result, at: step.now)
+            }
         case .running:
             // A unit may replace its main process, as nginx does in an upgrade.
             self.run?.process = process == 0 ? nil : process
@@ -150,12 +152,13 @@ extension LeaderCommand {
     ///
     /// This method never orders a stop. After too many failures in a row, the guard process stops
     /// the service by itself.
-    private mutating func handleCheckResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
-    {
+    private mutating func handleHealthCheckResult(
+        _ result: HealthCheckResult, _ step: inout ServiceStep
+    ) {
         guard case .running = run?.stage else { return }
-        applyCheckResult(result, at: step.now)
+        applyHealthCheckResult(result, at: step.now)
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
-            run?.hasFailedCheck = true
+            run?.hasReachedCheckFailureLimit = true
         }
         step.log(.healthCheckFinished(settings.name, result))
     }
@@ -163,7 +166,7 @@ extension LeaderCommand {
     /// Marks the running service as healthy or failing, according to the result of a health check.
     ///
     /// Does nothing if the service is not running.
-    mutating func applyCheckResult(_ result: HealthCheckResult, at now: Instant) {
+    mutating func applyHealthCheckResult(_ result: HealthCheckResult, at now: Instant) {
         guard case .running(let wasFailing) = run?.stage else { return }
         let isFailing = result != .passing
         if isFailing != wasFailing { enterRunStage(.running(isFailingCheck: isFailing), at: now) }
@@ -193,8 +196,8 @@ extension LeaderCommand {
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ step: inout ServiceStep
     ) -> CommandExitTracker.FailureReaction? {
         guard let run else { return nil }
-        if wasEndedByLeaseExpiry(end, at: step.now) { interruptions.record(run) }
-        let next = exitTracker.recordEnd(run, end, run.isStandby ? .restart : policy, &step)
+        if wasEndedByLeaseExpiry(end, at: step.now) { interruptions.recordInterruption(of: run) }
+        let next = exitTracker.recordEndOfRun(run, end, run.isStandby ? .restart : policy, &step)
         enterPhase(next == nil ? .idle : .backingOff, at: step.now)
         return next
     }

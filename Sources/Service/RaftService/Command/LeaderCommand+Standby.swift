@@ -127,7 +127,9 @@ extension LeaderCommand {
 
     /// Returns the response that the service gets if it asks to lead at this time.
     func permissionToLead(at now: Instant) -> PermissionToLead {
-        guard let run, run.state != .stopping, !run.hasFailedCheck else { return .fenced }
+        guard let run, run.state != .stopping, !run.hasReachedCheckFailureLimit else {
+            return .fenced
+        }
         // Without `--standby`, the guard starts the service only under a lease, so there is no
         // confirmation to wait for.
         guard run.isLeaseConfirmed || !settings.isStandby else { return .notYet }
@@ -151,7 +153,7 @@ extension LeaderCommand {
     /// separate field. Older releases of `raftctl` have no better state for it, and it must not
     /// trigger alerts about the service.
     func report<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport {
-        var report = report(of: peer.node, isWanted: peer.wantsWork, at: now)
+        var report = makeBaseReport(given: peer.node, isWanted: peer.wantsWork, at: now)
         guard settings.isStandby, !peer.isWitness else { return report }
         guard run?.isLeaseConfirmed != true else {
             report.standby = .answered

@@ -184,10 +184,11 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// That may be the time to start the service, the deadline for its stop, or a retry or timeout
     /// of a failed clean-up. Returns `nil` if nothing is scheduled.
-    func deadline(of node: RaftNode) -> Instant? {
+    func nextWakeUpTime(given node: RaftNode) -> Instant? {
         if let run, !canRetryCleanup { return run.endDeadline }
         let cleanup = canRetryCleanup ? failedCleanup?.deadline : nil
-        guard guardState != .starting, let start = earliestStart(of: node), start > lastStartCheck
+        guard guardState != .starting, let start = earliestServiceStart(given: node),
+            start > lastStartCheck
         else {
             return cleanup
         }
@@ -199,7 +200,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// Normally the restart backoff must be over, and the leases of all earlier leaders must have
     /// expired. The result is then `nil` if this peer does not lead. A new standby runs without a
     /// lease, so it waits only for the backoff, on any peer.
-    private func earliestStart(of node: RaftNode) -> Instant? {
+    private func earliestServiceStart(given node: RaftNode) -> Instant? {
         guard !settings.isStandby || run != nil else { return exitTracker.failures.backoffEnd }
         return node.leaseFreeFrom.map { max(exitTracker.failures.backoffEnd, $0) }
     }
@@ -248,7 +249,7 @@ extension LeaderCommand {
             // A long `ExecStop=` outlasts the guard, so no report would say that the unit is still
             // stopping.
             let limit = step.now + settings.plan.longestTimeAfterKill
-            self.run?.expectEnd(by: limit)
+            self.run?.setEndDeadline(limit)
         }
         return nil
     }
@@ -292,7 +293,7 @@ extension LeaderCommand {
         guard let run else { return }
         if !run.isStopping { enterRunStage(.stopping, at: step.now) }
         let end = max(step.now, limit) + settings.plan.longestTimeAfterKill
-        self.run?.expectEnd(by: end)
+        self.run?.setEndDeadline(end)
         step.actions.guardOrders.append(.stop(by: limit))
     }
 
@@ -355,8 +356,9 @@ extension LeaderCommand {
 extension LeaderCommand {
     /// Returns the state of the service on this peer for clients such as `raftctl`, without the
     /// details of a standby.
-    func report(of node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
-        let nextTry = isWanted ? earliestStart(of: node).map { max(.zero, $0 - now) } : nil
+    func makeBaseReport(given node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
+        let nextTry =
+            isWanted ? earliestServiceStart(given: node).map { max(.zero, $0 - now) } : nil
         var report = CommandReport(
             state: .idle, timeInState: now - phaseStartTime, exits: exitTracker.exits,
             lastStatus: exitTracker.lastStatus.map { UInt64($0) }, reason: unkillableProcess)
@@ -397,7 +399,7 @@ extension LeaderCommand {
         }
         addInspectionFindings(to: &report)
         addMachineHealth(to: &report)
-        addAddresses(to: &report, at: now)
+        addFloatingAddressStatus(to: &report, at: now)
         return report
     }
 

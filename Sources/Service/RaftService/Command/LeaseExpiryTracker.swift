@@ -27,7 +27,7 @@ struct LeaseExpiryTracker: Hashable, Sendable {
     private static let retention = Duration.seconds(3_600)
 
     /// Records that this run was stopped because its lease expired.
-    mutating func record(_ run: CommandRun) {
+    mutating func recordInterruption(of run: CommandRun) {
         total += 1
         if records.count == Self.capacity { records.removeFirst() }
         records.append(ServiceInterruption(term: run.term, leaseUntil: run.leaseUntil))

@@ -72,7 +72,7 @@ struct FollowerShutdownDelay: Hashable, Sendable {
 
     /// Updates the wait from the leader's latest reply, and returns whether the follower must keep
     /// delaying its exit.
-    mutating func updateFromLeaderReply<Machine>(
+    mutating func shouldKeepWaiting<Machine>(
         on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     )
         -> Bool

@@ -68,9 +68,11 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     package var node: RaftNode { peer.node }
 
     package var deadline: Instant {
-        peer.deadline.orEarlier(command?.deadline(of: peer.node)).orEarlier(storeHandler.deadline)
-            .orEarlier(notifier?.deadline).orEarlier(command?.pendingNetworkProblem?.until)
-            .orEarlier(shutdown?.wait?.deadline)
+        peer.deadline.orEarlier(command?.nextWakeUpTime(given: peer.node)).orEarlier(
+            storeHandler.deadline
+        )
+        .orEarlier(notifier?.deadline).orEarlier(command?.pendingNetworkProblem?.until)
+        .orEarlier(shutdown?.followerDelay?.deadline)
     }
 
     /// The time by which the service will certainly have ended, even if `raftd` dies.
@@ -84,7 +86,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         _ inputs: [ServiceInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServiceOutput {
         var step = ServiceStep(peer: peer.beginStep(at: now, using: &generator))
-        beginStep(with: inputs, &step)
+        handleInputsAndManageService(inputs, &step)
         peer.finishStep(&step.peer, using: &generator)
         return finishStep(&step)
     }
@@ -92,10 +94,12 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// Handles the inputs of a step, lets the peer plan the step, and then starts or stops the
     /// service or extends its lease.
     @_specialize(where Machine == Store)
-    private mutating func beginStep(with inputs: [ServiceInput], _ step: inout ServiceStep) {
+    private mutating func handleInputsAndManageService(
+        _ inputs: [ServiceInput], _ step: inout ServiceStep
+    ) {
         for input in inputs {
             handleInput(input, &step)
-            syncPeerAndCommand(&step)
+            syncPeerAndService(&step)
             step.peer.inputIndex += 1
         }
         if let pending = command?.pendingNetworkProblem {
@@ -104,15 +108,15 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         command?.interruptions.measureOutageIfOver(peer.node, at: step.now)
         command?.exitTracker.failures.forgetFailureStreakIfOutdated(peer.node, at: step.now)
         command?.markStuckIfOverdue(&step)
-        syncPeerAndCommand(&step)
+        syncPeerAndService(&step)
         if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,
             peer.canHandOver(at: step.now)
         {
             applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
         }
         peer.planStep(&step.peer)
-        shutdown?.wait?.queryLeaderIfDue(of: &peer, &step)
-        syncPeerAndCommand(&step)
+        shutdown?.followerDelay?.queryLeaderIfDue(of: &peer, &step)
+        syncPeerAndService(&step)
         command?.startOrStopMachineHealthCheck(on: peer, &step)
         command?.announceAddressesIfPeerReturned(to: peer, &step)
         command?.updateHealthCheckGracePolicy(peer.node, &step)
@@ -122,14 +126,14 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
                 command?.syncServiceWithLease(of: peer.node, isWanted: peer.wantsWork, &step), &step
             )
         }
-        syncPeerAndCommand(&step)
+        syncPeerAndService(&step)
     }
 
     /// Completes a step by advancing the shutdown, replying to the store's clients and updating the
     /// last will.
     @_specialize(where Machine == Store)
     private mutating func finishStep(_ step: inout ServiceStep) -> ServiceOutput {
-        syncPeerAndCommand(&step)
+        syncPeerAndService(&step)
         advanceShutdown(&step)
         storeHandler.deliverResults(from: &peer, &step)
         if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
@@ -195,7 +199,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// peer is about to hand over, and passes on `raftctl pause`.
     ///
     /// It also reports any change of leader to systemd and to the `--on-change` hook.
-    private mutating func syncPeerAndCommand(_ step: inout ServiceStep) {
+    private mutating func syncPeerAndService(_ step: inout ServiceStep) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&step)
         }
@@ -273,7 +277,8 @@ extension ServiceServer {
     private mutating func handleQuery(_ query: ClientQuery, _ step: inout ServiceStep) {
         switch query {
         case .state(let asksForLease, let client):
-            peer.reply(state(at: step.now), withLease: asksForLease, to: client, &step.peer)
+            peer.reply(
+                makeStateReport(at: step.now), withLease: asksForLease, to: client, &step.peer)
         case .metrics(let line, let client):
             peer.reply(metrics(at: step.now), afterLine: line, to: client, &step.peer)
         case .store(let datagram, let client):
@@ -283,7 +288,7 @@ extension ServiceServer {
 
     /// Returns this peer's view of the cluster, together with the state of its service and its
     /// store.
-    func state(at now: Instant) -> StateReport {
+    func makeStateReport(at now: Instant) -> StateReport {
         var report = peer.stateReport(at: now)
         report.command = command?.report(on: peer, at: now)
         report.store = peer.stateMachine?.store?.makeStoreReport(for: peer.node)

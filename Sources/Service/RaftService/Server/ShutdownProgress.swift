@@ -11,7 +11,7 @@ struct ShutdownProgress: Hashable, Sendable {
     /// The delay that keeps this follower running until the leader has stopped its service.
     ///
     /// It applies during the `finalTasks` stage, and is `nil` if this peer is not waiting.
-    var wait: FollowerShutdownDelay?
+    var followerDelay: FollowerShutdownDelay?
 
     /// The stages of a shutdown, in the order in which `raftd` goes through them.
     enum Stage: Hashable {
@@ -48,7 +48,7 @@ extension ServiceServer {
         case .finalTasks:
             notifier?.cancel(at: step.now)
             command?.exitUrgency = .hurried
-            shutdown?.wait = nil
+            shutdown?.followerDelay = nil
         case .done: break
         }
     }
@@ -78,15 +78,15 @@ extension ServiceServer {
                 notifier?.enqueue(
                     LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
             } else if systemState == .stopping {
-                shutdown?.wait = FollowerShutdownDelay(
+                shutdown?.followerDelay = FollowerShutdownDelay(
                     in: term, longestStop: command?.longestStop, at: step.now)
             }
         }
         if shutdown?.stage == .finalTasks {
             if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
-            if var delay = shutdown?.wait {
-                let keepsWaiting = delay.updateFromLeaderReply(on: &peer, &step)
-                shutdown?.wait = keepsWaiting ? delay : nil
+            if var delay = shutdown?.followerDelay {
+                let keepsWaiting = delay.shouldKeepWaiting(on: &peer, &step)
+                shutdown?.followerDelay = keepsWaiting ? delay : nil
                 if keepsWaiting { return }
             }
             guard notifier?.isDone ?? true, command?.delaysExit != true else { return }

@@ -75,7 +75,8 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// If `refusal` is not `nil`, it is the reply to any new request. Requests that are already
     /// being tracked are still served.
     mutating func handleDatagram(
-        _ datagram: StoreDatagram, from client: ReplyRecipient, unless refusal: StoreReply?,
+        _ datagram: StoreDatagram, from client: ReplyRecipient,
+        rejectingNewRequestsWith refusal: StoreReply?,
         at now: Instant
     ) -> Action {
         var request: TrackedRequest
@@ -99,12 +100,12 @@ struct StoreDatagramHandler: Hashable, Sendable {
         }
         request.lastDatagramTime = now
         defer { requests.append(request) }
-        return applyDatagram(&request, by: datagram.operation, from: client)
+        return advanceRequest(&request, with: datagram.operation, from: client)
     }
 
     /// Adds a datagram's content to a tracked request, and returns what the caller must do next.
-    private mutating func applyDatagram(
-        _ request: inout TrackedRequest, by part: StoreDatagram.PieceOperation,
+    private mutating func advanceRequest(
+        _ request: inout TrackedRequest, with part: StoreDatagram.PieceOperation,
         from client: ReplyRecipient
     ) -> Action {
         switch (request.state, part) {
@@ -114,7 +115,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
             guard let payload = pieces.payload else { return .reply(.incomplete) }
             guard let decoded = StoreRequest(payload) else {
                 request.state = .answered(StoreResponse.notUnderstood.encoded)
-                return applyDatagram(&request, by: part, from: client)
+                return advanceRequest(&request, with: part, from: client)
             }
             lastTicket += 1
             request.client = client

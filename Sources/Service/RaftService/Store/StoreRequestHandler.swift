@@ -56,7 +56,8 @@ struct StoreRequestHandler: Hashable, Sendable {
             } else {
                 .notLeader(peer.node.leader)
             }
-        switch datagramHandler.handleDatagram(datagram, from: client, unless: refusal, at: step.now)
+        switch datagramHandler.handleDatagram(
+            datagram, from: client, rejectingNewRequestsWith: refusal, at: step.now)
         {
         case .reply(let reply): peer.reply(reply, to: client, &step.peer)
         case .execute(.change(let request), let ticket):
