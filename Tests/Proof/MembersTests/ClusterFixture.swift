@@ -231,7 +231,7 @@ extension ClusterFixture {
     ///
     /// These peers must all have saved the same settled membership record, which lists exactly
     /// them. They must be allowed to vote, and have a leader that runs the service.
-    func hasSettled(on file: File) -> Bool { cluster.hasSettled(on: clusterFile(file)) }
+    func hasSettled(on file: File) -> Bool { cluster.hasFullyAdopted(clusterFile(file)) }
 
     func settles(on file: File, upTo limit: Duration = .seconds(10)) -> Bool {
         run(upTo: limit) { hasSettled(on: file) }

@@ -33,9 +33,11 @@ struct CommandCheckerTests {
                 .extend(until: end + .microseconds(1)), of: leader.node, 0, at: now)
                 == ["it promises its command a longer lease than it has"])
         #expect(checker.checkStart(of: 0, in: Term(2), at: now) == [])
-        #expect(checker.checkHandOver(0) == ["it hands over while its command runs"])
+        #expect(
+            checker.checkServiceStoppedBeforeHandOver(0) == ["it hands over while its command runs"]
+        )
         #expect(checker.checkEnd(of: 0, at: now) == [])
-        #expect(checker.checkHandOver(0) == [])
+        #expect(checker.checkServiceStoppedBeforeHandOver(0) == [])
         #expect(checker.checkGuardOrder(start(end), of: leader.node, 1, at: now) == [])
         #expect(
             checker.checkStart(of: 1, in: Term(2), at: now)

@@ -38,7 +38,7 @@ struct HiccupTests {
         arguments: UInt64(0)..<3, [nil, FrozenLeaderScenario.PlannedStop.shutdown])
     func wakes(seed: UInt64, plannedStop: FrozenLeaderScenario.PlannedStop?) {
         var run = started(seed: seed)
-        run.verifyWokenLeaderYields(
+        run.verifyFrozenLeaderYieldsOnWaking(
             FrozenLeaderScenario(plannedStop: plannedStop, successorDelay: 1_000_000))
         #expect(run.cluster.violations == [])
         #expect(run.cluster.statistics[.won] == 2)

@@ -86,7 +86,7 @@ struct PartitionStories {
     @Test("a leader that can reach only one of its four followers is replaced (pitfall 25)")
     func partialPartition() {
         var cluster = fivePeers()
-        cluster.connectOnly([(1, 2), (2, 3), (2, 4), (2, 5), (3, 4), (3, 5), (4, 5)])
+        cluster.cutAllLinks(except: [(1, 2), (2, 3), (2, 4), (2, 5), (3, 4), (3, 5), (4, 5)])
         cluster.run(for: .seconds(3))
         expect(
             &cluster,
@@ -136,7 +136,7 @@ struct PartitionStories {
         .long)
     func chain() {
         var cluster = fivePeers()
-        cluster.connectOnly([(1, 2), (1, 3), (2, 4), (3, 5)])
+        cluster.cutAllLinks(except: [(1, 2), (1, 3), (2, 4), (3, 5)])
         cluster.run(for: .seconds(60))
         expect(
             &cluster,

@@ -102,7 +102,7 @@ extension MembershipChangeOperator {
                     next.hosts[id] = currentHost
                 } else {
                     let formerHost = generator.oneIn(2) ? formerHosts[id] : nil
-                    next.hosts[id] = formerHost ?? newHost()
+                    next.hosts[id] = formerHost ?? allocateHostNumber()
                 }
             }
         }
@@ -142,7 +142,7 @@ extension MembershipChangeOperator {
         var file = targetFile
         let movesNames = file.usesNames && !generator.oneIn(4)
         for id in machines.map(id(of:)) {
-            let host = newHost()
+            let host = allocateHostNumber()
             guard movesNames, let name = file.hosts[id].map(SimulatedAddresses.hostName) else {
                 file.hosts[id] = host
                 continue
@@ -154,7 +154,7 @@ extension MembershipChangeOperator {
 
     private mutating func moveRandomMember() {
         let index = pick(members)
-        let host = newHost()
+        let host = allocateHostNumber()
         cluster.powerOff(index)
         cluster.network.addresses.move(index, to: host)
         cluster.record(.custom(.move, "moves to \(cluster.network.addresses[index])"), at: index)
@@ -166,7 +166,7 @@ extension MembershipChangeOperator {
     private mutating func growWithNewKeysOrTiming() {
         var file = targetFile
         for id in idRange.filter({ file.hosts[$0] == nil }).prefix(generator.number(below: 4)) {
-            file.hosts[id] = newHost()
+            file.hosts[id] = allocateHostNumber()
         }
         if generator.oneIn(3) {
             let other = Timing(electionTimeout: .milliseconds(400) ... .milliseconds(800))

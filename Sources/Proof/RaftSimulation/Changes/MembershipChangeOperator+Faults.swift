@@ -36,7 +36,7 @@ extension MembershipChangeOperator {
         let end = now + 3_500_000
         run(withinMilliseconds: 8_000) { this in
             guard this.now >= this.earliestHealingTime else { return false }
-            return this.now >= end || this.cluster.hasSettled(on: this.targetFile)
+            return this.now >= end || this.cluster.hasFullyAdopted(this.targetFile)
         }
     }
 
@@ -49,7 +49,7 @@ extension MembershipChangeOperator {
         case .candidacy(let index):
             guard remainingTargetedFaults > 0, involvedMachines.contains(index), generator.oneIn(8)
             else { return }
-            injectFaultAtCriticalMoment(at: index)
+            injectTargetedFault(at: index)
         case .firstRecord(let index):
             guard isEnabled(.crash), involvedMachines.contains(index), generator.oneIn(4) else {
                 return
@@ -65,11 +65,11 @@ extension MembershipChangeOperator {
             guard remainingTargetedFaults > 0, generator.oneIn(isLeader ? leaderOdds : 12) else {
                 return
             }
-            injectFaultAtCriticalMoment(at: index)
+            injectTargetedFault(at: index)
         }
     }
 
-    private mutating func injectFaultAtCriticalMoment(at index: Int) {
+    private mutating func injectTargetedFault(at index: Int) {
         remainingTargetedFaults -= 1
         earliestHealingTime = max(
             earliestHealingTime, now + generator.number(in: 300_000...2_500_000))

@@ -21,7 +21,8 @@ extension MembershipChangeOperator {
             heal(index, isMember: members.contains(index), undraining: undraining)
         }
         for _ in 0..<12 {
-            if run(withinMilliseconds: 2_500, until: { $0.cluster.hasSettled(on: $0.targetFile) }) {
+            if run(withinMilliseconds: 2_500, until: { $0.cluster.hasFullyAdopted($0.targetFile) })
+            {
                 cluster.checker.latestService = cluster.checker.serviceIndex(ofMachine: members[0])
                 return
             }

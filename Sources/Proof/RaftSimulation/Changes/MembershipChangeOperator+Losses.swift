@@ -29,16 +29,16 @@ extension MembershipChangeOperator {
             schedule(afterMilliseconds: offset + 1_000...offset + 1_500) { $0.requestRecovery() }
         }
         runUntilChangeEnds()
-        if !cluster.hasSettled(on: survivorsFile) { for index in lost { cluster.powerOff(index) } }
+        if !cluster.hasFullyAdopted(survivorsFile) { for index in lost { cluster.powerOff(index) } }
         healAndSettle()
         if generator.oneIn(2) {
-            for index in lost { survivorsFile.hosts[id(of: index)] = newHost() }
+            for index in lost { survivorsFile.hosts[id(of: index)] = allocateHostNumber() }
             for index in lost { cluster.powerOff(index) }
             setTargetFile(survivorsFile)
             healAndSettle()
         }
         for index in lost { cluster.start(index) }
-        verifyLostMachinesYield(lost)
+        verifyOldClusterStopsServing(lost)
         involvedMachines += lost
     }
 
@@ -47,7 +47,7 @@ extension MembershipChangeOperator {
     ///
     /// The check covers each machine in `lost` whose cluster file lists a current member. After 3
     /// s, none of them may still be serving as the old cluster's leader.
-    private mutating func verifyLostMachinesYield(_ lost: [Int]) {
+    private mutating func verifyOldClusterStopsServing(_ lost: [Int]) {
         let members = members
         let checker = cluster.checker
         let ancestry = checker.ancestry(of: checker.clusterIndex(ofMachine: members[0]))

@@ -82,7 +82,7 @@ struct MembershipChangeOperator: Sendable {
 
     func id(of index: Int) -> Int { Int(cluster.peers[index].id.number) }
 
-    mutating func newHost() -> Int {
+    mutating func allocateHostNumber() -> Int {
         lastHost += 1
         return lastHost
     }

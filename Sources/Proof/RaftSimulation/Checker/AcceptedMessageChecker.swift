@@ -45,7 +45,7 @@ struct AcceptedMessageChecker: Sendable {
         for case .received(let message, let sender, let sequence) in events {
             let received = Envelope(
                 to: machines[index]?.id ?? NodeID(at: index), sequence: sequence,
-                message: message.undoingMerge(toMatch: packet.envelope?.message))
+                message: message.extractingOriginalRequest(toMatch: packet.envelope?.message))
             let actualSender = packet.senderID ?? NodeID(at: packet.sender)
             guard sender == actualSender, received == packet.envelope else {
                 violations.append("it accepts a message that peer \(sender) did not send to it")
@@ -114,7 +114,7 @@ extension Message {
     /// A follower can merge several requests into one, so its node may see more entries than `sent`
     /// contained. This method drops the entries up to and including `sent.previous`. If there is no
     /// entry at that position, the message is returned unchanged.
-    fileprivate func undoingMerge(toMatch sent: Message?) -> Message {
+    fileprivate func extractingOriginalRequest(toMatch sent: Message?) -> Message {
         guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
             let offset = joined.entries.firstIndex(where: { $0.position == sent.previous })
         else { return self }

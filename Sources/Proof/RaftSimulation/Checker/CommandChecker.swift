@@ -202,7 +202,7 @@ struct CommandChecker: Sendable {
 
     /// Checks that a leader has stopped its service and released the floating address before it
     /// orders another peer to take over.
-    func checkHandOver(_ index: Int) -> [String] {
+    func checkServiceStoppedBeforeHandOver(_ index: Int) -> [String] {
         if addressHolders.contains(index) {
             return ["it hands over while it has the floating address"]
         }
@@ -242,7 +242,7 @@ extension CommandChecker {
     /// neither can release the address or stop the unit.
     ///
     /// - Returns: A violation if the address or the unit has already outlived the lease.
-    mutating func exemptAddressAndUnit(of index: Int, at now: Instant) -> [String] {
+    mutating func waiveAddressAndUnitChecks(of index: Int, at now: Instant) -> [String] {
         exemptPeers.insert(index)
         return checkAddressRelease(of: index, at: now) + checkUnitEnd(of: index, at: now)
     }

@@ -88,7 +88,8 @@ extension SimulationChecker {
             return "a member of another one has just spoken to it"
         }
         guard file == peers[index].fileAtStart else { return nil }
-        let member = file.ids.compactMap { addresses.peer($0, in: file) }.first { other in
+        let member = file.ids.compactMap { addresses.machineIndex(ofPeer: $0, in: file) }.first {
+            other in
             peers[other].disk.record != nil && peers[other].isRunning
                 && machines[other].runningSince <= own.startTime
                 && !own.unreachableMachines.contains(other)
@@ -221,7 +222,7 @@ extension SimulationChecker {
     ///
     /// Call this method after the write. `old` is the position at which the disk's log ended before
     /// the write.
-    func checkCommittedEntrySurvives(
+    func checkLastCopyOfEntrySurvives(
         previousLogEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
     ) -> [String] {
         for cluster in clusters {

@@ -170,7 +170,7 @@ extension SimulationChecker {
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
             violations += heartbeats.checkHeartbeat(from: index, to: envelope.to.index, at: now)
         case .timeoutNow:
-            violations += commands.checkHandOver(index)
+            violations += commands.checkServiceStoppedBeforeHandOver(index)
             if peers[index].isCleaningUp, peers[index].server.peer.workState != .stuck,
                 !commands.lateCleanups.contains(index),
                 peers[index].guardProcess?.logic.isRetryingCleanup != true

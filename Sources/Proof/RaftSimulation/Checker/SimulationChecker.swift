@@ -66,7 +66,7 @@ struct SimulationChecker: Sendable {
     }
 
     /// Starts tracking one more machine.
-    mutating func add(_ peer: SimulatedPeer) {
+    mutating func startTracking(_ peer: SimulatedPeer) {
         acceptedMessages.registerMachine(peer.id, peer.file.keys, of: machines.count)
         machines.append(TrackedDaemon())
         leases.addPeer()

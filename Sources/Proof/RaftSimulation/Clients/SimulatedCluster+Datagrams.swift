@@ -60,7 +60,7 @@ extension SimulatedCluster {
         guard let exchange = clients[client].exchange else { return }
         if let result = exchange.result {
             clients[client].leader = exchange.leader
-            return self.finishOperation(outcome(of: result), of: client, by: replier)
+            return self.finishOperation(operationOutcome(of: result), of: client, by: replier)
         }
         let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))
         guard time < clients[client].wakeTime else { return }
@@ -74,7 +74,7 @@ extension SimulatedCluster {
         advanceDatagramExchange(of: client)
     }
 
-    private mutating func outcome(of end: Result<StoreResponse, StoreExchange.Failure>)
+    private mutating func operationOutcome(of end: Result<StoreResponse, StoreExchange.Failure>)
         -> StoreChecker.OperationOutcome
     {
         switch end {
@@ -99,7 +99,7 @@ extension SimulatedCluster {
     /// Returns the times at which a datagram between a client and a peer arrives.
     ///
     /// The result is empty if the datagram is lost, and has two elements if it is duplicated.
-    private mutating func drawClientArrivalTimes() -> [TrueTime] {
+    private mutating func randomDatagramArrivalTimes() -> [TrueTime] {
         let time = now + generators.clients.number(in: settings.latency)
         guard isFaulty else { return [time] }
         switch generators.clients.number(below: 32) {
@@ -111,7 +111,7 @@ extension SimulatedCluster {
     }
 
     private mutating func send(_ bytes: [UInt8], from client: Int, to index: Int) {
-        for time in drawClientArrivalTimes() {
+        for time in randomDatagramArrivalTimes() {
             schedule(at: time) { $0.deliver(bytes, from: client, to: index) }
         }
     }
@@ -147,7 +147,7 @@ extension SimulatedCluster {
         let client = Int(datagram.destination.port) - Self.firstClientPort
         guard datagram.destination.isLoopback, clients.indices.contains(client)
         else { return false }
-        for time in drawClientArrivalTimes() {
+        for time in randomDatagramArrivalTimes() {
             schedule(at: time) { $0.receive(datagram.bytes, at: client, from: index) }
         }
         return true

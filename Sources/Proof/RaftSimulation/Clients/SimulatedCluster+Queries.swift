@@ -43,7 +43,7 @@ extension SimulatedCluster {
     /// Sometimes simulates `raftctl vouch` for a newly started peer.
     ///
     /// That command assures the peer that it has never run before, and may therefore vote.
-    mutating func maybeVouch(for index: Int) {
+    mutating func maybeVouchForFirstRun(for index: Int) {
         let strength = settings.mix[.vouch]
         guard strength > 0, generators.faults.number(below: FaultMix.greatestStrength) < strength,
             peers[index].isRunning

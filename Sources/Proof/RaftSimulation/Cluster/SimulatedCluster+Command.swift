@@ -172,18 +172,18 @@ extension SimulatedCluster {
     /// That is the case when the daemon and the guard process are both dead or suspended. The
     /// service may then outlive its lease without a violation. The exemption covers the command,
     /// the floating address and the systemd unit.
-    mutating func exemptCommandIfUnsupervised(of index: Int) {
-        exemptAddressAndUnitIfUnsupervised(of: index)
+    mutating func waiveLeaseChecksIfUnsupervised(of index: Int) {
+        waiveAddressAndUnitChecksIfUnsupervised(of: index)
         guard peers[index].command != nil, isUnsupervised(index) else { return }
         checkCommandEnd(of: index)
     }
 
     /// Exempts a machine's floating address and systemd unit from the lease checks if neither the
     /// daemon nor its guard is running.
-    mutating func exemptAddressAndUnitIfUnsupervised(of index: Int) {
+    mutating func waiveAddressAndUnitChecksIfUnsupervised(of index: Int) {
         guard isUnsupervised(index) else { return }
         reportViolations(
-            checker.commands.exemptAddressAndUnit(of: index, at: clock(index)), by: index)
+            checker.commands.waiveAddressAndUnitChecks(of: index, at: clock(index)), by: index)
     }
 
     /// Returns whether the daemon and the guard process of a machine are both dead or suspended.

@@ -24,7 +24,7 @@ extension SimulatedCluster {
         peers[index].writeInProgress = change
         if change.changesStateFile {
             peers[index].stallCount += 1
-            exemptCommandIfUnsupervised(of: index)
+            waiveLeaseChecksIfUnsupervised(of: index)
             checker.hooks[index].waiveTimeLimit()
         }
         schedule(inIncarnationOf: index, after: duration) {
@@ -141,7 +141,7 @@ extension SimulatedCluster {
         peers[index].disk.write(change)
         if mayErase {
             reportViolations(
-                checker.checkCommittedEntrySurvives(previousLogEnd: end, peers, removedDisks),
+                checker.checkLastCopyOfEntrySurvives(previousLogEnd: end, peers, removedDisks),
                 by: index)
         }
     }

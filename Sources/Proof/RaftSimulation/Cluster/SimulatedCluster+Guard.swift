@@ -11,7 +11,7 @@ extension SimulatedCluster {
 
     /// Returns how many microseconds a message takes between a daemon and its guard process, chosen
     /// at random.
-    private mutating func channelDelay() -> Int64 {
+    private mutating func randomGuardChannelDelay() -> Int64 {
         generators.processes.longTailedNumber(from: 10, doublings: 5)
     }
 
@@ -29,7 +29,7 @@ extension SimulatedCluster {
     /// Sends an input to a machine's guard process, which receives it after `extraDelay`
     /// microseconds plus a random channel delay.
     mutating func send(_ input: GuardInput, toGuardOf index: Int, after extraDelay: Int64 = 0) {
-        let delay = extraDelay + channelDelay()
+        let delay = extraDelay + randomGuardChannelDelay()
         guard let incarnation = peers[index].guardProcess?.incarnation,
             let time = peers[index].guardProcess?.inbox.append(input, at: now + delay)
         else { return }
@@ -39,7 +39,7 @@ extension SimulatedCluster {
     /// Queues an event for the guard supervisor in a machine's daemon, unless the daemon is down.
     mutating func send(_ event: GuardSupervisor.Input, toSupervisorOf index: Int) {
         guard peers[index].isUp else { return }
-        let time = peers[index].guardEvents.append(event, at: now + channelDelay())
+        let time = peers[index].guardEvents.append(event, at: now + randomGuardChannelDelay())
         schedule(inIncarnationOf: index, after: time - now) { $0.readGuardEvents(index) }
     }
 
@@ -123,7 +123,7 @@ extension SimulatedCluster {
     ///
     /// These datagrams are called the daemon's last will.
     private mutating func sendLastWill(_ bytes: [UInt8], to address: [UInt8], from index: Int) {
-        guard let receiver = network.addresses.peer(at: address),
+        guard let receiver = network.addresses.machineIndex(at: address),
             let guardProcess = peers[index].guardProcess
         else { return }
         let envelope = SimulationCodec.envelope(in: bytes)
@@ -142,7 +142,7 @@ extension SimulatedCluster {
     /// The guard's daemon is notified. If a new daemon was waiting for the exit, it starts now.
     private mutating func handleGuardExit(of index: Int) {
         peers[index].guardProcess = nil
-        exemptAddressAndUnitIfUnsupervised(of: index)
+        waiveAddressAndUnitChecksIfUnsupervised(of: index)
         send(.guardLost, toSupervisorOf: index)
         if peers[index].awaitsGuard { start(index) }
     }
@@ -163,7 +163,7 @@ extension SimulatedCluster {
         peers[index].guardProcess?.isSuspended = true
         record(.custom(.guardFault, "'s guard is stopped"), at: index)
         checker.health[index].waiveTimeout()
-        exemptCommandIfUnsupervised(of: index)
+        waiveLeaseChecksIfUnsupervised(of: index)
         schedule(after: duration) { $0.resumeGuard(index, incarnation) }
         return true
     }

@@ -75,7 +75,7 @@ extension SimulatedCluster {
     private mutating func forwardGuardUpdates(_ updates: [ServiceInput], to index: Int) {
         for input in updates where peers[index].isRunning {
             if case .guardReport(let report) = input {
-                expectExitIfRequired(after: report, at: index)
+                expectDaemonExitIfServiceFailed(after: report, at: index)
             }
             handle(input, at: index)
         }
@@ -94,14 +94,15 @@ extension SimulatedCluster {
     /// Requires the daemon to exit soon if its service has failed and the exit policy is `exit`.
     ///
     /// The service has failed if its command has exited by itself or has failed its health checks.
-    private mutating func expectExitIfRequired(after report: GuardReport, at index: Int) {
+    private mutating func expectDaemonExitIfServiceFailed(after report: GuardReport, at index: Int)
+    {
         guard checker.commands.recordReport(report, of: index, at: clock(index)) else { return }
         if case .ended(_, let end) = report, end.reason == .check {
             statistics[.sickCommands] += 1
         }
         if case .ended(.zero, _) = report { return }
         guard settings.command?.exitPolicy == .exit else { return }
-        expectExit(of: index, after: longestHookDelay, peers[index].stallCount)
+        expectDaemonExit(of: index, after: longestHookDelay, peers[index].stallCount)
     }
 
     /// Simulates an attempt by the daemon to kill the command.
@@ -120,7 +121,7 @@ extension SimulatedCluster {
     /// Starts a daemon's exit.
     ///
     /// The daemon tells its guard process to quit, and waits for that with a timeout.
-    mutating func beginExit(_ index: Int) {
+    mutating func beginDaemonExit(_ index: Int) {
         peers[index].process = .exiting
         guard settings.hasGuards else { return restart(index) }
         stepGuardSupervisor(.shutDown(leaseUntil: peers[index].server.serviceLeaseEnd), at: index)

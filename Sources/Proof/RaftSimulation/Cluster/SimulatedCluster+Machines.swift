@@ -51,18 +51,19 @@ extension SimulatedCluster {
                 id: id, loop: loop, clock: clock, disk: disk, file: file, fileAtStart: file)
         )
         trace.ids.append(id)
-        checker.add(peers[index])
+        checker.startTracking(peers[index])
     }
 
     /// Returns the index of the machine that a cluster file lists under this id, and adds the
     /// machine if it does not exist yet.
     mutating func findOrAddMachine(_ id: Int, in file: SimulatedClusterFile) -> Int {
-        network.addresses.peer(id, in: file) ?? addMachine(id, at: file.hosts[id] ?? id, with: file)
+        network.addresses.machineIndex(ofPeer: id, in: file)
+            ?? addMachine(id, at: file.hosts[id] ?? id, with: file)
     }
 
     /// Returns the indices of the existing machines that a cluster file lists, ordered by peer id.
     func machines(of file: SimulatedClusterFile) -> [Int] {
-        file.ids.compactMap { network.addresses.peer($0, in: file) }
+        file.ids.compactMap { network.addresses.machineIndex(ofPeer: $0, in: file) }
     }
 
     /// Replaces a machine's cluster file, and makes its daemon reload the file if the daemon is up.

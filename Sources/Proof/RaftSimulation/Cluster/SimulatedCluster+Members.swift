@@ -76,7 +76,7 @@ extension SimulatedCluster {
     /// All peers in the file must be running and allowed to vote. They must all have saved the same
     /// membership record. That record must list exactly those peers, with no change in progress.
     /// One of the peers must be a leader with a working service.
-    func hasSettled(on file: SimulatedClusterFile) -> Bool {
+    func hasFullyAdopted(_ file: SimulatedClusterFile) -> Bool {
         let members = machines(of: file)
         guard members.count == file.hosts.count, let record = peers[members[0]].disk.record,
             record.phase == .settled,

@@ -11,7 +11,7 @@ extension SimulatedCluster {
     mutating func send(_ datagram: OutgoingDatagram, from index: Int) {
         statistics[.datagrams] += 1
         if settings.datagramCost > 0 { keepHostBusyForDatagram(index) }
-        guard let receiver = network.addresses.peer(at: datagram.destination) else {
+        guard let receiver = network.addresses.machineIndex(at: datagram.destination) else {
             if !routeToStoreClient(datagram, from: index) {
                 recordClientReply(datagram.bytes, from: index)
             }

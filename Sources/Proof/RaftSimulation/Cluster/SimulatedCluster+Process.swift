@@ -62,7 +62,7 @@ extension SimulatedCluster {
         peers[index].process = .suspended
         peers[index].stallCount += 1
         record(.paused, at: index)
-        exemptCommandIfUnsupervised(of: index)
+        waiveLeaseChecksIfUnsupervised(of: index)
         checker.hooks[index].waiveTimeLimit()
         schedule(inIncarnationOf: index, after: duration) { $0.resume(index) }
     }
@@ -102,7 +102,7 @@ extension SimulatedCluster {
         switch kind {
         case .process:
             send(.daemonDied, toGuardOf: index)
-            exemptCommandIfUnsupervised(of: index)
+            waiveLeaseChecksIfUnsupervised(of: index)
         case .host:
             peers[index].guardProcess = nil
             removeCommand(of: index)
@@ -119,7 +119,7 @@ extension SimulatedCluster {
     /// Simulates a disk error, which makes the daemon exit as soon as its command has ended.
     mutating func failDisk(of index: Int) {
         record(.diskFailed, at: index)
-        beginExit(index)
+        beginDaemonExit(index)
     }
 
     /// Schedules the start of a dead daemon after `delay` microseconds, or after a random delay if
@@ -176,7 +176,7 @@ extension SimulatedCluster {
         reportViolations(checker.checkDaemonStart(of: index, peers[index], at: now), by: index)
         record(.started(isEmpty: peer.disk.state.isEmpty), at: index)
         runStartup(of: index)
-        if !peer.hasStarted { maybeVouch(for: index) }
+        if !peer.hasStarted { maybeVouchForFirstRun(for: index) }
         deliverStaleReplies(to: index)
     }
 
@@ -217,7 +217,7 @@ extension SimulatedCluster {
     ///
     /// Pass the peer's current `stallCount`. If that count changes, a fault has held the daemon up,
     /// and the check is skipped.
-    mutating func expectExit(of index: Int, after delay: Int64, _ stallCount: Int) {
+    mutating func expectDaemonExit(of index: Int, after delay: Int64, _ stallCount: Int) {
         let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestTimeAfterKill.microseconds : 0
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
         let shutdownTime = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000

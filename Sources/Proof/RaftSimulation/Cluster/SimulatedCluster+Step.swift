@@ -30,7 +30,7 @@ extension SimulatedCluster {
                 switch effect {
                 case .step(let inputs, let output):
                     cost += settings.stepCost?.time(forInputs: inputs.count, output) ?? 0
-                    processStep(inputs, output, at: index)
+                    checkStepAndSendRequests(inputs, output, at: index)
                 case .perform(let actions): perform(actions, at: index)
                 case .save(let change): beginWrite(of: change, at: index)
                 }
@@ -77,7 +77,7 @@ extension SimulatedCluster {
     ///
     /// A step can handle several inputs, which are checked one at a time. A fault can crash the
     /// daemon before it has sent all requests.
-    private mutating func processStep(
+    private mutating func checkStepAndSendRequests(
         _ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int
     ) {
         let record = currentMembershipRecord(at: index)
@@ -235,7 +235,7 @@ extension SimulatedCluster {
         for id in actions.peer.lookups {
             startLookup(of: id, actions.peer.names[id] ?? "", at: index)
         }
-        if actions.exitStatus != nil { beginExit(index) }
+        if actions.exitStatus != nil { beginDaemonExit(index) }
         for action in actions.hook { perform(action, at: index) }
         if actions.readsFiles, peers[index].isRunning { reloadFiles(index) }
         for job in actions.peer.snapshotJobs {

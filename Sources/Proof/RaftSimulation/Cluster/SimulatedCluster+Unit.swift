@@ -45,7 +45,7 @@ extension SimulatedCluster {
             let incarnation = peers[index].incarnation
             let guardProcess = peers[index].guardProcess?.incarnation
             let connection = peers[index].unit.connections
-            schedule(after: systemdDelay()) { cluster in
+            schedule(after: randomSystemdDelay()) { cluster in
                 let current = cluster.peers[index]
                 let isSameProcess =
                     byGuard
@@ -66,7 +66,7 @@ extension SimulatedCluster {
         return []
     }
 
-    private mutating func systemdDelay() -> Int64 {
+    private mutating func randomSystemdDelay() -> Int64 {
         generators.processes.longTailedNumber(from: 100, doublings: isFaulty ? 9 : 3)
     }
 
@@ -96,7 +96,7 @@ extension SimulatedCluster {
                 cluster.schedule(after: 3_000_000) {
                     if $0.peers[index].unit.job == job { $0.endUnitProcesses(at: index) }
                 }
-                cluster.awaitEmptyUnit(at: index)
+                cluster.waitForUnitProcessesToEnd(at: index)
             }
         case (.start, _), (.stop, .inactive), (.stopIgnoringOrder, _), (.queryStatus, _),
             (.queryStopProgress, _):
@@ -117,15 +117,15 @@ extension SimulatedCluster {
         for toGuard in [true, false] { sendUnitEvent(.changed, at: index, toGuard: toGuard) }
         guard let step else { return }
         let job = peers[index].unit.job
-        schedule(after: systemdDelay()) { if $0.peers[index].unit.job == job { step(&$0) } }
+        schedule(after: randomSystemdDelay()) { if $0.peers[index].unit.job == job { step(&$0) } }
     }
 
     /// Polls every 5 ms until the unit has no processes left, and then makes the unit inactive.
-    private mutating func awaitEmptyUnit(at index: Int) {
+    private mutating func waitForUnitProcessesToEnd(at index: Int) {
         guard peers[index].unit.hasProcesses else { return setUnitState(.inactive, at: index) }
         let job = peers[index].unit.job
         schedule(after: 5_000) {
-            if $0.peers[index].unit.job == job { $0.awaitEmptyUnit(at: index) }
+            if $0.peers[index].unit.job == job { $0.waitForUnitProcessesToEnd(at: index) }
         }
     }
 

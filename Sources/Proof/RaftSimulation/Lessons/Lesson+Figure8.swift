@@ -87,12 +87,12 @@ extension Lesson {
         cluster.run(for: .milliseconds(50))
         cluster.propose(at: 1)
         cluster.run(for: .milliseconds(320))
-        cluster.connectOnly([(1, 2), (2, 3), (2, 4), (2, 5), (3, 4), (3, 5), (4, 5)])
+        cluster.cutAllLinks(except: [(1, 2), (2, 3), (2, 4), (2, 5), (3, 4), (3, 5), (4, 5)])
         cluster.propose(at: 1)
         cluster.run(for: .milliseconds(20))
         // Part (b) of the figure begins here.
         cluster.kill(1)
-        cluster.connectOnly([(3, 4), (3, 5), (4, 5)])
+        cluster.cutAllLinks(except: [(3, 4), (3, 5), (4, 5)])
         for peer in [2, 3, 4] { cluster.delayElections(of: peer, for: .seconds(2)) }
         cluster.run(for: .milliseconds(400))
         cluster.isolate(5)
@@ -101,7 +101,7 @@ extension Lesson {
         // Part (c) of the figure begins here.
         cluster.kill(5)
         cluster.start(1)
-        cluster.connectOnly([(1, 2), (1, 3), (2, 3)])
+        cluster.cutAllLinks(except: [(1, 2), (1, 3), (2, 3)])
         cluster.run(for: .milliseconds(500))
         return cluster
     }

@@ -10,7 +10,7 @@ extension Lesson {
             """)
         var cluster = ScriptedCluster(lessonOf: 5)
         cluster.run(for: .milliseconds(136))
-        cluster.connectOnly([(1, 2), (3, 4), (3, 5), (4, 5)])
+        cluster.cutAllLinks(except: [(1, 2), (3, 4), (3, 5), (4, 5)])
         cluster.run(for: .milliseconds(1_400))
         cluster.heal()
         cluster.run(for: .milliseconds(100))

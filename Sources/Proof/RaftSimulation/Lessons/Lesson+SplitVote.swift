@@ -35,10 +35,10 @@ extension Lesson {
             let it go first.
             """)
         lesson.narrate(
-            .firstSatisfying(race.splitVoteTally(of: other)),
+            .firstSatisfying(race.seesSplitVote(other)),
             "Each has two of five votes, and the fifth voter is dead: the votes are split.",
             [
-                race.splitVoteTally(of: one), race.splitVoteTally(of: other),
+                race.seesSplitVote(one), race.seesSplitVote(other),
                 .eventHappened(.lostPower, to: 1),
             ],
             "The circles are the answers: a full one is a yes, and a crossed one is a no.",
@@ -138,7 +138,7 @@ private struct SplitVoteScenario {
     ///
     /// The candidate has its own vote and that of one voter. The other candidate and the other
     /// voter have refused.
-    func splitVoteTally(of candidate: Int) -> LessonAssertion {
+    func seesSplitVote(_ candidate: Int) -> LessonAssertion {
         let opponent = candidate == first ? second : first
         let side = candidate == first ? 0 : 1
         return .votes(

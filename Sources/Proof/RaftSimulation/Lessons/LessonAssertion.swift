@@ -22,7 +22,7 @@ struct LessonAssertion: Sendable {
     }
 
     /// Asserts that a peer's current state satisfies a predicate.
-    private static func stateMatches(
+    private static func peerStateMatches(
         of peer: Int, _ text: String, _ holds: @escaping @Sendable (NodeStateSummary) -> Bool
     ) -> LessonAssertion {
         LessonAssertion(text: "peer \(peer) \(text)") { scene in
@@ -36,7 +36,7 @@ struct LessonAssertion: Sendable {
     static func `is`(_ peer: Int, _ role: NodeStateSummary.RoleName, in term: UInt64)
         -> LessonAssertion
     {
-        stateMatches(of: peer, "is a \(role) in term \(term)") {
+        peerStateMatches(of: peer, "is a \(role) in term \(term)") {
             $0.role == role && $0.term.number == term
         }
     }
@@ -49,18 +49,18 @@ struct LessonAssertion: Sendable {
         let yes = voters.sorted()
         let no = refusers.sorted()
         let answers = yes.map { "yes of peer \($0)" } + no.map { "no of peer \($0)" }
-        return stateMatches(of: peer, "has the " + answers.joined(separator: ", ")) {
+        return peerStateMatches(of: peer, "has the " + answers.joined(separator: ", ")) {
             $0.votes?.granted.map { Int($0.number) } == yes
                 && $0.votes?.refused.map { Int($0.number) } == no
         }
     }
 
     static func mayVote(_ peer: Int) -> LessonAssertion {
-        stateMatches(of: peer, "may vote") { $0.mayVote }
+        peerStateMatches(of: peer, "may vote") { $0.mayVote }
     }
 
     static func follows(_ peer: Int, _ leader: Int) -> LessonAssertion {
-        stateMatches(of: peer, "follows peer \(leader)") {
+        peerStateMatches(of: peer, "follows peer \(leader)") {
             $0.role == .follower && $0.leader == NodeID(UInt64(leader))
         }
     }
@@ -149,7 +149,7 @@ struct LessonAssertion: Sendable {
     /// Asserts that a peer's last saved membership record lists these ids.
     ///
     /// `ids` has the format of the trace, such as `1, 2, 3`.
-    static func members(of peer: Int, _ ids: String) -> LessonAssertion {
+    static func savedMembers(of peer: Int, _ ids: String) -> LessonAssertion {
         let saving = "saves the members: "
         return LessonAssertion(text: "peer \(peer) \(saving)\(ids)") { scene in
             let last = scene.lastEvent(of: peer) { event in
@@ -210,7 +210,7 @@ struct LessonAssertion: Sendable {
     }
 
     static func token(_ token: UInt64, isOlderThanTermOf peer: Int) -> LessonAssertion {
-        stateMatches(of: peer, "leads a later term than token \(token)") {
+        peerStateMatches(of: peer, "leads a later term than token \(token)") {
             $0.role == .leader && $0.term.number > token
         }
     }
@@ -276,7 +276,9 @@ struct LessonAssertion: Sendable {
     /// is `committed`.
     static func logTerms(of peer: Int, _ terms: [UInt64], committed: UInt64) -> LessonAssertion {
         let entries = terms.map { "term \($0)" }.joined(separator: ", ")
-        return stateMatches(of: peer, "has entries of \(entries), and \(committed) are committed") {
+        return peerStateMatches(
+            of: peer, "has entries of \(entries), and \(committed) are committed"
+        ) {
             $0.entryTerms.map(\.number) == terms && $0.commit.number == committed
         }
     }

@@ -36,16 +36,19 @@ struct SimulatedAddresses: Sendable {
     }
 
     /// Returns the index of the machine that currently has this address, if any.
-    func peer(at endpoint: SocketAddress) -> Int? { endpoints.firstIndex(of: endpoint) }
+    func machineIndex(at endpoint: SocketAddress) -> Int? { endpoints.firstIndex(of: endpoint) }
 
     /// Returns the index of the machine whose address is written as this UTF-8 text, if any.
-    func peer(at text: [UInt8]) -> Int? { endpoints.firstIndex { Array("\($0)".utf8) == text } }
+    func machineIndex(at text: [UInt8]) -> Int? {
+        endpoints.firstIndex { Array("\($0)".utf8) == text }
+    }
 
     /// Returns the index of the machine that a cluster file lists under this id, if that machine
     /// exists.
-    func peer(_ id: Int, in file: SimulatedClusterFile) -> Int? {
+    func machineIndex(ofPeer id: Int, in file: SimulatedClusterFile) -> Int? {
         file.hosts[id].flatMap { host in
-            file.usesNames ? names[Self.hostName(host)] : peer(at: Self.endpoint(UInt32(host)))
+            file.usesNames
+                ? names[Self.hostName(host)] : machineIndex(at: Self.endpoint(UInt32(host)))
         }
     }
 

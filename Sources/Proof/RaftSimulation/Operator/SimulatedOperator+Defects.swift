@@ -21,7 +21,7 @@ extension SimulatedOperator {
     /// machine.
     ///
     /// Sometimes a follower is also powered off.
-    mutating func verifyServiceFindsWorkingMachine() {
+    mutating func verifyServiceMovesToWorkingMachine() {
         guard hasNoViolations else { return }
         for index in peers.indices { cluster.peers[index].defect = nil }
         healAllPeers()
@@ -57,7 +57,7 @@ extension SimulatedOperator {
         guard cluster.run(within: 45_000_000, until: { !$0.hasWorkingService(working) }) else {
             return
         }
-        guard mustYieldByPriority(working), !settings.checksMachines else {
+        guard mustYieldToHigherPriority(working), !settings.checksMachines else {
             return cluster.reportViolation(
                 "the service leaves the only machine where it works", by: working)
         }

@@ -64,7 +64,7 @@ extension SimulatedOperator {
         case .drain where isRunning:
             cluster.sendQuery(generator.oneIn(2) ? .drain : .undrain, to: victim)
         case .staleConfiguration: return injectStaleClusterFile(at: victim)
-        case .timingChange: return continueTimingChange()
+        case .timingChange: return advanceRollingTimingChange()
         case .partition, .pause, .crash, .tornStep, .forgottenVote, .wipe, .cooldown, .guardCrash,
             .signal, .move, .query, .stranger, .adversary, .reload, .drain:
             return false

@@ -62,7 +62,7 @@ extension SimulatedOperator {
         let (healed, condition) = choosePeersToHeal()
         for index in peers.indices where !healed.contains(index) { leaveUnhealed(index, condition) }
         for index in healed { heal(index) }
-        wipePeerAwaitingLostEntry()
+        wipePeerBlockedByLostLogEntry()
         guard settings.timingFitsLatency else {
             return cluster.run(for: .microseconds(recoveryTimeLimit))
         }
@@ -81,7 +81,7 @@ extension SimulatedOperator {
         cluster.network.heal()
         cluster.record(.custom(.healing, "is healed"))
         for index in peers.indices { heal(index) }
-        wipePeerAwaitingLostEntry()
+        wipePeerBlockedByLostLogEntry()
         _ = awaitStableLeader(among: Array(peers.indices)) { cluster in
             let mayVote = cluster.peers.allSatisfy {
                 $0.node.mayVote && $0.node.durable.votingRights != nil
@@ -223,7 +223,7 @@ extension SimulatedOperator {
     /// A peer may have to receive a certain log entry before it can vote again. If the other peer
     /// has lost that entry in a crash, the wait never ends. Wiping the waiting peer is the remedy
     /// that the manual gives under "Replace a disk".
-    private mutating func wipePeerAwaitingLostEntry() {
+    private mutating func wipePeerBlockedByLostLogEntry() {
         guard peers.count == 2 else { return }
         for index in peers.indices where peers[1 - index].disk.hasRecovered {
             guard let awaited = peers[index].disk.state.votingRights?.log,

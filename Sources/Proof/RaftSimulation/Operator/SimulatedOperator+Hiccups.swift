@@ -39,7 +39,7 @@ extension SimulatedOperator {
     /// leader really goes away.
     ///
     /// With three or more peers, a follower is down during the disturbances in half of the runs.
-    mutating func verifyHiccups() {
+    mutating func verifyServiceSurvivesHiccups() {
         if let serviceHost, peers.count > 2, generator.oneIn(2) {
             cluster.crash((serviceHost + 1) % peers.count, generator.oneIn(2) ? .host : .process)
         }
@@ -51,7 +51,7 @@ extension SimulatedOperator {
         if generator.oneIn(2) {
             verifyServiceMoves(after: generator.pick([.kill, .transfer, .silence]))
         } else {
-            verifyWokenLeaderYields(FrozenLeaderScenario(using: &generator))
+            verifyFrozenLeaderYieldsOnWaking(FrozenLeaderScenario(using: &generator))
         }
     }
 

@@ -65,7 +65,7 @@ extension SimulatedOperator {
         cluster.record(.custom(.stopRequest, "is asked to stop"), at: victim)
         let grace = settings.command?.plan.stopGrace ?? .zero
         let stallCount = peers[victim].stallCount
-        cluster.expectExit(
+        cluster.expectDaemonExit(
             of: victim, after: grace.microseconds + cluster.longestHookDelay, stallCount)
         if generator.oneIn(2) {
             cluster.schedule(
@@ -85,7 +85,7 @@ extension SimulatedOperator {
         guard peers[index].isRunning else { return }
         cluster.record(.custom(.stopRequest, "is asked to stop once more"), at: index)
         let duration = peers[index].server.peer.isReadyToExit ? 0 : cluster.longestHookDelay
-        cluster.expectExit(of: index, after: duration, stallCount)
+        cluster.expectDaemonExit(of: index, after: duration, stallCount)
         cluster.handle(.signal(.terminate), at: index)
     }
 
@@ -176,7 +176,7 @@ extension SimulatedOperator {
     /// seconds.
     ///
     /// The result is whether any machine was restarted.
-    mutating func continueTimingChange() -> Bool {
+    mutating func advanceRollingTimingChange() -> Bool {
         guard settings.timing.electionTimeout.lowerBound <= Timing.longestMinimumTimeout else {
             return false
         }

@@ -14,7 +14,7 @@ extension SimulatedOperator {
     ///
     /// Each change of leader on the way must go to a higher priority. It may use no more terms than
     /// an ordinary leadership transfer.
-    mutating func verifyPriorities() {
+    mutating func verifyHighestPriorityPeerLeads() {
         guard hasNoViolations, settings.timingFitsLatency, settings.mix[.priority] > 0,
             settings.isPreempting, awaitLogConvergence(), var leader = cluster.agreedLeader?.peer
         else { return }
@@ -35,7 +35,7 @@ extension SimulatedOperator {
         }
         guard hasNoViolations else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
-        if mustYieldByPriority(leader) {
+        if mustYieldToHigherPriority(leader) {
             cluster.reportViolation(
                 "peer \(NodeID(at: leader)) still leads although its priority is only "
                     + "\(settings.priority(of: leader))")
@@ -59,7 +59,7 @@ extension SimulatedOperator {
     /// Returns whether a peer of higher priority is due to take over from this leader.
     ///
     /// The hand-over could then happen at any moment.
-    func mustYieldByPriority(_ leader: Int) -> Bool {
+    func mustYieldToHigherPriority(_ leader: Int) -> Bool {
         // A leader whose service runs as a standby does not yield to a peer whose service would
         // have to start from cold.
         let isWarm = settings.command(of: leader)?.isStandby == true

@@ -16,7 +16,7 @@ extension SimulatedOperator {
     /// A standby is an instance of the service that is started in advance and waits for its peer to
     /// lead. This test keeps all standbys but one warming up, possibly including the leader's. It
     /// lets all of them become ready before it returns.
-    mutating func verifyStandbys() {
+    mutating func verifyOneReadyStandbySuffices() {
         let eligible = peers.indices.filter {
             settings.command(of: $0)?.isStandby == true && settings.priority(of: $0) > 0
         }
@@ -25,18 +25,18 @@ extension SimulatedOperator {
         let ready = generator.pick(eligible)
         let others = eligible.filter { $0 != ready }
         for index in others { cluster.peers[index].keepsStandbyWarming = true }
-        awaitReadiness(of: [ready])
+        awaitReadyStandbys(on: [ready])
         if let leader = cluster.leader, let other = others.first(where: { $0 != leader }) {
             cluster.sendQuery(.transfer(to: NodeID(at: other)), to: leader)
             cluster.run(for: .microseconds(settings.failoverLimits(for: .transfer).leaderlessTime))
         }
         awaitServiceOnLeader()
         for index in others { cluster.peers[index].keepsStandbyWarming = false }
-        awaitReadiness(of: eligible)
+        awaitReadyStandbys(on: eligible)
         awaitServiceOnLeader()
     }
 
-    private mutating func awaitReadiness(of indices: [Int]) {
+    private mutating func awaitReadyStandbys(on indices: [Int]) {
         let isReady = cluster.run(within: Self.standbyReadyTimeout) { cluster in
             indices.allSatisfy { cluster.peers[$0].node.fitness.readiness == .ready }
         }

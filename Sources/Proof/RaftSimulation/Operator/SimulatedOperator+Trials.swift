@@ -151,7 +151,7 @@ extension SimulatedOperator {
     /// Earlier faults may have inflated the estimates. When a leader is deposed, its followers wait
     /// for one estimated round trip before they start an election. An inflated estimate would
     /// therefore distort the failover time that a trial measures.
-    private mutating func forgetSlowRoundTrips() {
+    private mutating func awaitNormalRoundTripEstimates() {
         let end = now + Self.trialTimeout
         let usual = settings.longestRoundTrip + 10_000
         while hasNoViolations, now < end, let leader = peers.first(where: \.isLeading)?.node {
@@ -169,8 +169,9 @@ extension SimulatedOperator {
         else { return }
         verifyLeaderCommits()
         verifyLeaseIsRenewed()
-        if trial == .higherTerm { forgetSlowRoundTrips() }
-        guard hasNoViolations, let leader = cluster.leader, !mustYieldByPriority(leader) else {
+        if trial == .higherTerm { awaitNormalRoundTripEstimates() }
+        guard hasNoViolations, let leader = cluster.leader, !mustYieldToHigherPriority(leader)
+        else {
             return
         }
         cluster.record(.custom(.trial, "goes through the trial \(trial)"))

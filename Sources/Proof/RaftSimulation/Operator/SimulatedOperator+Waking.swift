@@ -71,7 +71,7 @@ extension SimulatedOperator {
     /// Checks that a frozen leader gives up the service promptly after it wakes.
     ///
     /// The leader's machine stays frozen until another peer has been elected.
-    mutating func verifyWokenLeaderYields(_ scenario: FrozenLeaderScenario) {
+    mutating func verifyFrozenLeaderYieldsOnWaking(_ scenario: FrozenLeaderScenario) {
         // A woken leader may answer a read from its old state until it hears of the later term.
         cluster.areClientsIdle = true
         defer { cluster.areClientsIdle = false }

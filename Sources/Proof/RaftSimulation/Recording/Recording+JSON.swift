@@ -143,18 +143,18 @@ extension Recording.RecordedPeerState {
         }
         return [
             ("role", state.role.rawValue.quoted), ("term", "\(state.term)"),
-            ("vote", orNull(state.vote)), ("leader", orNull(state.leader)),
+            ("vote", jsonOrNull(state.vote)), ("leader", jsonOrNull(state.leader)),
             ("mayVote", "\(state.mayVote)"), ("commit", "\(state.commit)"),
-            ("log", jsonArray(state.entryTerms)), ("votes", orNull(votes)),
-            ("timer", orNull(electionDeadline?.microseconds)),
+            ("log", jsonArray(state.entryTerms)), ("votes", jsonOrNull(votes)),
+            ("timer", jsonOrNull(electionDeadline?.microseconds)),
             ("health", state.health.rawValue.quoted), ("followers", jsonArray(followers)),
-            ("lease", orNull(lease)),
+            ("lease", jsonOrNull(lease)),
             ("command", runsCommand.map { ($0 ? "running" : "idle").quoted }),
             ("store", store?.quoted),
         ]
     }
 
-    private func orNull(_ value: (some CustomStringConvertible)?) -> String {
+    private func jsonOrNull(_ value: (some CustomStringConvertible)?) -> String {
         value?.description ?? "null"
     }
 }

@@ -45,7 +45,7 @@ extension Recording {
             elements.append(#"<text x="\#(first)" y="\#(y - 8)">\#(term)</text>"#)
         }
         for event in events where event.peer == index {
-            let next = event.cssClass(after: style)
+            let next = event.timelineCSSClass(previous: style)
             let nextTerm = event.state?.inspection.term ?? term
             guard next != style || nextTerm != term else { continue }
             finishSegment(at: event.time)
@@ -61,7 +61,7 @@ extension Recording {
 extension Recording.Event {
     /// Returns the CSS class of the peer's timeline after this event, or `nil` if its daemon is
     /// down.
-    fileprivate func cssClass(after before: String?) -> String? {
+    fileprivate func timelineCSSClass(previous before: String?) -> String? {
         switch cause {
         case .world(.killed), .world(.lostPower), .world(.diskFailed): nil
         case .world(.paused): "stopped"

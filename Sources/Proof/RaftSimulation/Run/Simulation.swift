@@ -82,8 +82,8 @@ package struct Simulation: Hashable, Sendable {
     }
 
     private func runScenario() -> SimulatedCluster {
-        if let changes { return changeMembers(changes) }
-        if hasHiccups { return testHiccups() }
+        if let changes { return testMembershipChanges(changes) }
+        if hasHiccups { return testBriefDisturbances() }
         return checksVerdict ? testHealthVerdict() : injectFaultsAndHeal()
     }
 
@@ -92,22 +92,22 @@ package struct Simulation: Hashable, Sendable {
         run.cluster.run(for: .milliseconds(faultyMilliseconds))
         run.healMajorityAndVerifyLiveness()
         run.healAllPeers()
-        run.verifyStandbys()
+        run.verifyOneReadyStandbySuffices()
         guard !hasDefects else {
-            for _ in 0..<2 { run.verifyServiceFindsWorkingMachine() }
+            for _ in 0..<2 { run.verifyServiceMovesToWorkingMachine() }
             return run.cluster
         }
-        run.verifyPriorities()
+        run.verifyHighestPriorityPeerLeads()
         run.runAndVerifyTrial()
         run.verifyStaleFileOrDiskIsDetected()
         run.verifyStore()
         return run.cluster
     }
 
-    private func testHiccups() -> SimulatedCluster {
+    private func testBriefDisturbances() -> SimulatedCluster {
         var run = SimulatedOperator(settings)
         run.startWithoutFaults()
-        run.verifyHiccups()
+        run.verifyServiceSurvivesHiccups()
         run.cluster.checkStoreHistory()
         return run.cluster
     }
@@ -130,7 +130,7 @@ package struct Simulation: Hashable, Sendable {
         return run.cluster
     }
 
-    private func changeMembers(_ count: Int) -> SimulatedCluster {
+    private func testMembershipChanges(_ count: Int) -> SimulatedCluster {
         var run = MembershipChangeOperator(settings)
         run.bootstrapCluster()
         for _ in 0..<count where run.hasNoViolations { run.makeRandomChange() }

@@ -133,7 +133,7 @@ extension ScriptedCluster {
 
     /// Leaves only the given pairs of peers connected, in both directions, and cuts all other
     /// links.
-    mutating func connectOnly(_ open: [(Int, Int)]) {
+    mutating func cutAllLinks(except open: [(Int, Int)]) {
         heal()
         cut(allLinks.filter { pair in !open.contains { $0 == pair || $0 == (pair.1, pair.0) } })
     }
