@@ -276,7 +276,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// How many bytes of the log are on the disk.
     ///
     /// If the log is damaged, this is the extent that was last saved in the file `state`.
-    var logExtent: LogExtent { logFile?.extent ?? stateFile.newest.log }
+    var logExtent: LogByteLengths { logFile?.extent ?? stateFile.newest.log }
 
     /// Saves the log file's current size in the file `state` if the log has grown.
     ///

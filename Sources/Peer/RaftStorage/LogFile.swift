@@ -5,7 +5,7 @@ import Raft
 ///
 /// Both lengths count from the start of the peer's first log file, so they include the files that
 /// have since been replaced.
-struct LogExtent: Hashable {
+struct LogByteLengths: Hashable {
     /// The position at which the last batch ends.
     let end: Int
 
@@ -34,8 +34,9 @@ struct LogFile<Handle: File> {
 
     var batchBytes: Int { usedSize - layout.firstBatchOffset }
 
-    var extent: LogExtent {
-        LogExtent(end: layout.precedingBytes + usedSize, size: layout.precedingBytes + capacity)
+    var extent: LogByteLengths {
+        LogByteLengths(
+            end: layout.precedingBytes + usedSize, size: layout.precedingBytes + capacity)
     }
 
     init(_ handle: Handle, _ recovery: LogFileFormat.RecoveredLog, capacity: Int) {
@@ -135,14 +136,14 @@ struct LogFile<Handle: File> {
             if end < capacity {
                 try handle.write(bytes, at: usedSize)
             } else {
-                try detector.monitorWrite(to: handle, expectedSize: capacity) {
+                try detector.writeCheckingForTruncation(to: handle, expectedSize: capacity) {
                     () throws(SystemError) in
                     try grow(to: newFileSize, with: bytes)
                 }
             }
         } catch {
             guard error.isOutOfSpace else { throw error }
-            try detector.monitorWrite(to: handle, expectedSize: capacity) {
+            try detector.writeCheckingForTruncation(to: handle, expectedSize: capacity) {
                 () throws(SystemError) in
                 try erasePartialWrite(of: newFileSize - usedSize)
             }

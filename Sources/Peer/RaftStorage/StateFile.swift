@@ -21,7 +21,7 @@ struct StateFile<Handle: File> {
     /// the disk id only if the file does not have an id yet.
     mutating func write(
         _ state: DurableState, isDrained: Bool, promiseDuration: Duration? = nil,
-        isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogExtent
+        isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogByteLengths
     ) throws(SystemError) {
         let next = StateRevision(
             sequence: newest.sequence + 1, state: state, isDrained: isDrained,
@@ -33,7 +33,9 @@ struct StateFile<Handle: File> {
         if offset + slot.count < StateFileFormat.size {
             try handle.write(slot, at: offset)
         } else {
-            try truncationDetector.monitorWrite(to: handle, expectedSize: StateFileFormat.size) {
+            try truncationDetector.writeCheckingForTruncation(
+                to: handle, expectedSize: StateFileFormat.size
+            ) {
                 [handle] () throws(SystemError) in
                 try handle.write(slot, at: offset)
             }
@@ -86,7 +88,7 @@ struct StateRevision: Hashable {
     /// drawn at the next start.
     var diskID: UInt64?
 
-    var log: LogExtent { LogExtent(end: logEnd, size: max(logEnd, logSize)) }
+    var log: LogByteLengths { LogByteLengths(end: logEnd, size: max(logEnd, logSize)) }
 
     func encoded(for owner: DataDirectoryOwner) -> [UInt8] {
         var bytes = FileHeader(kind: .state, owner: owner).encoded

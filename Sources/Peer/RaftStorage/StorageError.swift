@@ -107,11 +107,11 @@ extension StorageError: CustomStringConvertible {
         case .newerFormat: "start the newer program"
         case .locked: "stop that one first, or give this peer another data directory"
         case .moved: "put it back"
-        case .failed(let error): Self.advice(after: error.number)
+        case .failed(let error): Self.operatorAdvice(for: error.number)
         }
     }
 
-    private static func advice(after number: ErrorNumber) -> String {
+    private static func operatorAdvice(for number: ErrorNumber) -> String {
         switch number {
         case .noSpace, .quotaExceeded: "make room on the disk and start again"
         case .readOnlyFileSystem: "mount the file system for writing and start again"

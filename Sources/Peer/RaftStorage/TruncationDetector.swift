@@ -14,7 +14,7 @@ struct TruncationDetector {
     /// after it.
     ///
     /// `size` is the number of bytes that the file should have before the write.
-    mutating func monitorWrite(
+    mutating func writeCheckingForTruncation(
         to file: some File, expectedSize size: Int, _ write: () throws(SystemError) -> Void
     ) throws(SystemError) {
         if try file.status().size < size { wasTruncated = true }

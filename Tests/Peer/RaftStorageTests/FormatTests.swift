@@ -59,7 +59,7 @@ struct FormatTests {
         // An earlier release writes zeros after the first checksum.
         let earlier = Array(bytes[..<160]) + [UInt8](repeating: 0, count: 24)
         #expect(StateRevision(copy: earlier[...])?.diskID == nil)
-        #expect(StateRevision(copy: earlier[...])?.log == LogExtent(end: 0x0809, size: 0x0809))
+        #expect(StateRevision(copy: earlier[...])?.log == LogByteLengths(end: 0x0809, size: 0x0809))
         #expect(Array(bytes[..<96]) == FileHeader(kind: .state, owner: owner).encoded)
         let numbers = stride(from: 96, to: 152, by: 8).map { bytes[...].number(at: $0) as UInt64 }
         #expect(numbers == [2, 3, 4, 5, 6, 7, 0x0809])
