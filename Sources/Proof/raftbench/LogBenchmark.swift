@@ -162,7 +162,7 @@ struct LogBenchmark {
             durations.leader.append(next.duration)
             var client = StoreClient(
                 try ClusterClient(cluster.configuration), timeout: .seconds(10))
-            _ = try client.change(in: nil, if: [], [.put(key, value: [])])
+            _ = try client.applyChanges(in: nil, if: [], [.put(key, value: [])])
             durations.command.append(Instant.now - start)
             try cluster.revive(old.leader, after: .kill)
         }

@@ -44,7 +44,7 @@ package struct StoreClient {
     /// Applies the changes at most once, provided that the conditions hold.
     ///
     /// If `term` is not `nil`, the changes take effect only in that term.
-    package mutating func change(
+    package mutating func applyChanges(
         in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
     ) throws -> StoreResponse {
         try perform(.change(in: term, if: conditions, changes))
@@ -64,7 +64,9 @@ package struct StoreClient {
             window = exchange.window
         }
         while true {
-            for request in exchange.requests(at: .now) { try client.transport.send(request) }
+            for request in exchange.takeDueDatagrams(at: .now) {
+                try client.transport.send(request)
+            }
             if let result = exchange.result { return try result.get() }
             let events = try client.transport.receive(until: exchange.deadline)
             for event in events { exchange.handle(event, at: .now) }

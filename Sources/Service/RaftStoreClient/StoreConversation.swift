@@ -117,7 +117,7 @@ struct StoreConversation: Sendable {
     var isForbidden: Bool { datagrams.count { $0.refusal == .forbidden } > datagrams.count / 2 }
 
     /// Returns the datagrams that must be sent now, whether for the first time or as retries.
-    mutating func requests(at now: Instant) -> [PeerQuery.Request] {
+    mutating func takeDueDatagrams(at now: Instant) -> [PeerQuery.Request] {
         while nextUnsentIndex < datagrams.count, canSendDatagram(at: now) {
             inFlight.append(nextUnsentIndex)
             datagrams[nextUnsentIndex].firstSendTime = now

@@ -124,9 +124,9 @@ package struct StoreExchange: Sendable {
 
     /// Returns the datagrams that must be sent now, after starting a new attempt if the last one
     /// has ended or timed out.
-    package mutating func requests(at now: Instant) -> [PeerQuery.Request] {
+    package mutating func takeDueDatagrams(at now: Instant) -> [PeerQuery.Request] {
         while result == nil, isConversationOver(at: now) { finishConversation(at: now) }
-        return result == nil ? conversation.requests(at: now) : []
+        return result == nil ? conversation.takeDueDatagrams(at: now) : []
     }
 
     /// Handles a reply from a peer, or the report that a peer is unreachable.

@@ -22,12 +22,12 @@ struct StoreConversationTests {
     @Test("a request is sent to all peers, and is resent to non-leaders until the leader responds")
     mutating func search() {
         var conversation = conversation(10, to: [0, 1, 2])
-        let first = conversation.requests(at: instant(0))
+        let first = conversation.takeDueDatagrams(at: instant(0))
         #expect(first.map(\.peerIndex) == [0, 1, 2])
         conversation.handle(reply(.notLeader(NodeID(2)), to: first[0]), at: instant(1))
         conversation.handle(.unreachable(.refused, 2), at: instant(1))
         #expect(conversation.outcome == nil)
-        #expect(conversation.requests(at: instant(26)).map(\.peerIndex) == [0, 2])
+        #expect(conversation.takeDueDatagrams(at: instant(26)).map(\.peerIndex) == [0, 2])
         conversation.handle(
             reply(.response(PayloadPiece(of: [1, 2], at: 0)), to: first[1]), at: instant(27))
         #expect(conversation.outcome == .response([1, 2]))
@@ -41,7 +41,7 @@ struct StoreConversationTests {
         var conversation = conversation(10, to: [0])
         let piece = PayloadPiece(
             offset: 0, totalBytes: bytes, data: [UInt8](repeating: 1, count: 624))
-        let request = conversation.requests(at: instant(0))[0]
+        let request = conversation.takeDueDatagrams(at: instant(0))[0]
         conversation.handle(reply(.response(piece), to: request), at: instant(1))
         #expect(conversation.outcome == .response([]))
     }
@@ -56,7 +56,7 @@ struct StoreConversationTests {
         var now: UInt64 = 0
         while conversation.outcome == nil, now < 60_000 {
             now += 10
-            let requests = conversation.requests(at: instant(now))
+            let requests = conversation.takeDueDatagrams(at: instant(now))
             #expect(requests.count <= 32)
             for request in requests {
                 guard case .store(let datagram) = request.query else { continue }
@@ -94,7 +94,7 @@ struct StoreConversationTests {
             while let first = replies.first, first.at <= now {
                 conversation.handle(replies.removeFirst().event, at: instant(now))
             }
-            for request in conversation.requests(at: instant(now)) {
+            for request in conversation.takeDueDatagrams(at: instant(now)) {
                 guard case .store(let datagram) = request.query else { continue }
                 let offset = if case .response(let from) = datagram.operation { from } else { 0 }
                 linkFree = max(linkFree, now) + 5
@@ -118,9 +118,11 @@ struct StoreConversationTests {
         ] {
             var conversation = conversation(10, to: [0])
             #expect(!conversation.isRequestSent)
-            let request = conversation.requests(at: instant(0))[0]
+            let request = conversation.takeDueDatagrams(at: instant(0))[0]
             #expect(conversation.isRequestSent)
-            if attempts == 2 { #expect(conversation.requests(at: instant(50)) == [request]) }
+            if attempts == 2 {
+                #expect(conversation.takeDueDatagrams(at: instant(50)) == [request])
+            }
             conversation.handle(reply(.pending, to: request), at: instant(60))
             #expect(conversation.outcome == nil)
             conversation.handle(reply(report, to: request), at: instant(60))
@@ -131,7 +133,7 @@ struct StoreConversationTests {
     @Test("a request is refused once every peer has denied access")
     mutating func refused() {
         var conversation = conversation(10, to: [0, 1])
-        let requests = conversation.requests(at: instant(0))
+        let requests = conversation.takeDueDatagrams(at: instant(0))
         conversation.handle(reply(.forbidden, to: requests[0]), at: instant(1))
         #expect(conversation.outcome == nil)
         conversation.handle(reply(.forbidden, to: requests[1]), at: instant(1))

@@ -39,14 +39,14 @@ struct StoreExchangeTests {
     )
     mutating func position() throws {
         var exchange = try change()
-        let search = exchange.requests(at: instant(0))
+        let search = exchange.takeDueDatagrams(at: instant(0))
         #expect(search.map(\.peerIndex) == [0, 1, 2])
         exchange.handle(reply(.position(LogIndex(8)), to: search[1]), at: instant(1))
-        let request = try #require(exchange.requests(at: instant(1)).first)
+        let request = try #require(exchange.takeDueDatagrams(at: instant(1)).first)
         #expect(request.peerIndex == 1)
         #expect(change(in: request)?.idempotencyToken?.since == LogIndex(8))
         exchange.handle(reply(.outcome(.done(LogIndex(9))), to: request), at: instant(2))
-        #expect(exchange.requests(at: instant(2)).isEmpty)
+        #expect(exchange.takeDueDatagrams(at: instant(2)).isEmpty)
         #expect(exchange.result == .success(.outcome(.done(LogIndex(9)))))
         #expect(exchange.leader == 1)
     }
@@ -56,12 +56,12 @@ struct StoreExchangeTests {
         arguments: [StoreReply.busy, .notLeader(nil)])
     mutating func lateCopy(refusal: StoreReply) throws {
         var exchange = try change()
-        let search = exchange.requests(at: instant(0))
+        let search = exchange.takeDueDatagrams(at: instant(0))
         exchange.handle(reply(.position(LogIndex(8)), to: search[1]), at: instant(1))
-        let request = exchange.requests(at: instant(1))[0]
+        let request = exchange.takeDueDatagrams(at: instant(1))[0]
         exchange.handle(
             .reply(.store(refusal), from: 1, sequence: request.sequence), at: instant(2))
-        #expect(exchange.requests(at: instant(2_100)).isEmpty)
+        #expect(exchange.takeDueDatagrams(at: instant(2_100)).isEmpty)
         #expect(exchange.result == .failure(.noAnswer(isUndecided: true)))
     }
 
@@ -73,12 +73,12 @@ struct StoreExchangeTests {
             (1, StoreExchange.Failure.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),
         ] {
             var exchange = try change()
-            for request in exchange.requests(at: instant(0)).prefix(refusals) {
+            for request in exchange.takeDueDatagrams(at: instant(0)).prefix(refusals) {
                 exchange.handle(
                     .reply(.store(.forbidden), from: request.peerIndex, sequence: request.sequence),
                     at: instant(1))
             }
-            #expect(exchange.requests(at: instant(2_100)).isEmpty)
+            #expect(exchange.takeDueDatagrams(at: instant(2_100)).isEmpty)
             #expect(exchange.result == .failure(end))
         }
     }
@@ -87,17 +87,17 @@ struct StoreExchangeTests {
         "if the leader goes silent, the client sends the identical transaction to the next leader")
     mutating func secondLeader() throws {
         var exchange = try change()
-        let search = exchange.requests(at: instant(0))
+        let search = exchange.takeDueDatagrams(at: instant(0))
         exchange.handle(reply(.position(LogIndex(8)), to: search[1]), at: instant(1))
-        let first = change(in: exchange.requests(at: instant(1))[0])
-        let again = exchange.requests(at: instant(501))
+        let first = change(in: exchange.takeDueDatagrams(at: instant(1))[0])
+        let again = exchange.takeDueDatagrams(at: instant(501))
         #expect(again.map(\.peerIndex) == [0, 1, 2])
         exchange.handle(reply(.position(LogIndex(20)), to: again[2]), at: instant(502))
-        let second = exchange.requests(at: instant(502))
+        let second = exchange.takeDueDatagrams(at: instant(502))
         #expect(second.map(\.peerIndex) == [2])
         #expect(first != nil)
         #expect(change(in: second[0]) == first)
-        #expect(exchange.requests(at: instant(2_100)).isEmpty)
+        #expect(exchange.takeDueDatagrams(at: instant(2_100)).isEmpty)
         #expect(exchange.result == .failure(.noAnswer(isUndecided: true)))
     }
 }

@@ -50,7 +50,7 @@ extension SimulatedCluster {
     /// If the operation has a result, this method finishes it. Otherwise, it schedules the client's
     /// next retry or timeout. `replier` is the machine whose reply has just arrived, if any.
     private mutating func advanceDatagramExchange(of client: Int, after replier: Int? = nil) {
-        let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
+        let requests = clients[client].exchange?.takeDueDatagrams(at: Instant(now)) ?? []
         for request in requests {
             let plain = SimulationCodec.bytes(
                 of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)

@@ -153,7 +153,7 @@ final class DatagramStoreAccess: StoreAccess {
         guard let key = StoreKey(Array(key.utf8)) else { return .unknown }
         let conditions = ifUnchanged ? [StoreCondition(key, .revision(lastReadRevision))] : []
         let change = StoreChange.put(key, value: Array(value.utf8))
-        return switch try? client.change(in: nil, if: conditions, [change]) {
+        return switch try? client.applyChanges(in: nil, if: conditions, [change]) {
         case .outcome(.done)?: .done
         case .outcome(.conflict)?: .conflict
         case _: .unknown

@@ -64,7 +64,7 @@ private final class Appender: Sendable {
         _ store: inout StoreClient, if condition: StoreCondition?, _ change: StoreChange
     ) -> AppendOutcome {
         let conditions = condition.map { [$0] } ?? []
-        switch try? store.change(in: nil, if: conditions, [change]) {
+        switch try? store.applyChanges(in: nil, if: conditions, [change]) {
         case .outcome(.done)?: return .done
         case .outcome(.conflict)?: return .refused
         case _: return .unknown
@@ -204,7 +204,8 @@ extension RealProcesses {
             for count in 0..<100 {
                 let change = StoreChange.put(
                     try StoreKey(checking: Array("\(count)".utf8)), value: [1])
-                guard case .outcome(.done) = try store.change(in: nil, if: [], [change]) else {
+                guard case .outcome(.done) = try store.applyChanges(in: nil, if: [], [change])
+                else {
                     Issue.record("change \(count) was not made")
                     return
                 }
