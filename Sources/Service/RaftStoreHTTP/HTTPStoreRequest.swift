@@ -128,7 +128,8 @@ extension HTTPStoreRequest {
             let prefix = StoreKey.Prefix(query.bytes("prefix") ?? [])
             let subject = HTTPStoreRequest.Read.Target.listing(
                 prefix, withValues: try query.flag("values"))
-            return .read(try parseRead(subject, spelled: query.rawValue("prefix"), query, request))
+            return .read(
+                try parseReadRequest(subject, rawName: query.rawValue("prefix"), query, request))
         case .post:
             _ = try QueryString(request.query, knowing: [])
             guard request.ifMatch == nil, request.ifNoneMatch == nil else {
@@ -147,7 +148,7 @@ extension HTTPStoreRequest {
         case .get, .head, .options:
             let query = try QueryString(request.query, knowing: ["after", "wait"])
             let spelling = request.path.dropFirst("/store/".count)
-            return .read(try parseRead(.value(key), spelled: spelling, query, request))
+            return .read(try parseReadRequest(.value(key), rawName: spelling, query, request))
         case .put, .delete:
             _ = try QueryString(request.query, knowing: [])
             let isPut = request.method == .put
@@ -165,8 +166,8 @@ extension HTTPStoreRequest {
     /// Parses the query parameters and conditional headers of a read.
     ///
     /// `spelling` is the key or prefix before percent-decoding.
-    private static func parseRead(
-        _ target: HTTPStoreRequest.Read.Target, spelled spelling: Substring, _ query: QueryString,
+    private static func parseReadRequest(
+        _ target: HTTPStoreRequest.Read.Target, rawName spelling: Substring, _ query: QueryString,
         _ request: Request
     ) throws(StoreProblem) -> HTTPStoreRequest.Read {
         let after = try query.revision("after")

@@ -17,7 +17,7 @@ extension StoreHTTPHandler {
     /// Validates a `POST /lead` request, and keeps it waiting for
     /// ``respondToLeadRequests(with:at:)``.
     mutating func acceptRequestToLead(
-        _ request: Request, of number: Int, isFromCommand: Bool
+        _ request: Request, onConnection number: Int, isFromCommand: Bool
     ) throws(StoreProblem) {
         guard request.method == .post else {
             throw StoreProblem(
@@ -58,7 +58,7 @@ extension StoreHTTPHandler {
         case .notYet: return
         case .granted(let granted) where term == nil || term == granted:
             guard requests.values.contains(where: \.isLead) else { return }
-            if term == nil { bind(to: granted, at: now) }
+            if term == nil { bindStandbySocket(to: granted, at: now) }
             response = Response(.ok, .json, "{\"term\":\(granted)}\n")
         case .granted, .fenced: response = Response(.askedToEnd)
         }
@@ -71,7 +71,7 @@ extension StoreHTTPHandler {
     ///
     /// Until now, its reads could return stale data. Any reads that are still waiting are queued
     /// again, so that the leader confirms them first.
-    private mutating func bind(to term: Term, at now: Instant) {
+    private mutating func bindStandbySocket(to term: Term, at now: Instant) {
         self.term = term
         for (number, request) in requests {
             switch request {

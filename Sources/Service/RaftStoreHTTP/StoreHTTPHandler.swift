@@ -151,7 +151,8 @@ package struct StoreHTTPHandler: Sendable {
                 guard request.path != Self.leadPath else {
                     let isFromService = isFromCommandCache[number] ?? isFromCommand(number)
                     isFromCommandCache[number] = isFromService
-                    try acceptRequestToLead(request, of: number, isFromCommand: isFromService)
+                    try acceptRequestToLead(
+                        request, onConnection: number, isFromCommand: isFromService)
                     continue
                 }
                 switch try HTTPStoreRequest(request) {
@@ -222,10 +223,10 @@ package struct StoreHTTPHandler: Sendable {
         for result in results {
             switch result.outcome {
             case .applied(_, let response):
-                completeChange(result.ticket, StoreOutcome(response), else: .unknown, at: now)
-            case .unknown: completeChange(result.ticket, nil, else: .unknown, at: now)
+                completeChange(result.ticket, StoreOutcome(response), orFailWith: .unknown, at: now)
+            case .unknown: completeChange(result.ticket, nil, orFailWith: .unknown, at: now)
             case .refused, .busy:
-                completeChange(result.ticket, nil, else: .busy, at: now)
+                completeChange(result.ticket, nil, orFailWith: .busy, at: now)
                 for (number, _) in pendingReads(withTicket: result.ticket) {
                     respond(Response(term == nil ? .catchingUp : .fenced), to: number, at: now)
                 }
@@ -252,7 +253,8 @@ package struct StoreHTTPHandler: Sendable {
     /// After a revision conflict, the request's `If-Match` and `If-None-Match` headers may allow
     /// another attempt. The change is then queued for a retry instead.
     private mutating func completeChange(
-        _ ticket: UInt64, _ outcome: StoreOutcome?, else problem: StoreProblem, at now: Instant
+        _ ticket: UInt64, _ outcome: StoreOutcome?, orFailWith problem: StoreProblem,
+        at now: Instant
     ) {
         guard let number = connectionsByTicket.removeValue(forKey: ticket),
             case .change(let write, ticket, let until)? = requests[number]
