@@ -106,7 +106,7 @@ extension Cluster {
 
     /// Polls the peers for the given duration, and passes their latest reports to `inspect` after
     /// each poll.
-    package func watch(for duration: Duration, _ inspect: (Reports) throws -> Void) throws {
+    package func watchReports(for duration: Duration, _ inspect: (Reports) throws -> Void) throws {
         _ = try poll(for: duration) { reports -> Never? in
             try inspect(reports)
             return nil

@@ -11,7 +11,7 @@ package import RaftConfiguration
 /// ``DatagramProxy``, which can drop and delay them.
 ///
 /// ```swift
-/// let cluster = try Cluster(ClusterPlan(siblingProgram("raftd"), peers: 3))
+/// let cluster = try Cluster(ClusterPlan(pathOfBuiltProgram("raftd"), peers: 3))
 /// try cluster.startAll()
 /// let first = try cluster.waitForLeader()
 /// try cluster.waitUntilAllMayVote()
@@ -74,7 +74,8 @@ package final class Cluster {
         timing = plan.timing
         peers = zip(plan.ids, layout.addresses).map { id, address in
             PeerProcess(
-                id, at: address, command: plan.command(id, in: directory), in: directory.path)
+                id, at: address, command: plan.commandLine(forPeer: id, in: directory),
+                in: directory.path)
         }
         client = try ClusterClient(configuration)
         self.proxy = proxy
@@ -133,7 +134,7 @@ package final class Cluster {
 
 extension ClusterPlan {
     /// Returns the command line that starts the given peer.
-    fileprivate func command(_ id: NodeID, in directory: TemporaryDirectory) -> [String] {
+    fileprivate func commandLine(forPeer id: NodeID, in directory: TemporaryDirectory) -> [String] {
         let data = directory.file("data-\(id)")
         return (wrapper?(id, data) ?? [])
             + [program, "--config", directory.file("cluster-\(id).json"), "--id", "\(id)"]

@@ -24,14 +24,14 @@ package final class DatagramProxy {
 
     private let peers: [(id: NodeID, address: SocketAddress)]
     private let codec: DatagramCodec
-    private var standIns: [StandInSocket] = []
+    private var standIns: [ProxySocket] = []
     private var delayed: [(due: Instant, route: Route, bytes: [UInt8])] = []
 
     /// A socket of the proxy that stands in for the receiver on one route.
     ///
     /// For example, on the route from peer 1 to peer 2, peer 1 sends to this socket and believes it
     /// to be peer 2.
-    private final class StandInSocket {
+    private final class ProxySocket {
         let route: Route
         let socket: UDPSocket
         var quality = LinkQuality.perfect
@@ -50,7 +50,7 @@ package final class DatagramProxy {
         for from in ids {
             for to in ids where to != from {
                 let address = layout.address(at: ids.count + standIns.count)
-                standIns.append(try StandInSocket(on: Route(from: from, to: to), at: address))
+                standIns.append(try ProxySocket(on: Route(from: from, to: to), at: address))
             }
         }
     }
@@ -61,11 +61,11 @@ package final class DatagramProxy {
     func addresses(seenBy observer: NodeID) -> [SocketAddress] {
         peers.map { id, address in
             id == observer
-                ? address : standInSocket(on: Route(from: observer, to: id)).socket.localAddress
+                ? address : proxySocket(on: Route(from: observer, to: id)).socket.localAddress
         }
     }
 
-    private func standInSocket(on route: Route) -> StandInSocket {
+    private func proxySocket(on route: Route) -> ProxySocket {
         guard let standIn = standIns.first(where: { $0.route == route }) else {
             preconditionFailure("there is no way from \(route.from) to \(route.to)")
         }
@@ -78,8 +78,8 @@ package final class DatagramProxy {
 
     /// Accesses the packet loss and delay of the route from one peer to another.
     package subscript(route: Route) -> LinkQuality {
-        get { standInSocket(on: route).quality }
-        set { standInSocket(on: route).quality = newValue }
+        get { proxySocket(on: route).quality }
+        set { proxySocket(on: route).quality = newValue }
     }
 
     /// Applies the same packet loss and delay to every route.
@@ -107,7 +107,7 @@ package final class DatagramProxy {
     }
 
     /// Returns the datagrams that have been recorded so far, and clears the recording.
-    package func takeCaptured() -> [CapturedDatagram] {
+    package func takeCapturedDatagrams() -> [CapturedDatagram] {
         defer { captured = [] }
         return captured
     }
@@ -138,7 +138,7 @@ extension DatagramProxy {
 
     /// Records a datagram that has arrived, and then either drops it or schedules its delivery,
     /// according to the route's quality.
-    private func enqueueOrDrop(_ datagram: RaftPOSIX.Datagram, at standIn: StandInSocket) {
+    private func enqueueOrDrop(_ datagram: RaftPOSIX.Datagram, at standIn: ProxySocket) {
         let route = standIn.route
         let quality = standIn.quality
         guard datagram.source == address(of: route.from) else { return }
@@ -152,7 +152,7 @@ extension DatagramProxy {
 
     /// Sends a datagram to the route's receiver, as if it came from the route's sender.
     package func inject(_ bytes: [UInt8], on route: Route) {
-        let sender = standInSocket(on: Route(from: route.to, to: route.from))
+        let sender = proxySocket(on: Route(from: route.to, to: route.from))
         // If the system refuses to send the datagram, the datagram is lost, as it would be without
         // a proxy.
         if let receiver = address(of: route.to) { _ = sender.socket.send(bytes, to: receiver) }

@@ -46,7 +46,7 @@ package struct Histogram: Hashable, Sendable {
     ///
     /// - Parameter columns: The available width in characters. A value below 30 is treated as 30.
     /// - Returns: The lines, without line feeds.
-    package func lines(columns: Int = 80) -> [String] {
+    package func chartLines(columns: Int = 80) -> [String] {
         let highestCount = counts.max() ?? 1
         let maxBarLength = max(columns, 30) - 24
         return counts.enumerated().map { row, count in

@@ -20,21 +20,21 @@ package struct JSONLogLine: Sendable, CustomStringConvertible {
         description = String(decoding: bytes, as: UTF8.self)
     }
 
-    package var event: String? { text("event") }
+    package var event: String? { stringField("event") }
 
     /// The severity of the event, as the word in the `level` field.
-    package var level: String? { text("level") }
+    package var level: String? { stringField("level") }
 
     /// The human-readable description of the event, or an empty string if the line has none.
-    package var message: String { text("message") ?? "" }
+    package var message: String { stringField("message") ?? "" }
 
     /// The other peer that the event concerns, or `nil` if the line names none.
-    package var otherPeer: NodeID? { number("other").map { NodeID($0) } }
+    package var otherPeer: NodeID? { numberField("other").map { NodeID($0) } }
 
     /// Returns the value of a string field, or `nil` if the field is missing or is not a string.
-    package func text(_ name: String) -> String? { object[name]?.text }
+    package func stringField(_ name: String) -> String? { object[name]?.text }
 
     /// Returns the value of a numeric field, or `nil` if the field is missing or is not a whole
     /// number.
-    package func number(_ name: String) -> UInt64? { object[name]?.number }
+    package func numberField(_ name: String) -> UInt64? { object[name]?.number }
 }

@@ -55,7 +55,7 @@ package final class TemporaryDirectory {
 /// Returns the path of a program that is in the same directory as the running executable.
 ///
 /// Swift Package Manager puts all programs of a build, including the tests, into one directory.
-package func siblingProgram(_ name: String) -> String {
+package func pathOfBuiltProgram(_ name: String) -> String {
     let executable = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
     return URL(filePath: executable ?? CommandLine.arguments[0]).deletingLastPathComponent()
         .appending(path: name).path

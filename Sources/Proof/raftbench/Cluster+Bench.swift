@@ -71,7 +71,7 @@ final class OwnedProcess {
     init(_ launch: LaunchConfiguration) throws { process = try ChildProcess(launch) }
 }
 
-let raftbenchPath = siblingProgram("raftbench")
+let raftbenchPath = pathOfBuiltProgram("raftbench")
 
 /// A failure that a benchmark inflicts on the leader in order to cause a failover.
 enum Fault: Equatable {

@@ -46,7 +46,7 @@ private struct IdleBenchmark {
         leader = try cluster.waitForStableLeader().leader
         // Let the peers become idle again after the queries for the leader.
         try cluster.idle(for: .seconds(1))
-        _ = cluster.proxy?.takeCaptured()
+        _ = cluster.proxy?.takeCapturedDatagrams()
         let start = Instant.now
         before = try cluster.peers.map(Self.resourceUsage)
         for second in 0..<options.seconds {
@@ -55,7 +55,7 @@ private struct IdleBenchmark {
         }
         duration = Instant.now - start
         after = try cluster.peers.map(Self.resourceUsage)
-        captured = (cluster.proxy?.takeCaptured() ?? []).filter { $0.message != nil }
+        captured = (cluster.proxy?.takeCapturedDatagrams() ?? []).filter { $0.message != nil }
     }
 
     private static func resourceUsage(of peer: PeerProcess) throws -> ResourceUsage {

@@ -43,7 +43,7 @@ struct Options {
             + (arguments.has(.keys) ? [ClusterVariant(hasKeys: true)] : [])
             + (arguments.has(.memory) ? [ClusterVariant(isInMemory: true)] : [])
             + (arguments.value(.against).map { [ClusterVariant(program: $0)] } ?? [])
-        program = arguments.value(.raftd) ?? siblingProgram("raftd")
+        program = arguments.value(.raftd) ?? pathOfBuiltProgram("raftd")
         etcd =
             arguments.value(.etcd)
             ?? (LaunchConfiguration.launchProblem(ofProgram: "etcd") == nil ? "etcd" : nil)

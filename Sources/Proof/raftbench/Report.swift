@@ -26,7 +26,7 @@ extension DurationSample {
 
     /// The summary line of the sample, followed by the lines of a histogram.
     var chart: [String] {
-        ["  " + summary] + Histogram(self).lines(columns: StandardStream.output.columns ?? 80)
+        ["  " + summary] + Histogram(self).chartLines(columns: StandardStream.output.columns ?? 80)
     }
 
     /// The minimum, the median, the 90th percentile and the maximum, in microseconds on one line.

@@ -66,11 +66,11 @@ struct DatagramProxyTests {
         let arrived = try #require(try fixture.arrival(within: .seconds(5)))
         #expect(arrived.bytes == (try fixture.bytes(term: 3)))
         #expect(arrived.source == fixture.proxy.addresses(seenBy: NodeID(2))[0])
-        let captured = fixture.proxy.takeCaptured()
+        let captured = fixture.proxy.takeCapturedDatagrams()
         #expect(captured.map(\.message) == [.probe(Probe(term: Term(3)))])
         #expect(captured.map(\.route) == [Fixture.route])
         #expect(captured.map(\.isForwarded) == [true])
-        #expect(fixture.proxy.takeCaptured() == [])
+        #expect(fixture.proxy.takeCapturedDatagrams() == [])
     }
 
     @Test("the proxy drops a datagram on a cut route, and records it as lost")

@@ -14,12 +14,12 @@ struct LogLineTests {
         #expect(line.event == "peerSilent")
         #expect(line.level == "warning")
         #expect(line.otherPeer == NodeID(2))
-        #expect(line.number("answering") == 2)
+        #expect(line.numberField("answering") == 2)
         #expect(line.message == "peer 2 does not answer")
         #expect(line.description == text)
-        #expect(line.number("level") == nil)
-        #expect(line.text("other") == nil)
-        #expect(line.text("nothing") == nil)
+        #expect(line.numberField("level") == nil)
+        #expect(line.stringField("other") == nil)
+        #expect(line.stringField("nothing") == nil)
     }
 
     @Test(

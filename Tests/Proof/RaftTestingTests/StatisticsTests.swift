@@ -55,7 +55,7 @@ struct StatisticsTests {
     )
     func bars() {
         let durations = [Duration](repeating: .milliseconds(10), count: 999) + [.milliseconds(12)]
-        let lines = Histogram(DurationSample(durations), rows: 3).lines(columns: 34)
+        let lines = Histogram(DurationSample(durations), rows: 3).chartLines(columns: 34)
         #expect(lines[0] == "      10.0 ms  ██████████ 999")
         #expect(lines.last == "      12.0 ms  █ 1")
     }

@@ -13,7 +13,7 @@ extension RealProcesses {
             let cluster = try startedCluster(3, proxied: true)
             let proxy = try #require(cluster.proxy)
             let leadership = try cluster.waitForLeader()
-            _ = proxy.takeCaptured()
+            _ = proxy.takeCapturedDatagrams()
             try cluster.expectUnchanged(leadership, for: .seconds(10))
             for follower in cluster.others(than: leadership.leader) {
                 let sent = proxy.heartbeats(from: leadership.leader, to: follower)

@@ -13,10 +13,10 @@ import Testing
 enum RealProcesses {}
 
 /// The path of the `raftd` that was built with these tests.
-let raftd = siblingProgram("raftd")
+let raftd = pathOfBuiltProgram("raftd")
 
 /// The path of the `raftctl` that was built with these tests.
-let raftctl = siblingProgram("raftctl")
+let raftctl = pathOfBuiltProgram("raftctl")
 
 /// Starts a cluster of this many peers, and waits until all of them may vote.
 func startedCluster(
@@ -83,7 +83,7 @@ extension Cluster {
         _ leadership: LeaderAndTerm, for duration: Duration, among ids: [NodeID]? = nil
     ) throws {
         let ids = ids ?? runningIDs
-        try watch(for: duration) { reports in
+        try watchReports(for: duration) { reports in
             for report in ids.compactMap({ reports[$0] }) {
                 try #require(report.term == leadership.term, "\(report)")
                 try #require(report.leader == leadership.leader, "\(report)")
@@ -100,7 +100,7 @@ extension Cluster {
         try wait(for: "nobody to lead", upTo: .seconds(2)) { reports in
             reports.count == count && !reports.values.contains { $0.isLeader } ? true : nil
         }
-        try watch(for: duration) { reports in
+        try watchReports(for: duration) { reports in
             let leaders = reports.values.filter(\.isLeader)
             try #require(leaders.isEmpty)
         }

@@ -151,7 +151,7 @@ extension ServiceStage {
     private func repair(_ victim: NodeID) throws {
         cluster.proxy?.setQualityOfAllLinks(.perfect)
         cluster[victim].send(.resume)
-        try cluster.watch(for: .milliseconds(300)) { _ in }
+        try cluster.watchReports(for: .milliseconds(300)) { _ in }
         try cluster[victim].reap()
         if !cluster[victim].isRunning { try cluster[victim].start() }
         try cluster.waitForLeader()

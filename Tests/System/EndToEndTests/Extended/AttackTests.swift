@@ -28,7 +28,7 @@ private final class Attack {
     /// Waits for a leader, and then lets the cluster run for half a second.
     func settle(after term: Term? = nil) throws -> LeaderAndTerm {
         let leadership = try cluster.waitForLeader(after: term)
-        try cluster.watch(for: .milliseconds(500)) { _ in }
+        try cluster.watchReports(for: .milliseconds(500)) { _ in }
         return leadership
     }
 

@@ -19,14 +19,14 @@ extension RealProcesses {
             let proxy = try #require(cluster.proxy)
             let leadership = try cluster.waitForLeader()
             let outsider = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            _ = proxy.takeCaptured()
+            _ = proxy.takeCapturedDatagrams()
             var bad = BadDatagrams(sequence: Self.sequence, term: leadership.term)
             for _ in 1...500 {
                 for _ in 1...10 {
                     send(bad.next(), from: outsider, to: cluster)
                     inject(bad.nextUnreadable(), into: cluster)
                 }
-                try cluster.watch(for: .milliseconds(1)) { _ in }
+                try cluster.watchReports(for: .milliseconds(1)) { _ in }
             }
             for bytes in BadDatagrams.edgeCases { send(bytes, from: outsider, to: cluster) }
             try cluster.expectUnchanged(leadership, for: .seconds(1))

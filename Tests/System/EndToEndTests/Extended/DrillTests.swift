@@ -54,7 +54,7 @@ extension RealProcesses {
             _ cluster: Cluster, _ details: (here: String, there: String)
         ) throws {
             try cluster.wait(for: "otherConfiguration", by: misconfigured) {
-                $0.text("detail") == details.here
+                $0.stringField("detail") == details.here
             }
             let others = cluster.others(than: misconfigured)
             var leadership = try cluster.waitForLeader(among: others)
@@ -64,7 +64,7 @@ extension RealProcesses {
                 leadership = try cluster.waitForLeader(among: others, after: leadership.term)
             }
             try cluster.wait(for: "otherConfiguration", by: leadership.leader) {
-                $0.otherPeer == misconfigured && $0.text("detail") == details.there
+                $0.otherPeer == misconfigured && $0.stringField("detail") == details.there
             }
             let state = try raftctl(cluster, "state")
             #expect(state.exit == .status(0), "a majority is led")
@@ -96,8 +96,8 @@ extension RealProcesses {
                 }
             }
             let leadership = try cluster.waitForLeader(among: majority)
-            try cluster.watch(for: .seconds(1)) { _ in }
-            try cluster.watch(for: .seconds(2)) { reports in
+            try cluster.watchReports(for: .seconds(1)) { _ in }
+            try cluster.watchReports(for: .seconds(2)) { reports in
                 #expect(!minority.contains { reports[$0]?.isLeader == true })
             }
             #expect(try cluster.waitForLeader(among: majority) == leadership)
@@ -115,7 +115,9 @@ extension RealProcesses {
             }
             let detail = "another heartbeat or election timeout"
             try expectConfigurationMismatch(cluster, (detail, detail))
-            try cluster.watch(for: .seconds(1)) { #expect($0[misconfigured]?.isLeader != true) }
+            try cluster.watchReports(for: .seconds(1)) {
+                #expect($0[misconfigured]?.isLeader != true)
+            }
         }
 
         @Test(
@@ -132,9 +134,9 @@ extension RealProcesses {
             try cluster.startAll()
             let leadership = try cluster.waitForLeader()
             let line = try cluster.wait(for: event, by: leadership.leader)
-            #expect(line.text("command") == command[0])
-            #expect(line.number("status") == (event == "commandEnded" ? 3 : nil))
-            try cluster.watch(for: .milliseconds(800)) { _ in }
+            #expect(line.stringField("command") == command[0])
+            #expect(line.numberField("status") == (event == "commandEnded" ? 3 : nil))
+            try cluster.watchReports(for: .milliseconds(800)) { _ in }
             let expectedState = try Regex(#""state":"\#(name)".*"nextTry":\d+"#)
             // The service is retried periodically and runs for a moment each time, so a single
             // check can miss the state.
@@ -162,7 +164,7 @@ extension RealProcesses {
             guard name == "cannot-start" else { return }
             for id in cluster.ids {
                 let warnings = cluster[id].lines(forEvent: "commandMissing")
-                #expect(warnings.map { $0.text("command") } == ["/nowhere"])
+                #expect(warnings.map { $0.stringField("command") } == ["/nowhere"])
             }
         }
 
@@ -178,7 +180,7 @@ extension RealProcesses {
                 $0.otherPeer == followers[0] && $0.counts == [2, 3]
             }
             try cluster.wait(for: "leaderSuspected", by: followers[0]) {
-                $0.number("leader") == leadership.leader.number
+                $0.numberField("leader") == leadership.leader.number
             }
             cluster.proxy?.isolate([])
             try cluster.wait(for: "peerBack", by: leadership.leader) {
@@ -234,7 +236,7 @@ extension RealProcesses {
             // The old leader stays alive for a second, which must not count as time without a
             // leader.
             let began = Instant.now
-            try cluster.watch(for: .seconds(1)) { _ in }
+            try cluster.watchReports(for: .seconds(1)) { _ in }
             let others = cluster.others(than: first.leader)
             cluster[first.leader].send(.stop)
             let second = try cluster.waitForLeader(among: others, after: first.term)
@@ -275,5 +277,5 @@ extension RealProcesses {
 
 extension JSONLogLine {
     /// The number of peers that respond, and the total number of peers.
-    fileprivate var counts: [UInt64?] { [number("answering"), number("peers")] }
+    fileprivate var counts: [UInt64?] { [numberField("answering"), numberField("peers")] }
 }

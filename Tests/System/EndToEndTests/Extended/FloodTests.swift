@@ -67,7 +67,7 @@ extension RealProcesses {
             let nonsense = [UInt8](repeating: UInt8(ascii: "["), count: 1_200)
             cluster[follower].send(.stop)
             for _ in 1...3_000 { _ = socket.send(nonsense, to: cluster[follower].address) }
-            try cluster.watch(for: .milliseconds(200)) { _ in }
+            try cluster.watchReports(for: .milliseconds(200)) { _ in }
             cluster[follower].send(.resume)
             try cluster.expectUnchanged(leadership, for: .milliseconds(500))
             let sockets = try SystemSocket.all(at: cluster[follower].address)
@@ -107,5 +107,5 @@ private struct SystemSocket {
 
 extension Cluster {
     /// Polls the peers for a millisecond.
-    fileprivate func pollBriefly() throws { try watch(for: .milliseconds(1)) { _ in } }
+    fileprivate func pollBriefly() throws { try watchReports(for: .milliseconds(1)) { _ in } }
 }

@@ -47,7 +47,7 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader().leader == nextPeer)
             try waitForCommand(.running, of: nextPeer, in: cluster)
             let failing = cluster[first.leader].lines(forEvent: "commandUnhealthy")
-            #expect(failing.map { $0.text("command") }.contains("/bin/bash"))
+            #expect(failing.map { $0.stringField("command") }.contains("/bin/bash"))
         }
 
         @Test(
@@ -69,7 +69,7 @@ extension RealProcesses {
                 try cluster.wait(for: "the clean-up to begin", upTo: .seconds(5)) { _ in
                     steps().count > before ? true : nil
                 }
-                try cluster.watch(for: .milliseconds(500)) { reports in
+                try cluster.watchReports(for: .milliseconds(500)) { reports in
                     #expect(reports.isEmpty, "it answers before it is clean")
                 }
                 #expect(steps().last == "begun")

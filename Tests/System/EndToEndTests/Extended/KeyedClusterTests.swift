@@ -162,7 +162,7 @@ extension RealProcesses {
                 let refusal = try cluster.reload(id, until: "keysRefused")
                 let path = cluster.directory.file("cluster-\(id).key")
                 let reason = "\(path): line 2: expected a key of 64 hexadecimal digits"
-                #expect(refusal.text("detail")?.hasPrefix(reason) == true, "\(refusal)")
+                #expect(refusal.stringField("detail")?.hasPrefix(reason) == true, "\(refusal)")
             }
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }
@@ -180,7 +180,7 @@ extension RealProcesses {
             let leadership = try cluster.waitForLeader(among: [NodeID(1), NodeID(2)])
             try cluster.expectUnchanged(
                 leadership, for: .seconds(2), among: [NodeID(1), NodeID(2)])
-            try cluster.watch(for: .milliseconds(100)) { reports in
+            try cluster.watchReports(for: .milliseconds(100)) { reports in
                 #expect(reports[NodeID(3)].map { $0.term == .zero && $0.leader == nil } ?? true)
             }
             let plain = [NodeID(1), NodeID(2)]

@@ -110,7 +110,7 @@ private struct KillStorm {
             guard let queryTime = cluster.lastQueryTime(of: report.id) else { continue }
             checker.record(report, requestedAt: queryTime)
         }
-        let captured = proxy.takeCaptured()
+        let captured = proxy.takeCapturedDatagrams()
         for datagram in captured { checker.record(datagram) }
         return captured
     }

@@ -31,7 +31,7 @@ extension RealProcesses {
                 let line = try cluster.wait(for: "otherMembers", by: id)
                 #expect(line.message.contains("1, 2, 3, 4, 5"))
             }
-            try cluster.watch(for: .seconds(2)) { reports in
+            try cluster.watchReports(for: .seconds(2)) { reports in
                 for id in returning { try #require(reports[id]?.isLeader != true) }
             }
             for id in returning {

@@ -96,7 +96,7 @@ extension RealProcesses {
             for id in cluster.others(than: leadership.leader) {
                 #expect(try raftctl(cluster, "drain", "\(id)").exit == .status(0))
             }
-            try cluster.watch(for: .milliseconds(300)) { _ in }
+            try cluster.watchReports(for: .milliseconds(300)) { _ in }
             let run = try CompletedProgram(
                 EndToEndTests.raftctl,
                 [
@@ -126,8 +126,8 @@ extension RealProcesses {
                 }
             }
             func expectLevel(_ level: String, _ lines: [JSONLogLine], restart: String? = nil) {
-                #expect(lines.map { $0.text("logLevel") } == lines.map { _ in level })
-                #expect(lines.map { $0.text("restartKeys") } == lines.map { _ in restart })
+                #expect(lines.map { $0.stringField("logLevel") } == lines.map { _ in level })
+                #expect(lines.map { $0.stringField("restartKeys") } == lines.map { _ in restart })
             }
             func with(_ key: String) -> String { "{" + key + "," + file.dropFirst() }
             expectLevel(
@@ -146,7 +146,8 @@ extension RealProcesses {
             expectLevel("warning", try reload(with(#""logLevel":"warning""#)))
             for refusal in try reload("{", until: "configurationRefused") {
                 let expectedDetail = ".json: line 1, column 2: expected"
-                #expect(refusal.text("detail")?.contains(expectedDetail) == true, "\(refusal)")
+                #expect(
+                    refusal.stringField("detail")?.contains(expectedDetail) == true, "\(refusal)")
             }
             expectLevel("info", try reload(file))
             try cluster.expectUnchanged(next, for: .milliseconds(300))

@@ -76,7 +76,7 @@ extension RealProcesses {
             try cluster.startAll()
             let leader = try cluster.waitForLeader().leader
             let ended = try cluster.wait(for: "commandEnded", by: leader) { _ in true }
-            #expect(ended.number("status") == 3)
+            #expect(ended.numberField("status") == 3)
             #expect(!cluster[leader].log.contains("healthy{"))
         }
     }

@@ -131,7 +131,7 @@ private final class LabPeer {
             LaunchConfiguration(
                 "/bin/sh",
                 [
-                    "-c", "exec \"$0\" \"$@\" <&3 3<&-", siblingProgram("raftlab"), "--id", id,
+                    "-c", "exec \"$0\" \"$@\" <&3 3<&-", pathOfBuiltProgram("raftlab"), "--id", id,
                     "--peers", ids.joined(separator: ","), "--data-dir",
                     "\(directory.path)/\(id)",
                 ], standardOutput: writer.rawValue, inheritedDescriptors: [reader.rawValue],

@@ -44,7 +44,7 @@ extension RealProcesses {
             let second = try stage.waitForRun(after: 1)
             #expect(second.term > first.term)
             stage.cluster[first.id].send(.resume)
-            try stage.cluster.watch(for: .seconds(1)) { _ in }
+            try stage.cluster.watchReports(for: .seconds(1)) { _ in }
             stage.expectNeverTwo()
         }
 
@@ -57,7 +57,7 @@ extension RealProcesses {
             let leadership = try cluster.waitForLeader()
             try cluster.expectUnchanged(leadership, for: .seconds(2))
             let lines = cluster[leadership.leader].lines(forEvent: "commandCannotStart")
-            #expect(lines.map { $0.text("command") } == ["/nowhere/to/be/found"])
+            #expect(lines.map { $0.stringField("command") } == ["/nowhere/to/be/found"])
         }
 
         @Test("with --on-exit exit, raftd hands over and exits with the service's exit status")
@@ -102,7 +102,9 @@ extension RealProcesses {
                 $0[leader]?.command?.state == .running ? true : nil
             }
             cluster[leader].send(.terminate)
-            try cluster.wait(for: "signalReceived", by: leader) { $0.text("signal") == "SIGTERM" }
+            try cluster.wait(for: "signalReceived", by: leader) {
+                $0.stringField("signal") == "SIGTERM"
+            }
             cluster[leader].send(.terminate)
             #expect(try cluster.waitForExit(of: leader, upTo: .seconds(5)) == .status(0))
         }
@@ -183,7 +185,7 @@ extension RealProcesses {
             let holder = try EndHolder(child)
             stage.cluster.directory.remove("child")
             try stage.guardian().send(.kill)
-            try stage.cluster.watch(for: .seconds(1)) { _ in }
+            try stage.cluster.watchReports(for: .seconds(1)) { _ in }
             #expect(child.exists, "the test itself: its end was not held up")
             #expect(stage.cluster.directory.read("child") == "")
             #expect(stage.peer.lines(forEvent: "guardLost").isEmpty)

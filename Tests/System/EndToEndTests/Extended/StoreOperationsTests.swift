@@ -34,7 +34,7 @@ extension RealProcesses {
 
             let faults = StoreFault.allCases
             for number in 0..<parameter("RAFT_STORE_FAULTS", default: faults.count) {
-                try cluster.watch(for: .milliseconds(300)) { _ in }
+                try cluster.watchReports(for: .milliseconds(300)) { _ in }
                 try cluster.survive(faults[number % faults.count])
             }
             try history.expectChanges(on: cluster)
@@ -139,7 +139,7 @@ extension Cluster {
         }
         if fault != .killAll {
             try waitForLeader(among: others(than: leader), after: leadership.term)
-            try watch(for: .milliseconds(100)) { _ in }
+            try watchReports(for: .milliseconds(100)) { _ in }
         }
         proxy?.setQualityOfAllLinks(.perfect)
         self[leader].send(.resume)
