@@ -71,10 +71,10 @@ extension Finding {
 extension [Finding] {
     /// The findings sorted by descending severity, and then in the order of their codes.
     var worstFirst: [Finding] {
-        func rank(_ finding: Finding) -> Int {
+        func indexOfCode(_ finding: Finding) -> Int {
             Finding.Code.allCases.firstIndex(of: finding.code) ?? 0
         }
-        return sorted { ($1.severity, rank($0)) < ($0.severity, rank($1)) }
+        return sorted { ($1.severity, indexOfCode($0)) < ($0.severity, indexOfCode($1)) }
     }
 
     /// The findings that no other finding explains, with the worst first.
@@ -96,10 +96,10 @@ extension [Finding] {
     /// peer 1, both findings would remain. A pause of peer 2 does not explain why the service is
     /// down on peer 1.
     var rootCauses: [Finding] {
-        func root(of index: Int) -> Int {
-            firstIndex { $0.explains(self[index]) }.map(root) ?? index
+        func indexOfRootCause(of index: Int) -> Int {
+            firstIndex { $0.explains(self[index]) }.map(indexOfRootCause) ?? index
         }
-        let roots = indices.map(root)
+        let roots = indices.map(indexOfRootCause)
         var all = self
         for (finding, root) in zip(self, roots) {
             all[root].severity = Swift.max(all[root].severity, finding.severity)

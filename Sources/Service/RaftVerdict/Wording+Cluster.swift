@@ -33,7 +33,7 @@ extension ClusterView {
     /// client's cluster file.
     ///
     /// The advice uses the default name because the peers write the same text to their logs.
-    func substitutingFileName(in advice: String) -> String {
+    func substitutingClusterFileName(in advice: String) -> String {
         advice.split(separator: " " as Character).map { word in
             let usual = ClusterConfiguration.localPath
             return word.hasPrefix(usual)

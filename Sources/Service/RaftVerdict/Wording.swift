@@ -169,7 +169,7 @@ extension Verdict {
         case .slowRoundTrip:
             (
                 "the round trip to \(names) is too long for the timing",
-                view.substitutingFileName(in: detail)
+                view.substitutingClusterFileName(in: detail)
             )
         case .noLease:
             (
@@ -223,12 +223,12 @@ extension Verdict {
         case .clusterExists:
             (
                 "\(names) found\(s) no cluster, because peer \(detail) already belongs to one",
-                view.substitutingFileName(in: ForeignPeer.Kind.elder.remedy)
+                view.substitutingClusterFileName(in: ForeignPeer.Kind.elder.remedy)
             )
         case .memberHeard:
             (
                 "\(names) hear\(s) the missing member \(detail), so no recovery begins",
-                view.substitutingFileName(in: ForeignPeer.Kind.member.remedy)
+                view.substitutingClusterFileName(in: ForeignPeer.Kind.member.remedy)
             )
         case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
         case .membersChanging:
@@ -297,7 +297,7 @@ extension Verdict {
         shortestTimeout.map {
             "type raftctl update \(view.cluster.shellQuoted) "
                 + "--election-timeout \($0.milliseconds)ms, or "
-                + view.substitutingFileName(
+                + view.substitutingClusterFileName(
                     in: Observation.advice(Timing(shortestTimeout: $0).electionTimeout))
         }
     }

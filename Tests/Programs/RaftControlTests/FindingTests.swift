@@ -115,7 +115,7 @@ struct FindingTests {
         #expect(three.peers.map(three.notReadyMessage) == [nil, reason, reason])
         #expect(three.verdict.rolloutBlockers == three.pathFindings)
         #expect(
-            three.peers.map { three.cutPathFinding(afterLossOf: [$0.id]) != nil } == [
+            three.peers.map { three.partitionFinding(afterLossOf: [$0.id]) != nil } == [
                 true, false, false,
             ])
         let five = try servingView(of: 5) { $0[1].silentMembers = [NodeID(3)] }

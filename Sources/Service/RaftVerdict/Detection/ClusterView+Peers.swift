@@ -91,7 +91,7 @@ extension ClusterView {
     /// it leads again.
     func reasonNotReady(_ peer: PeerView) -> NotReadyReason? {
         if let reason = reasonNotInQuorum(peer) { return reason }
-        if let cut = cutPathFinding(afterLossOf: ids(where: \.isLeader)),
+        if let cut = partitionFinding(afterLossOf: ids(where: \.isLeader)),
             cut.peers.contains(peer.id)
         {
             return .pathToFollowerCut

@@ -189,7 +189,7 @@ extension ClusterView {
     /// Draining is unsafe if the remaining peers could not elect a leader, or could not take over
     /// the service immediately.
     package func drainBlocker(for ids: [NodeID]) -> Finding? {
-        cutPathFinding(afterLossOf: ids) ?? handOverBlocker(from: ids)
+        partitionFinding(afterLossOf: ids) ?? handOverBlocker(from: ids)
     }
 
     /// Returns the finding that keeps the other peers from taking over the service immediately.

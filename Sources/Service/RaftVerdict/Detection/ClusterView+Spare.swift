@@ -38,11 +38,13 @@ extension ClusterView {
             report.leaderAndTerm == agreedLeader && report.mayVote != false && !report.isDiskHung
                 && members.contains(report.id) && !uncounted.contains(report.id)
         }
-        func rank(_ report: StateReport) -> (cuts: Int, Int) {
+        func exclusionRank(_ report: StateReport) -> (cuts: Int, Int) {
             (voters.count { report.isCutOff(from: $0) }, report.isWillingToLead ? 0 : 1)
         }
-        while let worst = voters.filter({ !$0.isLeader }).max(by: { rank($0) < rank($1) }),
-            rank(worst).cuts > 0
+        while let worst = voters.filter({ !$0.isLeader }).max(by: {
+            exclusionRank($0) < exclusionRank($1)
+        }),
+            exclusionRank(worst).cuts > 0
         {
             voters.removeAll { $0.id == worst.id }
         }
@@ -73,7 +75,7 @@ extension ClusterView {
         let probingPeers = all.filter { report in
             all.contains { report.membersBeingProbed.contains($0.id) }
         }
-        return cutPathFindings(among: all)
+        return partitionFindings(among: all)
             + makeFindings(.pathsUntried, where: probingPeers.contains)
     }
 
@@ -82,9 +84,9 @@ extension ClusterView {
     ///
     /// The result is `nil` if a majority would remain, or if the remaining members can all reach
     /// each other.
-    func cutPathFinding(afterLossOf lost: [NodeID]) -> Finding? {
+    func partitionFinding(afterLossOf lost: [NodeID]) -> Finding? {
         guard workingVoters(without: lost).count < quorum else { return nil }
-        return cutPathFindings(among: communicatingMembers.filter { !lost.contains($0.id) }).first
+        return partitionFindings(among: communicatingMembers.filter { !lost.contains($0.id) }).first
     }
 
     /// The members that are expected to reply to other peers.
@@ -96,7 +98,7 @@ extension ClusterView {
     }
 
     /// Returns findings about peers that reply to the client, but cannot reach each other.
-    private func cutPathFindings(among peers: [StateReport]) -> [Finding] {
+    private func partitionFindings(among peers: [StateReport]) -> [Finding] {
         // A peer that was reverted to a VM snapshot seems silent although the network works. It
         // gets a finding of its own, so that the operator does not blame a firewall.
         let reverted = peers.map(\.id).filter { id in
@@ -104,11 +106,13 @@ extension ClusterView {
         }
         var remaining = peers.filter { !reverted.contains($0.id) }
         var findings = reverted.isEmpty ? [] : [Finding(.reverted, reverted)]
-        func cuts(of report: StateReport) -> [NodeID] {
+        func peersCutOff(from report: StateReport) -> [NodeID] {
             remaining.filter { report.isCutOff(from: $0) }.map(\.id)
         }
-        while let worst = remaining.max(by: { cuts(of: $0).count < cuts(of: $1).count }),
-            case let others = cuts(of: worst), !others.isEmpty
+        while let worst = remaining.max(by: {
+            peersCutOff(from: $0).count < peersCutOff(from: $1).count
+        }),
+            case let others = peersCutOff(from: worst), !others.isEmpty
         {
             // A peer that is cut off from the leader is as good as down.
             let ids = [worst.id] + others

@@ -61,7 +61,7 @@ package struct ServiceMoveTracker {
     /// Records the failures that a new view shows, and returns how far the move has progressed.
     package mutating func update(with view: ClusterView, at now: Instant) -> Status {
         let others = view.reports.filter { !drainedPeers.contains($0.id) }
-        for peer in others { recordFailure(of: peer, at: now) }
+        for peer in others { recordNewServiceFailure(on: peer, at: now) }
         let hasLostReply = previouslyReachablePeers.contains { view.report(of: $0) == nil }
         previouslyReachablePeers = view.reports.map(\.id)
 
@@ -95,7 +95,7 @@ package struct ServiceMoveTracker {
         leader.command?.state == .running && exitsSinceDrain(on: leader) < 2
     }
 
-    private mutating func recordFailure(of peer: StateReport, at now: Instant) {
+    private mutating func recordNewServiceFailure(on peer: StateReport, at now: Instant) {
         guard let command = peer.command else { return }
         if initialExitCounts[peer.id] == nil { initialExitCounts[peer.id] = command.exits }
         // A follower keeps reporting its last failure until it leads again, so only the age of the
