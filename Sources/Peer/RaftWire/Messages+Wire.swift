@@ -8,7 +8,7 @@ extension RequestVote: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
             term: try fields.number("term"), candidate: try fields.number("candidateId"),
-            lastLog: try fields.position("lastLogTerm", "lastLogIndex"),
+            lastLog: try fields.logPosition("lastLogTerm", "lastLogIndex"),
             isPreVote: try fields.flagIfPresent("preVote"),
             isLeadershipTransfer: try fields.flagIfPresent("handOver"),
             lease: try fields.microsecondsIfPresent("leaseMicroseconds"))
@@ -54,7 +54,7 @@ extension AppendEntries: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
             term: try fields.number("term"), leader: try fields.number("leaderId"),
-            previous: try fields.position("prevLogTerm", "prevLogIndex"),
+            previous: try fields.logPosition("prevLogTerm", "prevLogIndex"),
             entries: try fields.list("entries"),
             commit: try fields.number("leaderCommit"), cause: fields.electionCause,
             roundTrip: try fields.microsecondsIfPresent("roundTripMicroseconds")
@@ -240,7 +240,7 @@ extension Probe.Reply: WireObject {
             term: try fields.number("term"),
             isLeader: try fields.flag("isLeader"),
             isEmpty: try fields.flag("empty"),
-            lastLog: try fields.position("lastLogTerm", "lastLogIndex"),
+            lastLog: try fields.logPosition("lastLogTerm", "lastLogIndex"),
             isLeaderless: try fields.flagIfPresent("leaderless"))
         rememberedTerm = try fields.numberIfPresent("remembered")
         rememberedSpan = try fields.millisecondsIfPresent("rememberedMilliseconds") ?? .zero

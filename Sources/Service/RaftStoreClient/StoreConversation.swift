@@ -93,7 +93,7 @@ struct StoreConversation: Sendable {
     init(
         _ request: [UInt8], to peers: [Int], using generator: inout some RandomNumberGenerator
     ) {
-        let offsets = PayloadPiece.offsets(of: request.count)
+        let offsets = PayloadPiece.pieceOffsets(of: request.count)
         precondition(peers.count == 1 || offsets.count == 1, "a long question has one receiver")
         number = .random(in: 1..<1 << 52, using: &generator)
         firstSequence = .random(in: 1..<1 << 52, using: &generator)
@@ -211,8 +211,10 @@ struct StoreConversation: Sendable {
             }
             response = PayloadAssembler(totalBytes: piece.totalBytes)
             firstSequence += UInt64(datagrams.count)
-            datagrams = PayloadPiece.offsets(of: piece.totalBytes).filter { $0 != piece.offset }
-                .map { OutgoingDatagram(peer: peer, content: .response(from: $0)) }
+            datagrams = PayloadPiece.pieceOffsets(of: piece.totalBytes).filter {
+                $0 != piece.offset
+            }
+            .map { OutgoingDatagram(peer: peer, content: .response(from: $0)) }
             inFlight = []
             nextUnsentIndex = 0
         }

@@ -19,7 +19,8 @@ struct MembershipRecordExchangeTests {
         var file = Rig.settings().digest
         file.membershipHeader = MembershipHeader(
             disk: Rig.disk(2), clusterID: 78, version: record.version)
-        for offset in PayloadPiece.offsets(of: record.bytes.count, in: MembershipRecord.pieceBytes)
+        for offset in PayloadPiece.pieceOffsets(
+            of: record.bytes.count, in: MembershipRecord.pieceBytes)
         {
             let piece = PayloadPiece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes)
             let bytes = try Rig.codec.encode(

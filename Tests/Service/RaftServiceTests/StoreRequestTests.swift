@@ -166,7 +166,8 @@ struct StoreRequestTests {
             }
             if round.isMultiple(of: 7) { bytes.removeLast(bytes.count / 2) }
             let number = UInt64.random(in: 1...UInt64(round + 1), using: &generator)
-            let offset = PayloadPiece.offsets(of: bytes.count).randomElement(using: &generator) ?? 0
+            let offset =
+                PayloadPiece.pieceOffsets(of: bytes.count).randomElement(using: &generator) ?? 0
             let part: StoreDatagram.PieceOperation =
                 round.isMultiple(of: 11)
                 ? .response(from: .random(in: 0..<2_000, using: &generator))
@@ -189,7 +190,7 @@ struct StoreRequestTests {
         var leader = peer()
         let value = (0..<65_536).map { UInt8(truncatingIfNeeded: $0 / 7) }
         let request = put(value)
-        let offsets = PayloadPiece.offsets(of: request.encoded.count).reversed()
+        let offsets = PayloadPiece.pieceOffsets(of: request.encoded.count).reversed()
         for offset in offsets.dropLast() {
             #expect(ask(request, &leader, at: offset) == .incomplete)
             #expect(ask(request, &leader, at: offset) == .incomplete)
@@ -205,7 +206,7 @@ struct StoreRequestTests {
             return
         }
         var joined = PayloadAssembler(totalBytes: first.totalBytes)
-        for offset in PayloadPiece.offsets(of: first.totalBytes) {
+        for offset in PayloadPiece.pieceOffsets(of: first.totalBytes) {
             guard case .response(let piece)? = ask(.response(from: offset), &leader, 2) else {
                 continue
             }

@@ -163,15 +163,16 @@ extension RaftServer {
     /// Encodes this peer's membership record as unsigned datagrams, one for each piece.
     mutating func encodeRecordAsDatagrams(for peer: NodeID) -> [[UInt8]] {
         guard let bytes = node.record?.bytes else { return [] }
-        return PayloadPiece.offsets(of: bytes.count, in: MembershipRecord.pieceBytes).compactMap {
-            offset in
-            let piece = PayloadPiece(of: bytes, at: offset, in: MembershipRecord.pieceBytes)
-            let datagram = Datagram.record(
-                piece, from: node.id, to: peer, configuration: advertisedConfiguration)
-            let plain = try? codec.encode(datagram, maximumBytes: maximumMessageBytes)
-            if plain == nil { counters.unsent[.unencodable, default: 0] += 1 }
-            return plain
-        }
+        return PayloadPiece.pieceOffsets(of: bytes.count, in: MembershipRecord.pieceBytes)
+            .compactMap {
+                offset in
+                let piece = PayloadPiece(of: bytes, at: offset, in: MembershipRecord.pieceBytes)
+                let datagram = Datagram.record(
+                    piece, from: node.id, to: peer, configuration: advertisedConfiguration)
+                let plain = try? codec.encode(datagram, maximumBytes: maximumMessageBytes)
+                if plain == nil { counters.unsent[.unencodable, default: 0] += 1 }
+                return plain
+            }
     }
 
     /// Adds a piece of another peer's membership record, and processes the record once all pieces

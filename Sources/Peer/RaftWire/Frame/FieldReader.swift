@@ -52,18 +52,18 @@ extension FieldReader {
     ///
     /// It must be written in plain digits, so `1.0` and `1e3` are rejected.
     func number<Number: WireNumber>(_ field: String) throws(WireError) -> Number {
-        guard let number = try wholeNumber(field) else { throw malformedError(field) }
+        guard let number = try uint64IfPresent(field) else { throw malformedError(field) }
         return Number(number)
     }
 
     /// Reads an integer, or returns `nil` if the field is absent or null.
     @inline(__always)
     func numberIfPresent<Number: WireNumber>(_ field: String) throws(WireError) -> Number? {
-        guard let number = try wholeNumber(field) else { return nil }
+        guard let number = try uint64IfPresent(field) else { return nil }
         return Number(number)
     }
 
-    private func wholeNumber(_ field: String) throws(WireError) -> UInt64? {
+    private func uint64IfPresent(_ field: String) throws(WireError) -> UInt64? {
         guard let location = self[field], !document.isNull(location) else { return nil }
         guard let number = document.number(at: location),
             number <= Limits.maximumNumber
@@ -97,7 +97,7 @@ extension FieldReader {
     }
 
     /// Reads a log position from the two fields that hold its term and its index.
-    func position(_ term: String, _ index: String) throws(WireError) -> LogPosition {
+    func logPosition(_ term: String, _ index: String) throws(WireError) -> LogPosition {
         LogPosition(term: try number(term), index: try number(index))
     }
 

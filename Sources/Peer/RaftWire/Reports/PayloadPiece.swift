@@ -23,7 +23,8 @@ package struct PayloadPiece: Hashable, Sendable {
     }
 
     /// Returns the offsets of all pieces of a payload with the given size.
-    package static func offsets(of totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes) -> [Int]
+    package static func pieceOffsets(of totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes)
+        -> [Int]
     {
         Array(stride(from: 0, to: totalBytes, by: pieceBytes))
     }
@@ -57,7 +58,7 @@ package struct PayloadAssembler: Hashable, Sendable {
     /// Creates an assembler that expects a payload of the given size.
     package init(totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes) {
         bytes = [UInt8](repeating: 0, count: totalBytes)
-        missing = Set(PayloadPiece.offsets(of: totalBytes, in: pieceBytes))
+        missing = Set(PayloadPiece.pieceOffsets(of: totalBytes, in: pieceBytes))
     }
 
     /// The size of the complete payload in bytes.

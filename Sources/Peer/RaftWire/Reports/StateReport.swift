@@ -263,7 +263,7 @@ extension StateReport: ReplyBody {
             term: try fields.number("term"), leader: try fields.numberOrNull("leader"),
             votedFor: try fields.numberOrNull("votedFor"),
             commitIndex: try fields.number("commitIndex"),
-            lastLog: try fields.position("lastLogTerm", "lastLogIndex"),
+            lastLog: try fields.logPosition("lastLogTerm", "lastLogIndex"),
             cause: try fields.textIfPresent("cause"),
             lease: try fields.millisecondsIfPresent("lease"),
             mayVote: try fields.contains("mayVote") ? fields.flag("mayVote") : nil,
