@@ -64,7 +64,7 @@ extension Flag {
         "--election-timeout", .required("TIME"),
         "use the timing that raftctl init writes for TIME, such as 3s (default 300ms)")
 
-    static func signal(_ signals: [Signal]) -> Flag {
+    static func signalFlag(choices signals: [Signal]) -> Flag {
         Flag("--signal", .choice(signals.map(\.shortName)), "which signal to send (default KILL)")
     }
 }

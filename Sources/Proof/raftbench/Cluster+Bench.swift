@@ -8,7 +8,7 @@ extension Cluster {
     ///
     /// If `command` is not `nil`, the leader runs a dummy service. That service is the `raftbench`
     /// executable, started with `command` as its only argument.
-    static func started(_ plan: ClusterPlan, serviceArgument command: String? = nil) throws
+    static func createAndStart(_ plan: ClusterPlan, serviceArgument command: String? = nil) throws
         -> Cluster
     {
         var plan = plan
@@ -65,7 +65,7 @@ extension PeerProcess {
 }
 
 /// A reference to a child process, which is killed when the last reference goes away.
-final class OwnedProcess {
+final class AutoKilledProcess {
     let process: ChildProcess
 
     init(_ launch: LaunchConfiguration) throws { process = try ChildProcess(launch) }

@@ -29,9 +29,9 @@ extension Benchmark {
 private func measureWithHighLatency(
     _ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator
 ) throws -> Report {
-    var plan = options.plan(variant)
+    var plan = options.clusterPlan(for: variant)
     plan.isProxied = true
-    let cluster = try Cluster.started(plan, serviceArgument: ServiceLaunch.announceArgument)
+    let cluster = try Cluster.createAndStart(plan, serviceArgument: ServiceLaunch.announceArgument)
     cluster.proxy?.isRecording = false
     let leader = try cluster.waitForStableLeader().leader
     let follower = cluster.ids.filter { $0 != leader }[0]

@@ -16,7 +16,8 @@ extension Benchmark {
                 that one says so. KILL is a crash, TERM a clean stop, STOP a silent host.
                 """,
             flags: [
-                .rounds, .signal([.kill, .terminate, .stop]), .deaf, .compare, .against, .keys,
+                .rounds, .signalFlag(choices: [.kill, .terminate, .stop]), .deaf, .compare,
+                .against, .keys,
                 .memory, .withGuard, .electionTimeout,
             ],
             examples: [
@@ -34,7 +35,8 @@ extension Benchmark {
                 started elsewhere; the command itself exits at once.
                 """,
             flags: [
-                .rounds, .signal([.kill, .terminate, .stop]), .deaf, .withGuard, .against,
+                .rounds, .signalFlag(choices: [.kill, .terminate, .stop]), .deaf, .withGuard,
+                .against,
                 .electionTimeout,
             ],
             examples: [
@@ -79,8 +81,8 @@ struct FailoverBenchmark {
         let isOfCommand = options.benchmark.syntax.name == "service"
         var runs = try options.variants.map { variant in
             FailoverBenchmark(
-                cluster: try .started(
-                    options.plan(variant),
+                cluster: try .createAndStart(
+                    options.clusterPlan(for: variant),
                     serviceArgument: isOfCommand ? ServiceLaunch.announceArgument : nil),
                 fault: options.fault, waitsForService: isOfCommand)
         }

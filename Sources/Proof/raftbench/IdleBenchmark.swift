@@ -38,9 +38,9 @@ private struct IdleBenchmark {
     private let captured: [CapturedDatagram]
 
     init(_ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator) throws {
-        var plan = options.plan(variant)
+        var plan = options.clusterPlan(for: variant)
         plan.isProxied = true
-        let cluster = try Cluster.started(plan)
+        let cluster = try Cluster.createAndStart(plan)
         self.variant = variant
         ids = cluster.ids
         leader = try cluster.waitForStableLeader().leader
@@ -80,16 +80,16 @@ private struct IdleBenchmark {
         let heartbeats = captured.maxHeartbeatsPerSecond(from: id)
         let role = id == leader ? "leader" : "follower"
         var lines = [
-            "peer \(id) of \(ids.count), \(role)\(variant.titleSuffix), over \(rounded(seconds)) s",
-            "  \(megabytes(after.peer.residentBytes)) MB resident, "
-                + "\(rounded(Double(processorTime) / seconds / 10_000, digits: 3)) % of a core, "
+            "peer \(id) of \(ids.count), \(role)\(variant.titleSuffix), over \(formatDecimal(seconds)) s",
+            "  \(formatMegabytes(after.peer.residentBytes)) MB resident, "
+                + "\(formatDecimal(Double(processorTime) / seconds / 10_000, digits: 3)) % of a core, "
                 + "\(formatPerSecond(wakeUps)) wake-ups a second",
             "  datagrams a second: \(formatPerSecond(sent)) sent, \(formatPerSecond(received)) received; "
                 + "at most \(heartbeats) heartbeats to a peer in any second",
         ]
         if let (bytes, wakeUps) = guardian {
             lines.append(
-                "  its guard: \(megabytes(bytes)) MB of its own, \(formatPerSecond(wakeUps)) wake-ups a second"
+                "  its guard: \(formatMegabytes(bytes)) MB of its own, \(formatPerSecond(wakeUps)) wake-ups a second"
             )
         }
         return Report(lines: lines) { json in
@@ -113,11 +113,15 @@ private struct IdleBenchmark {
 
     private var seconds: Double { Double(duration.microseconds) / 1_000_000 }
 
-    private func formatPerSecond(_ count: UInt64) -> String { rounded(Double(count) / seconds) }
+    private func formatPerSecond(_ count: UInt64) -> String {
+        formatDecimal(Double(count) / seconds)
+    }
 
-    private func megabytes(_ bytes: UInt64) -> String { rounded(Double(bytes) / 1_000_000) }
+    private func formatMegabytes(_ bytes: UInt64) -> String {
+        formatDecimal(Double(bytes) / 1_000_000)
+    }
 
-    private func rounded(_ number: Double, digits: Int = 1) -> String {
+    private func formatDecimal(_ number: Double, digits: Int = 1) -> String {
         let factor = Int64((0..<digits).reduce(1) { product, _ in product * 10 })
         let whole = Int64((number * Double(factor)).rounded())
         return "\(whole / factor)." + String("\(factor + whole % factor)".dropFirst())

@@ -29,14 +29,17 @@ private func measureLibraryProposals(
     throws
     -> Report
 {
-    let library = try InProcessCluster(options.plan(variant))
+    let library = try InProcessCluster(options.clusterPlan(for: variant))
     defer { library.stop() }
     var latencies: [Duration] = []
     var rates: [Int] = []
     try progress.runRounds(options.rounds) {
-        latencies += try library.propose(options.bytes, for: .milliseconds(100))
+        latencies += try library.measureProposals(ofSize: options.bytes, for: .milliseconds(100))
         rates.append(
-            5 * (try library.propose(options.bytes, for: .milliseconds(200), tasks: 64).count))
+            5
+                * (try library.measureProposals(
+                    ofSize: options.bytes, for: .milliseconds(200), tasks: 64
+                ).count))
     }
     let sample = DurationSample(latencies)
     return Report(lines: [
@@ -82,7 +85,9 @@ final class InProcessCluster {
     ///
     /// `tasks` is the number of concurrent proposers. Each of them waits for one proposal to
     /// complete before it makes the next.
-    func propose(_ bytes: Int, for duration: Duration, tasks: Int = 1) throws -> [Duration] {
+    func measureProposals(ofSize bytes: Int, for duration: Duration, tasks: Int = 1) throws
+        -> [Duration]
+    {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
         return try runBlocking {

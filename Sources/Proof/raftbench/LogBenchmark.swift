@@ -48,12 +48,13 @@ struct LogBenchmark {
 
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         let log = LogBenchmark(
-            cluster: try .started(options.plan(), serviceArgument: ServiceLaunch.announceArgument),
+            cluster: try .createAndStart(
+                options.clusterPlan(), serviceArgument: ServiceLaunch.announceArgument),
             progress: progress,
             commandSize: options.bytes)
         let flushes = try log.measureFlushes()
-        let commands = try log.measureCommandPerformance(
-            options.rounds, comparingWith: InProcessCluster(options.plan()))
+        let commands = try log.measureWritePerformance(
+            rounds: options.rounds, comparingWith: InProcessCluster(options.clusterPlan()))
         let failovers = try log.measureFailovers(options.rounds)
         let catchUps = try log.measureCatchUps()
         let samples = [
@@ -113,7 +114,7 @@ struct LogBenchmark {
     ///
     /// For comparison, each round also measures sequential proposals through the `RaftPeer`
     /// library.
-    private func measureCommandPerformance(_ rounds: Int, comparingWith library: InProcessCluster)
+    private func measureWritePerformance(rounds: Int, comparingWith library: InProcessCluster)
         throws -> (
             single: [Duration], proposals: [Duration], rates: [Int], costs: [Duration]
         )
@@ -127,7 +128,7 @@ struct LogBenchmark {
         try progress.runRounds(rounds, "commands, round") {
             single += try HTTPClient.generateLoad(
                 [clients[0]], for: .milliseconds(100), writeRequests)
-            proposals += try library.propose(commandSize, for: .milliseconds(100))
+            proposals += try library.measureProposals(ofSize: commandSize, for: .milliseconds(100))
             let before = try processorTime()
             let (rate, count) = try HTTPClient.measureThroughput(
                 of: clients, for: .milliseconds(200), writeRequests)

@@ -34,8 +34,8 @@ struct Options {
             preconditionFailure("the syntax has no other commands")
         }
         self.benchmark = benchmark
-        peers = try arguments.count(.peers, in: benchmark.minimumPeers...101, default: 3)
-        rounds = try arguments.count(.rounds, in: 1...100_000, default: 50)
+        peers = try arguments.integerValue(of: .peers, in: benchmark.minimumPeers...101, default: 3)
+        rounds = try arguments.integerValue(of: .rounds, in: 1...100_000, default: 50)
         fault = try arguments.fault(among: benchmark.signals)
         isJSON = arguments.has(.json)
         variants =
@@ -47,14 +47,14 @@ struct Options {
         etcd =
             arguments.value(.etcd)
             ?? (LaunchConfiguration.launchProblem(ofProgram: "etcd") == nil ? "etcd" : nil)
-        seconds = try arguments.count(.seconds, in: 1...86_400, default: 20)
-        minutes = try arguments.count(.minutes, in: 1...10_000, default: 5)
-        lossPercent = try arguments.count(.loss, in: 0...99, default: 0)
-        maxDelayMilliseconds = try arguments.count(.delay, in: 0...10_000, default: 0)
-        restarts = try arguments.count(.restarts, in: 1...100_000, default: 0)
-        megabytes = try arguments.count(.megabytes, in: 0...4_096, default: 10)
-        bytes = try arguments.count(.bytes, in: 0...65_536, default: 100)
-        busyProcesses = try arguments.count(.busy, in: 1...1_024, default: 0)
+        seconds = try arguments.integerValue(of: .seconds, in: 1...86_400, default: 20)
+        minutes = try arguments.integerValue(of: .minutes, in: 1...10_000, default: 5)
+        lossPercent = try arguments.integerValue(of: .loss, in: 0...99, default: 0)
+        maxDelayMilliseconds = try arguments.integerValue(of: .delay, in: 0...10_000, default: 0)
+        restarts = try arguments.integerValue(of: .restarts, in: 1...100_000, default: 0)
+        megabytes = try arguments.integerValue(of: .megabytes, in: 0...4_096, default: 10)
+        bytes = try arguments.integerValue(of: .bytes, in: 0...65_536, default: 100)
+        busyProcesses = try arguments.integerValue(of: .busy, in: 1...1_024, default: 0)
         let timeout = try arguments.duration(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         timing = timeout.map(Timing.init(shortestTimeout:)) ?? Timing()
@@ -62,7 +62,7 @@ struct Options {
 
     /// Returns the plan for a cluster that has the requested size and timing, and the settings of
     /// the given variant.
-    func plan(_ variant: ClusterVariant = ClusterVariant()) -> ClusterPlan {
+    func clusterPlan(for variant: ClusterVariant = ClusterVariant()) -> ClusterPlan {
         var plan = ClusterPlan(variant.program ?? program, peers: peers)
         plan.timing = Timing(electionTimeout: timing.electionTimeout, isProbing: variant.isProbing)
         plan.isInMemory = variant.isInMemory
@@ -73,14 +73,14 @@ struct Options {
 }
 
 extension ParsedArguments {
-    fileprivate func count(
-        _ flag: Flag, in range: ClosedRange<UInt64>, default fallback: Int
+    fileprivate func integerValue(
+        of flag: Flag, in range: ClosedRange<UInt64>, default fallback: Int
     ) throws(UsageError) -> Int {
         try number(flag, in: range).map { Int($0) } ?? fallback
     }
 
     fileprivate func fault(among signals: [Signal]) throws(UsageError) -> Fault {
-        let flag = Flag.signal(signals)
+        let flag = Flag.signalFlag(choices: signals)
         if has(.deaf) {
             guard has(flag) || has(.withGuard) else { return .incomingTrafficLoss }
             throw UsageError("--deaf sends no signal: leave out --signal and --with-guard")

@@ -41,7 +41,7 @@ struct ServiceLaunch {
 
     /// Parses the service's most recent launch announcement from the end of a peer's log, or
     /// returns `nil` if there is none.
-    fileprivate static func last(in log: String) -> ServiceLaunch? {
+    fileprivate static func lastLaunch(inLog log: String) -> ServiceLaunch? {
         let line = log.utf8.suffix(8_192).split(separator: UInt8(ascii: "\n"))
             .last { $0.starts(with: linePrefix.utf8) }
         let words = line.map { String(decoding: $0, as: UTF8.self).split(separator: " ") } ?? []
@@ -57,7 +57,7 @@ struct ServiceLaunch {
 extension Cluster {
     /// The most recent start of the service on each peer that has run it.
     var latestServiceLaunches: [ServiceLaunch] {
-        peers.compactMap { ServiceLaunch.last(in: $0.log) }
+        peers.compactMap { ServiceLaunch.lastLaunch(inLog: $0.log) }
     }
 
     /// The total number of times that the service has started on any peer.

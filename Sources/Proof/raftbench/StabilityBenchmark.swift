@@ -40,7 +40,7 @@ struct StabilityBenchmark {
     static let spinArgument = "--spin"
 
     /// Keeps one processor core busy until the process is killed.
-    static func spin() -> Never {
+    static func busyLoopForever() -> Never {
         var state: UInt64 = 1
         while true { state = state &* 6_364_136_223_846_793_005 &+ 1 }
     }
@@ -49,7 +49,7 @@ struct StabilityBenchmark {
     /// follower restarts.
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         let busyProcesses = try (0..<options.busyProcesses).map { _ in
-            try OwnedProcess(
+            try AutoKilledProcess(
                 LaunchConfiguration(raftbenchPath, [spinArgument], diesWithParent: true))
         }
         defer { withExtendedLifetime(busyProcesses) {} }
@@ -63,9 +63,9 @@ struct StabilityBenchmark {
     private init(_ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator)
         throws
     {
-        var plan = options.plan(variant)
+        var plan = options.clusterPlan(for: variant)
         plan.isProxied = options.lossPercent > 0 || options.maxDelayMilliseconds > 0
-        cluster = try .started(plan, serviceArgument: ServiceLaunch.announceArgument)
+        cluster = try .createAndStart(plan, serviceArgument: ServiceLaunch.announceArgument)
         self.options = options
         self.progress = progress
         initialLeader = try cluster.waitForStableLeader()

@@ -17,7 +17,9 @@ extension Benchmark {
                 process took to end. For comparison, it measures what the command service does.
                 It needs java 17 or later, with its compiler.
                 """,
-            flags: [.rounds, .signal([.kill, .terminate, .stop]), .withGuard, .megabytes],
+            flags: [
+                .rounds, .signalFlag(choices: [.kill, .terminate, .stop]), .withGuard, .megabytes,
+            ],
             examples: [
                 "raftbench standby --rounds 10 --megabytes 300",
                 "raftbench standby --rounds 10 --signal STOP --with-guard",
@@ -34,7 +36,7 @@ struct StandbyBenchmark {
     private let usesStandby: Bool
 
     /// For each round, the time from the fault until the new leader's service first responded.
-    private var gaps: [Duration] = []
+    private var outageDurations: [Duration] = []
 
     /// For each round, the time from the fault until the old leader's service exited.
     ///
@@ -56,7 +58,8 @@ struct StandbyBenchmark {
         }
         var runs = try [true, false].map { try StandbyBenchmark(options, usesStandby: $0) }
         var baseline = FailoverBenchmark(
-            cluster: try .started(options.plan(), serviceArgument: ServiceLaunch.announceArgument),
+            cluster: try .createAndStart(
+                options.clusterPlan(), serviceArgument: ServiceLaunch.announceArgument),
             fault: options.fault, waitsForService: true)
         try progress.runRounds(options.rounds) {
             for index in runs.indices {
@@ -70,7 +73,7 @@ struct StandbyBenchmark {
     }
 
     private init(_ options: Options, usesStandby: Bool) throws {
-        var plan = options.plan()
+        var plan = options.clusterPlan()
         plan.arguments =
             (usesStandby ? ["--standby"] : []) + JavaService.command(megabytes: options.megabytes)
         plan.wrapper = ClusterPlan.clusterDirectoryWrapper
@@ -137,7 +140,7 @@ struct StandbyBenchmark {
             if exitTime == nil, watch.hasEnded() { exitTime = .now - faultTime }
         }
         let gap = Instant.now - faultTime
-        gaps.append(gap)
+        outageDurations.append(gap)
         if let exitTime {
             exitTimes.append(exitTime)
             timesAfterExit.append(gap - exitTime)
@@ -147,12 +150,13 @@ struct StandbyBenchmark {
 
     private var report: Report {
         let parts = [
-            ("gap", "whole gap", gaps), ("ending", "until the old process is gone", exitTimes),
+            ("gap", "whole gap", outageDurations),
+            ("ending", "until the old process is gone", exitTimes),
             ("rest", "from then on", timesAfterExit),
         ].filter { !$0.2.isEmpty }
         let title =
             "\(usesStandby ? "warm" : "cold") Java service with a cache of \(options.megabytes) MB, from "
-            + "\(options.fault.title) until its successor answers, \(gaps.count) rounds"
+            + "\(options.fault.title) until its successor answers, \(outageDurations.count) rounds"
         return Report(lines: [title] + parts.map { "  \($1): \(DurationSample($2).summary)" }) {
             [usesStandby] json in
             json.write(usesStandby, "standby")

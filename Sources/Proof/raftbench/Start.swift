@@ -24,7 +24,8 @@ private func measureClusterStartups(_ options: Options, _ progress: ProgressIndi
     var launches = options.variants.map { _ in [(duration: Duration, term: Term)]() }
     try progress.runRounds(options.rounds) {
         for (index, variant) in options.variants.enumerated() {
-            launches[index].append(try measureLaunch(of: Cluster(options.plan(variant))))
+            launches[index].append(
+                try measureFirstElection(in: Cluster(options.clusterPlan(for: variant))))
         }
     }
     return zip(options.variants, launches).map { variant, launches in
@@ -47,7 +48,7 @@ private func measureClusterStartups(_ options: Options, _ progress: ProgressIndi
 ///
 /// The clock starts just before the first process is launched. The result also has the leader's
 /// term.
-private func measureLaunch(of cluster: Cluster) throws -> (duration: Duration, term: Term) {
+private func measureFirstElection(in cluster: Cluster) throws -> (duration: Duration, term: Term) {
     let start = Instant.now
     try cluster.startAll()
     let found = try cluster.poll(for: .seconds(30), every: .milliseconds(1)) { reports in

@@ -23,15 +23,16 @@ extension Benchmark {
 ///
 /// If etcd is available, it is measured too, in alternating rounds.
 private func measureStores(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
-    let cluster = try Cluster.started(
-        options.plan(), serviceArgument: ServiceLaunch.readAndAnnounceArgument)
+    let cluster = try Cluster.createAndStart(
+        options.clusterPlan(), serviceArgument: ServiceLaunch.readAndAnnounceArgument)
     let etcd = try options.etcd.map { try EtcdCluster($0) }
     defer { withExtendedLifetime(etcd) {} }
     let others = try options.variants.dropFirst().map {
         (
             $0,
-            try Cluster.started(
-                options.plan($0), serviceArgument: ServiceLaunch.readAndAnnounceArgument)
+            try Cluster.createAndStart(
+                options.clusterPlan(for: $0), serviceArgument: ServiceLaunch.readAndAnnounceArgument
+            )
         )
     }
     defer { withExtendedLifetime(others) {} }
@@ -174,7 +175,7 @@ private struct StoreUnderTest {
 /// Clients reach it through etcd's JSON gateway, on a Unix socket.
 private final class EtcdCluster {
     private let directory: TemporaryDirectory
-    private var members: [OwnedProcess] = []
+    private var members: [AutoKilledProcess] = []
 
     init(_ program: String) throws {
         directory = try TemporaryDirectory(isInMemory: false)
@@ -191,7 +192,7 @@ private final class EtcdCluster {
                 --listen-peer-urls \(peer) --initial-advertise-peer-urls \(peer) \
                 --initial-cluster \(cluster) >log\(number) 2>&1
                 """
-            members.append(try OwnedProcess(.shell(command)))
+            members.append(try AutoKilledProcess(.shell(command)))
         }
     }
 

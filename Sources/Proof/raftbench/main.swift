@@ -12,7 +12,7 @@ private func run(_ arguments: [String]) -> ExitStatus {
             try ServiceLaunch.announceLaunchAndWait(readsStoreFirst: false)
         case [ServiceLaunch.readAndAnnounceArgument]:
             try ServiceLaunch.announceLaunchAndWait(readsStoreFirst: true)
-        case [StabilityBenchmark.spinArgument]: StabilityBenchmark.spin()
+        case [StabilityBenchmark.spinArgument]: StabilityBenchmark.busyLoopForever()
         case _: break
         }
         switch try syntax.parse(arguments.isEmpty ? [Flag.help.name] : arguments) {
