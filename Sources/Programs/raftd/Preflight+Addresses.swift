@@ -44,7 +44,7 @@ extension Preflight {
         {
             report.add(.bad, problem)
         }
-        if let difference = extraListenAddressNote(for: listenAddresses) {
+        if let difference = noteAboutExtraAddress(in: listenAddresses) {
             report.add(.good, difference)
         }
         // A link-local address without its interface was already reported as a problem above.
@@ -58,7 +58,7 @@ extension Preflight {
     ///
     /// This happens if the machine resolves its own name to an address that the other peers cannot
     /// reach.
-    private func extraListenAddressNote(for listenAddresses: ListenAddresses) -> String? {
+    private func noteAboutExtraAddress(in listenAddresses: ListenAddresses) -> String? {
         guard runOptions.daemonOptions.listenAddress == nil,
             let own = runOptions.configuration.peer(runOptions.id)?.address,
             let first = lookUp(own).first, listenAddresses.addresses[0] != first

@@ -8,7 +8,7 @@ extension Preflight {
     ///
     /// Each gate must be effective and up to date. It must also not give the service's account a
     /// way to gain root privileges.
-    mutating func checkGates(of installed: [InstalledUnit]) {
+    mutating func checkGateDropIns(of installed: [InstalledUnit]) {
         let units: [GatedUnit]
         do {
             units = try installed.map {
@@ -30,8 +30,8 @@ extension Preflight {
             )
         }
         let missing = units.filter { !$0.settings.canStartBeBlocked(by: $0.gate) }
-        if !missing.isEmpty { report.add(.bad, "\(MissingGatesError(units: missing))") }
+        if !missing.isEmpty { report.add(.bad, "\(MissingGateDropInsError(units: missing))") }
         let toWrite = units.filter { $0.hasOutdatedGate || missing.contains($0) }
-        if !toWrite.isEmpty { appendix = MissingGatesError(units: toWrite).dropIns }
+        if !toWrite.isEmpty { appendix = MissingGateDropInsError(units: toWrite).dropIns }
     }
 }

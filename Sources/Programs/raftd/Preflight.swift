@@ -46,7 +46,7 @@ struct Preflight {
         if let name = service.command.first { checkProgram(name, role: "command") }
         checkFloatingAddresses()
         let units = checkServiceUnits()
-        checkGates(of: units)
+        checkGateDropIns(of: units)
         if service.hasService || !units.isEmpty { checkLeaseDuration() }
         checkShellCommand("--cleanup", service.cleanup)
         checkShellCommand("--check-command", service.check)

@@ -21,7 +21,7 @@ extension RunOptions {
         let ungated = try daemonOptions.guardOptions.units
             .filter { !$0.settings.hasGate(UnitGate($0.name, cluster: cluster)) }
             .map { try GatedUnit($0.name, cluster: cluster) }
-        guard ungated.isEmpty else { throw MissingGatesError(units: ungated) }
+        guard ungated.isEmpty else { throw MissingGateDropInsError(units: ungated) }
         return (
             daemonOptions,
             try LeaderResources(daemonOptions.guardOptions, cluster: cluster, id: "\(id)")
@@ -56,7 +56,7 @@ extension RunOptions {
 /// An error that reports systemd units without a gate.
 ///
 /// The gate is the drop-in that keeps a unit from starting without the leader's lease.
-struct MissingGatesError: Error, CustomStringConvertible {
+struct MissingGateDropInsError: Error, CustomStringConvertible {
     let units: [GatedUnit]
 
     var description: String {

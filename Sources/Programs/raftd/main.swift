@@ -27,7 +27,7 @@ func exitWithError(
 
 func exitStatus(for error: any Error) -> ExitStatus {
     switch error {
-    case is ConfigurationError, is MissingGatesError: .badConfiguration
+    case is ConfigurationError, is MissingGateDropInsError: .badConfiguration
     case let error as ResourceError: error.mayBeTransient ? .systemCallFailed : .badConfiguration
     case let error as PeerIdentificationError: error.exitStatus
     case let error as HostFailure: error.exitStatus
@@ -81,7 +81,7 @@ func loadAndRun(_ arguments: ParsedArguments) throws -> Never {
         report.add(.bad, "\(error)")
         try printReportAndExit(report, arguments: arguments)
     } catch let error where !(error is UsageError) {
-        let dropIns = (error as? MissingGatesError)?.dropIns ?? ""
+        let dropIns = (error as? MissingGateDropInsError)?.dropIns ?? ""
         exitWithError(
             exitStatus(for: error), "\(error)", as: format, of: loadedOptions, appending: dropIns)
     }
