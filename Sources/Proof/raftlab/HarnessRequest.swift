@@ -24,24 +24,25 @@ enum HarnessRequest {
         switch member.key {
         case "receive":
             self = .receive(
-                datagram: try fields.bytes("datagram"), from: try fields.number("from"))
-        case "propose": self = .propose(command: try fields.bytes("command"))
+                datagram: try fields.bytesField("datagram"), from: try fields.numberField("from"))
+        case "propose": self = .propose(command: try fields.bytesField("command"))
         case "state": self = .state
         case "snapshot":
-            self = .snapshot(index: try fields.number("index"), data: try fields.bytes("data"))
+            self = .snapshot(
+                index: try fields.numberField("index"), data: try fields.bytesField("data"))
         default: throw InvalidLineError(description: "\(member.key.quoted) is not known")
         }
     }
 }
 
 extension JSONValue {
-    fileprivate func number(_ key: String) throws -> UInt64 {
+    fileprivate func numberField(_ key: String) throws -> UInt64 {
         guard let number = self[key]?.number
         else { throw InvalidLineError(description: "\(key.quoted) has to be a number") }
         return number
     }
 
-    fileprivate func bytes(_ key: String) throws -> [UInt8] {
+    fileprivate func bytesField(_ key: String) throws -> [UInt8] {
         guard let bytes = self[key]?.text.flatMap({ Base64.decode($0) })
         else { throw InvalidLineError(description: "\(key.quoted) has to be padded Base64") }
         return bytes

@@ -112,7 +112,7 @@ struct LabPeer: ~Copyable {
                 $0.write(server.node.durable.term.number, "term")
                 $0.write(server.node.isLeader, "isLeader")
             }
-        case .snapshot(let index, let data): try takeSnapshot(after: index, data)
+        case .snapshot(let index, let data): try saveSnapshot(upTo: index, data: data)
         }
     }
 
@@ -156,7 +156,7 @@ struct LabPeer: ~Copyable {
     /// Nothing is saved if the command at `index` has not been applied yet, or if the latest
     /// snapshot already covers it. The peer always replies with the log's size in bytes, even if it
     /// has saved nothing.
-    private mutating func takeSnapshot(after index: UInt64, _ data: [UInt8]) throws {
+    private mutating func saveSnapshot(upTo index: UInt64, data: [UInt8]) throws {
         if index > commandsInSnapshot, index - commandsInSnapshot <= UInt64(appliedPositions.count)
         {
             let count = Int(index - commandsInSnapshot)
