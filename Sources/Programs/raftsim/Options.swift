@@ -153,12 +153,12 @@ extension Options {
         let kinds = FaultKind.allCases.filter { baseMix[$0] > 0 || requiredFaults.contains($0) }
         let without = kinds.filter { simulation.settings.mix[$0] == 0 }
         let seconds = Double(simulation.faultyMilliseconds) / 1_000
-        let flags = flags(peers: "\(peers)", seconds: seconds, without: without)
+        let flags = commandLineFlags(peers: "\(peers)", seconds: seconds, without: without)
         return "raftsim --seed \(simulation.settings.seed) " + flags.joined(separator: " ")
     }
 
     /// Returns the command-line arguments for all options that influence the course of a run.
-    func flags(peers: String, seconds: Double, without: [FaultKind]) -> [String] {
+    func commandLineFlags(peers: String, seconds: Double, without: [FaultKind]) -> [String] {
         func list(_ kinds: [FaultKind]) -> String? {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }

@@ -22,7 +22,7 @@ final class WorkerProcess {
         let writer = pipe.takeWriter()
         reader = pipe.takeReader()
         let peers = options.sizes.count == 1 ? "\(options.sizes.lowerBound)" : "all"
-        let flags = options.flags(
+        let flags = options.commandLineFlags(
             peers: peers, seconds: options.seconds, without: options.disabledFaults)
         child = try ChildProcess(
             LaunchConfiguration(
