@@ -37,8 +37,8 @@ package struct PeerSockets: ~Copyable {
     /// - Parameters:
     ///   - addresses: The new ``ListenAddresses``, with the same port and wildcard address as
     ///     before.
-    ///   - keepingSourceAddresses: Whether peers that have responded keep getting datagrams from the same
-    ///     source address.
+    ///   - keepingSourceAddresses: Whether peers that have responded keep getting datagrams from
+    ///     the same source address.
     /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
     ///   changed.
     mutating func listen(at addresses: [SocketAddress], keepingSourceAddresses: Bool)

@@ -164,8 +164,8 @@ extension ClusterRequestHandler {
     /// Answers the requests for `/state` and `/ready`, and publishes any changes on the event
     /// stream.
     ///
-    /// `requestTimes` has one element per peer: the send time of the request behind that peer's latest
-    /// reply.
+    /// `requestTimes` has one element per peer: the send time of the request behind that peer's
+    /// latest reply.
     ///
     /// - Returns: Whether the history of leader changes should be queried again, because the
     ///   cluster's state has changed. New log entries alone do not count as a change.

@@ -31,8 +31,8 @@ struct StoreHealthMonitor: Hashable, Sendable {
 
     /// Returns whether to log that the store is full.
     ///
-    /// That is the case if one of these responses reports a full store, and the problem has not been
-    /// logged recently.
+    /// That is the case if one of these responses reports a full store, and the problem has not
+    /// been logged recently.
     mutating func shouldLogFullStore(given responses: [ClientResponse], at now: Instant) -> Bool {
         guard now >= silentUntil, responses.contains(where: \.reportsFullStore) else {
             return false

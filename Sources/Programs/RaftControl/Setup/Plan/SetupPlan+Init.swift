@@ -20,8 +20,8 @@ extension SetupPlan {
     /// Returns the plan of `raftctl init`, which bootstraps a cluster of one and starts the
     /// service.
     ///
-    /// The first step saves the undo commands in the `SetupProgressNote`, so that `init` can be undone even
-    /// after a power cut.
+    /// The first step saves the undo commands in the `SetupProgressNote`, so that `init` can be
+    /// undone even after a power cut.
     static func initializing(
         _ request: InitRequest, _ setup: ValidatedSetup, on facts: MachineFacts
     )

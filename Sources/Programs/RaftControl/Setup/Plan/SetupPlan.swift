@@ -23,9 +23,9 @@ internal import RaftResources
 /// 7. **Undo.** If a step fails, the executor restores the files from their copies in the facts.
 ///    `UndoStrategy` explains why it must do no more than that.
 /// 8. **Roll out.** `update` changes only this machine, and restarts nothing. It prints the
-///    commands from `Rollout`, with which the operator sends an `Invitation` to every other machine
-///    and restarts the peers in a safe order. On each of those machines, `join` goes through stages
-///    2 to 7 with the invitation's files.
+///    commands from `RolloutInstructions`, with which the operator sends an `Invitation` to every
+///    other machine and restarts the peers in a safe order. On each of those machines, `join` goes
+///    through stages 2 to 7 with the invitation's files.
 struct SetupPlan: Equatable {
     /// What the executor does when a step of the plan fails.
     ///
