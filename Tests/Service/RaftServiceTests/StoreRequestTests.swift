@@ -176,7 +176,7 @@ struct StoreRequestTests {
             if let job = leader.jobs.popLast() { leader.take(job) }
             if round.isMultiple(of: 20) { leader.leadOn(for: .milliseconds(100)) }
         }
-        #expect(kinds.isSuperset(of: ["answer", "incomplete", "pending", "unknownQuestion"]))
+        #expect(kinds.isSuperset(of: ["response", "incomplete", "pending", "unknownRequest"]))
         leader.leadOn(for: StoreDatagramHandler.retention)
         #expect(leader.server.storeHandler.datagramHandler.deadline == nil)
         #expect(leader.server.peer.pendingRequests.bytes == 0)
