@@ -52,7 +52,7 @@ package struct StoreClient {
 
     /// Performs a read or a change, retrying until the leader responds or the timeout expires.
     ///
-    /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
+    /// - Throws: ``StoreExchange/ExchangeError``, or `SystemError` if a socket is no longer usable.
     package mutating func perform(_ operation: StoreExchange.Operation) throws -> StoreResponse {
         var exchange = makeExchange(for: operation)
         // An election is over by this time, so a peer that still knows no leader may have been

@@ -67,7 +67,7 @@ package struct MachineNames {
 
     /// Lists the peers as alternatives, as in `db-1 or db-3` or `peer 1 or peer 3`.
     ///
-    /// The names are the same as in ``names(_:)``.
+    /// The names are the same as in ``namesJoinedByAnd(_:)``.
     func namesJoinedByOr(_ ids: [NodeID]) -> String {
         ids.map { names([$0]) }.joinedAsList(with: "or")
     }

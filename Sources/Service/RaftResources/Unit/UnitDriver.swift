@@ -56,7 +56,7 @@ package final class UnitDriver {
         variables = "RAFT_CLUSTER=\(cluster.quotedForEnvironmentFile)\nRAFT_ID=\(id)\n"
     }
 
-    /// The file descriptor to wait on before calling ``receive()``.
+    /// The file descriptor to wait on before calling ``receiveEvents()``.
     ///
     /// The value is `nil` while there is no connection to systemd.
     package var descriptor: CInt? { connection?.descriptor }
@@ -85,7 +85,7 @@ package final class UnitDriver {
 
     /// Performs an action, and returns the events that result immediately.
     ///
-    /// Later replies from systemd arrive through ``receive()``.
+    /// Later replies from systemd arrive through ``receiveEvents()``.
     package func perform(_ action: UnitAction) -> [UnitEvent] {
         switch action {
         case .openGate(let term):
