@@ -10,8 +10,8 @@ package import Raft
 /// The caller identifies each connection by a number of its own choosing, and drives the server
 /// like this:
 ///
-/// 1. It calls ``open(_:from:at:)`` for a new connection, and ``receive(_:from:at:)`` with the
-///    bytes that arrive.
+/// 1. It calls ``openConnection(_:from:at:)`` for a new connection, and ``receive(_:from:at:)``
+///    with the bytes that arrive.
 /// 2. It responds to the ``waitingRequests`` with ``respond(_:to:at:)`` or ``beginStream(to:at:)``,
 ///    right away or later.
 /// 3. It writes ``output(of:)`` to the socket, and reports the progress with ``didSend(_:to:at:)``.

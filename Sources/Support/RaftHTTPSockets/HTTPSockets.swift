@@ -8,8 +8,8 @@ package import Raft
 /// watches them with epoll. The caller owns the listening socket.
 ///
 /// The caller's event loop waits until ``descriptor`` is readable or the ``deadline`` has passed.
-/// It then calls ``receive(into:at:accepting:)``, responds to the server's waiting requests, and
-/// calls ``send(to:from:at:)`` for each connection that may have changed.
+/// It then calls ``acceptAndReceive(into:at:accepting:)``, responds to the server's waiting
+/// requests, and calls ``sendOutput(to:from:at:)`` for each connection that may have changed.
 ///
 /// Each call does a limited amount of work and never blocks, so that clients cannot delay the event
 /// loop.

@@ -328,8 +328,8 @@ extension ValidatedSetup {
 extension Installation {
     /// Throws if the update moves this machine's peer to a port that the peer cannot use.
     ///
-    /// `validate(_:)` assumes that a busy port belongs to the running peer, so a new port needs its
-    /// own check. `earlierOutcome` describes the peer before this update.
+    /// `validateSetup(_:)` assumes that a busy port belongs to the running peer, so a new port
+    /// needs its own check. `earlierOutcome` describes the peer before this update.
     fileprivate func checkNewPort(
         in configuration: ClusterConfiguration, replacing oldConfiguration: ClusterConfiguration,
         _ earlierOutcome: SetupOutcome

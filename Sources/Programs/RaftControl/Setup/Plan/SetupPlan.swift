@@ -10,8 +10,8 @@ internal import RaftResources
 ///
 /// 1. **Edit.** `Installation` takes the setup lock and reads the current `SharedClusterFiles`.
 ///    `ClusterFileEditor` and `ServiceDefinition` apply the arguments to them in memory.
-/// 2. **Validate.** `Installation.validate` runs `raftd --check` on temporary copies of the new
-///    files, and returns a `ValidatedSetup`.
+/// 2. **Validate.** `Installation.validateSetup` runs `raftd --check` on temporary copies of the
+///    new files, and returns a `ValidatedSetup`.
 /// 3. **Read the facts.** `Installation.readMachineFacts` records the relevant files, units and
 ///    processes in `MachineFacts`.
 /// 4. **Try the health check.** If the check is new and `HealthCheckTrial` decides that a trial is
