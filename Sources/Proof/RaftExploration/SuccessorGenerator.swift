@@ -56,32 +56,35 @@ struct SuccessorGenerator {
     func outcomes(of action: PeerAction, in state: PeerState, timingVariants variants: [RaftNode])
         -> [StepOutcome]
     {
-        func steps(_ input: NodeInput, answering request: InFlightMessage? = nil) -> [StepOutcome] {
+        func stepOutcomes(_ input: NodeInput, answering request: InFlightMessage? = nil)
+            -> [StepOutcome]
+        {
             variants.compactMap { runStep(state, $0, input, answering: request) }
         }
         switch action {
-        case .clockAdvance: return steps(.event(.clockAdvanced))
+        case .clockAdvance: return stepOutcomes(.event(.clockAdvanced))
         case .crash: return [restart(state)]
         case .wipe: return [wipe(state)]
-        case .connectionRefused(let peer): return steps(.event(.connectionRefused(by: peer)))
+        case .connectionRefused(let peer): return stepOutcomes(.event(.connectionRefused(by: peer)))
         case .proposal:
-            return hasRoomForEntry(in: state.node) ? steps(.event(.proposed(command: []))) : []
-        case .snapshot: return steps(.event(.snapshotTaken(state.node.snapshotOfTerms)))
-        case .transfer(let peer): return steps(.event(.transferRequested(to: peer)))
+            return hasRoomForEntry(in: state.node)
+                ? stepOutcomes(.event(.proposed(command: []))) : []
+        case .snapshot: return stepOutcomes(.event(.snapshotTaken(state.node.snapshotOfTerms)))
+        case .transfer(let peer): return stepOutcomes(.event(.transferRequested(to: peer)))
         case .writeRecord:
             guard let record = state.node.record, let replacement = bounds.membershipScenario else {
                 return []
             }
             return replacement.nextMembershipRecords(after: record, lastPeer: lastPeer).flatMap {
-                steps(.reconfiguration(.write($0)))
+                stepOutcomes(.reconfiguration(.write($0)))
             }
         case .receive(let message):
             switch message.content {
-            case .record(let record): return steps(.reconfiguration(.adopt(record)))
+            case .record(let record): return stepOutcomes(.reconfiguration(.adopt(record)))
             case .rpc(let rpc, let membershipHeader):
                 return timeAbstraction.sequenceNumbersToTry(for: message, to: state).flatMap {
                     let event = Event.received(rpc, from: message.from, sequence: $0)
-                    return steps(.event(event, membershipHeader), answering: message)
+                    return stepOutcomes(.event(event, membershipHeader), answering: message)
                 }
             }
         }

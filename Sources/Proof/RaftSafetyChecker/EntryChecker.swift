@@ -186,16 +186,18 @@ package struct EntryChecker: Sendable {
     package func checkMatchIndex(
         _ match: LogIndex, of peer: NodeID, by leader: RaftNode, _ disk: DurableState, _ log: Log
     ) -> [String] {
-        func term(in log: Log) -> Term? {
+        func termAtMatchIndex(in log: Log) -> Term? {
             match < log.base.index ? committedTerm(at: match) : log.term(at: match)
         }
         let isDiskOlderThanTerm = termsAtDiskLoss[peer].map { $0 < disk.term } ?? true
         guard disk.term == leader.durable.term, isDiskOlderThanTerm,
-            term(in: log) != term(in: leader.log)
+            termAtMatchIndex(in: log) != termAtMatchIndex(in: leader.log)
         else { return [] }
         if isRecoveredCluster {
             // The terms of entries that were inherited in a snapshot may be unknown.
-            guard term(in: leader.log) != nil, match >= log.base.index else { return [] }
+            guard termAtMatchIndex(in: leader.log) != nil, match >= log.base.index else {
+                return []
+            }
         }
         return ["it assumes that entry \(match) is on peer \(peer)'s disk, but it is not"]
     }

@@ -283,7 +283,7 @@ struct LinearizationSearch {
     private static func numberObservedValues(in observed: [KeyOperation]) -> [String?: Int] {
         var numbers: [String?: Int] = [:]
         var open: [String?] = []
-        func add(_ condition: KeyOperation.Condition) {
+        func assignNumberToValue(in condition: KeyOperation.Condition) {
             switch condition {
             case .anything: break
             case .value(let value), .anythingBut(let value):
@@ -292,13 +292,15 @@ struct LinearizationSearch {
                 open.append(value)
             }
         }
-        for operation in observed where operation.end != nil { add(operation.condition) }
+        for operation in observed where operation.end != nil {
+            assignNumberToValue(in: operation.condition)
+        }
         var sources: [String?: [KeyOperation.Condition]] = [:]
         for operation in observed where operation.end == nil {
             guard case .value(let value) = operation.effect else { continue }
             sources[value, default: []].append(operation.condition)
         }
-        while let value = open.popLast() { sources[value]?.forEach(add) }
+        while let value = open.popLast() { sources[value]?.forEach(assignNumberToValue) }
         return numbers
     }
 }

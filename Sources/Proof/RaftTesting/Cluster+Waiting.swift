@@ -48,8 +48,8 @@ extension Cluster {
     /// Polls the peers until `condition` returns a result for their reports, and returns that
     /// result.
     ///
-    /// - Throws: ``Timeout`` if there is no result in time. Its message includes `what` and the
-    ///   state of each peer.
+    /// - Throws: ``TimeoutError`` if there is no result in time. Its message includes `what` and
+    ///   the state of each peer.
     @discardableResult
     package func wait<Found>(
         for what: String, upTo limit: Duration, until condition: (Reports) throws -> Found?
@@ -68,7 +68,7 @@ extension Cluster {
     /// The leader itself must confirm that it leads. If `ids` is `nil`, all running peers must
     /// agree. If `term` is given, the leader's term must be higher than `term`.
     ///
-    /// - Throws: ``Timeout`` if the peers do not agree in time.
+    /// - Throws: ``TimeoutError`` if the peers do not agree in time.
     @discardableResult
     package func waitForLeader(
         upTo limit: Duration = .seconds(10), among ids: [NodeID]? = nil, after term: Term? = nil
@@ -88,7 +88,7 @@ extension Cluster {
     /// hear from *all* other peers before it may vote. If the leader is killed before it has
     /// replied, the new peer cannot vote until the killed peer is back.
     ///
-    /// - Throws: ``Timeout`` if some peer still may not vote when the time is up.
+    /// - Throws: ``TimeoutError`` if some peer still may not vote when the time is up.
     package func waitUntilAllMayVote(upTo limit: Duration = .seconds(10)) throws {
         try wait(for: "all peers to say that they may vote", upTo: limit) { reports in
             runningIDs.allSatisfy { reports[$0]?.mayVote == true } ? true : nil
@@ -116,7 +116,7 @@ extension Cluster {
     /// Waits until a peer has logged `event` in a line that satisfies `isWanted`, and returns the
     /// last such line.
     ///
-    /// - Throws: ``Timeout`` if the peer logs no such line in time.
+    /// - Throws: ``TimeoutError`` if the peer logs no such line in time.
     @discardableResult
     package func wait(
         for event: String, by id: NodeID, upTo limit: Duration = .seconds(15),
@@ -129,7 +129,7 @@ extension Cluster {
 
     /// Waits until a peer's process has exited, and returns its exit status.
     ///
-    /// - Throws: ``Timeout`` if the process is still running after `limit`.
+    /// - Throws: ``TimeoutError`` if the process is still running after `limit`.
     package func waitForExit(of id: NodeID, upTo limit: Duration) throws -> ChildExit {
         let start = Instant.now
         while Instant.now < start + limit {

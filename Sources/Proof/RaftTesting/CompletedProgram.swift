@@ -11,7 +11,7 @@ package struct CompletedProgram: Hashable, Sendable {
     /// Runs a program, and waits until it has exited and has closed its standard output and
     /// standard error.
     ///
-    /// - Throws: ``Timeout`` if that takes longer than `limit`, in which case the program is
+    /// - Throws: ``TimeoutError`` if that takes longer than `limit`, in which case the program is
     ///   killed.
     package init(
         _ program: String, _ arguments: [String], upTo limit: Duration = .seconds(10)

@@ -36,12 +36,12 @@ private func measureWithHighLatency(
     let leader = try cluster.waitForStableLeader().leader
     let follower = cluster.ids.filter { $0 != leader }[0]
     let client = try HTTPClient(at: cluster.waitForStoreSocket())
-    func put(_ number: Int) throws -> Duration {
+    func measurePutLatency(_ number: Int) throws -> Duration {
         let value = String(repeating: "x", count: 65_536)
         return try client.measureLatency(
             of: HTTPClient.request(.put, "/store/s\(number)", value), in: cluster)
     }
-    for number in 0..<62 { _ = try put(number) }
+    for number in 0..<62 { _ = try measurePutLatency(number) }
     let maxDelayMilliseconds =
         Duration.milliseconds(25) ... .milliseconds(25 + options.maxDelayMilliseconds)
     cluster.proxy?.setQualityOfAllLinks(
@@ -49,7 +49,7 @@ private func measureWithHighLatency(
     var changes: [Duration] = []
     var catchUps: [Duration] = []
     try progress.runRounds(options.rounds) {
-        changes += try (0..<5).map(put)
+        changes += try (0..<5).map(measurePutLatency)
         try cluster[follower].kill()
         cluster.wipe(follower)
         catchUps.append(

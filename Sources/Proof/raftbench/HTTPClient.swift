@@ -28,7 +28,8 @@ final class HTTPClient {
 
     /// Sends a request, waits for the response, and returns its body.
     ///
-    /// - Throws: `Timeout` if no response arrives in time, or if its status is neither 2xx nor 404.
+    /// - Throws: `TimeoutError` if no response arrives in time, or if its status is neither 2xx nor
+    ///   404.
     func fetch(_ request: [UInt8]) throws -> [UInt8] {
         try send(request)
         while true {

@@ -212,7 +212,8 @@ struct LogBenchmark {
 
     /// Returns the total number of late heartbeats in the metrics of the running peers.
     ///
-    /// - Throws: `Timeout` if the number of peers that report this metric differs from `running`.
+    /// - Throws: `TimeoutError` if the number of peers that report this metric differs from
+    ///   `running`.
     private func lateHeartbeatCount(expectingPeers running: Int) throws -> Int {
         let client = try ClusterClient(cluster.configuration)
         let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))

@@ -208,10 +208,12 @@ private final class EtcdCluster {
                     HTTPClient.request(.post, "/v3/maintenance/status", "{}"))
                 let words = String(decoding: status ?? [], as: UTF8.self)
                     .split(whereSeparator: #"{}:,""#.contains)
-                func value(_ name: String) -> Substring? {
+                func statusField(_ name: String) -> Substring? {
                     words.firstIndex { $0 == name }.map { words[$0 + 1] }
                 }
-                guard let leader = value("leader"), leader == value("member_id") else { continue }
+                guard let leader = statusField("leader"), leader == statusField("member_id") else {
+                    continue
+                }
                 return path
             }
             Poll.sleep(for: .milliseconds(50))

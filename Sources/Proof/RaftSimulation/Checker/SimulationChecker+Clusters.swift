@@ -229,10 +229,11 @@ extension SimulationChecker {
             guard let parent = cluster.parent, let (term, inherited) = cluster.firstLeader,
                 let lost = clusters[parent].entries.lastCommitted, lost > inherited
             else { continue }
-            func holds(_ last: LogPosition) -> Bool { last >= lost && last.term < term }
-            guard holds(old),
+            func containsLostEntry(_ last: LogPosition) -> Bool { last >= lost && last.term < term }
+            guard containsLostEntry(old),
                 !(peers.map(\.disk) + removedDisks).contains(where: {
-                    holds($0.log.last) || $0.logBackups.contains(where: holds)
+                    containsLostEntry($0.log.last)
+                        || $0.logBackups.contains(where: containsLostEntry)
                 })
             else { continue }
             return ["it overwrites the last copy of \(lost), which was committed"]
