@@ -8,8 +8,8 @@
 /// To run a node, repeat the following:
 ///
 /// 1. Call ``handle(_:at:using:)`` when a message arrives, when a client proposes a command, or
-///    when the clock reaches ``deadline``. (For a message, `raftd` calls `receive` instead, which
-///    first checks the sender's disk id, cluster id and version of the membership record.)
+///    when the clock reaches ``deadline``. (For a message, `raftd` calls `receiveMessage` instead,
+///    which first checks the sender's disk id, cluster id and version of the membership record.)
 /// 2. Send the output's ``Output/requests``.
 /// 3. Save the changed state with ``Output/release(afterSavingWith:)``. Then send the replies and
 ///    apply the committed entries that this method returns.
