@@ -37,7 +37,7 @@ package struct ClientTransport: ~Copyable {
     private var undelivered: [Int: [UInt8]] = [:]
     /// The most recent control request (such as Drain) for each peer, keyed by the peer's index.
     private var controlRequests: [Int: ControlRequest] = [:]
-    /// The events that the next call of `receive` returns.
+    /// The events that the next call of `receiveEvents` returns.
     ///
     /// Some of them arise while requests are being sent.
     private var events: [PeerQuery.Event] = []

@@ -6,11 +6,12 @@ package import RaftWire
 
 /// A blocking client that queries the peers of a cluster and finds its leader.
 ///
-/// `raftctl` uses this class to talk to the peers. Methods such as ``view(asking:until:isEnough:)``
-/// and ``leader(until:where:)`` run a whole query, and return a ``ClusterView`` with each peer's
-/// state. A caller with its own event loop can instead create a ``PeerQuery`` with
-/// ``makeQuery(_:_:)``, and drive it with `advance`. The query decides what to send and when, while
-/// ``ClientTransport`` owns the sockets and the signatures.
+/// `raftctl` uses this class to talk to the peers. Methods such as
+/// ``fetchClusterView(asking:until:isEnough:)`` and ``waitForLeader(until:where:)`` run a whole
+/// query, and return a ``ClusterView`` with each peer's state. A caller with its own event loop can
+/// instead create a ``PeerQuery`` with ``makeQuery(_:_:)``, and drive it with `advanceQuery`. The
+/// query decides what to send and when, while ``ClientTransport`` owns the sockets and the
+/// signatures.
 ///
 /// The cluster file is only a starting point. If the peers report other members, or a member at
 /// another address, the client adds them to what it knows. Many methods identify a peer by its
@@ -70,7 +71,7 @@ package final class ClusterClient {
         }
     }
 
-    /// The file descriptors that become readable when `advance` has input to process.
+    /// The file descriptors that become readable when `advanceQuery` has input to process.
     package var descriptors: [CInt] { transport.descriptors }
 
     /// Creates a query to all peers.
@@ -250,7 +251,7 @@ extension ClusterClient {
 
     /// Starts a new host name lookup for each peer that has stopped replying.
     ///
-    /// A later call of `advance` picks up the results.
+    /// A later call of `advanceQuery` picks up the results.
     package func refreshNameLookups() throws(SystemError) {
         for index in configuration.peers.indices {
             try transport.peerAddresses.refreshNameLookup(index, at: .now)

@@ -4,8 +4,8 @@ package import RaftWire
 /// Tracks one query to all peers of a cluster: it schedules the requests and collects the replies.
 ///
 /// This type does no I/O. ``ClusterClient`` asks it for the requests that are due, sends them, and
-/// passes back the replies and errors as ``Event`` values. Each peer has its own ``Target``, so a
-/// slow or dead peer does not delay the requests to the others.
+/// passes back the replies and errors as ``TransportEvent`` values. Each peer has its own
+/// ``Target``, so a slow or dead peer does not delay the requests to the others.
 ///
 /// A request that gets no reply is resent with the same sequence number. Each reply therefore
 /// counts only once, even if the network duplicates it. If a reply says that another page follows,

@@ -100,13 +100,13 @@ struct PeersFileFormat {
             ([104, 112, 120] + stride(from: Self.fixedFieldsSize, to: end, by: 8))
                 .allSatisfy({ slot.number(at: $0) <= FormatLimits.maximumNumber })
         else { return nil }
-        func id(_ offset: Int) -> NodeID { NodeID(slot.number(at: offset)) }
+        func peerID(at offset: Int) -> NodeID { NodeID(slot.number(at: offset)) }
         let answersStart = Self.fixedFieldsSize + 8 * members
         let memory = ClusterMemory(
-            members: (0..<members).map { id(Self.fixedFieldsSize + 8 * $0) },
+            members: (0..<members).map { peerID(at: Self.fixedFieldsSize + 8 * $0) },
             lastReplies: (0..<answers).map { index in
                 let offset = answersStart + 16 * index
-                return .init(id(offset), in: Term(slot.number(at: offset + 8)))
+                return .init(peerID(at: offset), in: Term(slot.number(at: offset + 8)))
             }, leadership: decodeObservedLeadership(in: slot))
         return Revision(sequence: slot.number(at: 96), memory: memory)
     }

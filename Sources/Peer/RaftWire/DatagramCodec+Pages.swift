@@ -15,10 +15,10 @@ extension DatagramCodec {
     package func encode(
         _ changes: [LeaderChange], from: NodeID, sequence: UInt64, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
-        func reply(_ page: LeaderChangePage) -> Datagram {
+        func makeReply(_ page: LeaderChangePage) -> Datagram {
             .reply(.leaderChanges(page), from: from, sequence: sequence)
         }
-        let frame = try bytes(of: reply(LeaderChangePage(changes: [], hasMore: false)))
+        let frame = try bytes(of: makeReply(LeaderChangePage(changes: [], hasMore: false)))
         var count = try countThatFits(changes[...], in: maximumBytes - frame.count) {
             change throws(WireError) in
             var fields = FieldWriter()
@@ -31,11 +31,11 @@ extension DatagramCodec {
         var included = Array(changes.prefix(count))
         var page: LeaderChangePage { .init(changes: included, hasMore: count < changes.count) }
         while count == 1, !included[0].downtimes.isEmpty,
-            try bytes(of: reply(page)).count > maximumBytes
+            try bytes(of: makeReply(page)).count > maximumBytes
         {
             included[0].downtimes.removeFirst()
         }
-        return try encode(reply(page), maximumBytes: maximumBytes)
+        return try encode(makeReply(page), maximumBytes: maximumBytes)
     }
 
     /// Encodes one page of the reply to ``Query/metrics(after:)``, with as many lines as fit.
@@ -51,18 +51,18 @@ extension DatagramCodec {
     package func encode(
         metrics lines: [String], after: UInt64, from: NodeID, sequence: UInt64, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
-        func reply(_ text: String, _ next: UInt64?) -> Datagram {
+        func makeReply(_ text: String, _ next: UInt64?) -> Datagram {
             .reply(.metrics(MetricsPage(text: text, next: next)), from: from, sequence: sequence)
         }
         let rest = lines.dropFirst(Int(min(after, UInt64(lines.count))))
-        let frame = try bytes(of: reply("", UInt64(lines.count)))
+        let frame = try bytes(of: makeReply("", UInt64(lines.count)))
         // An escaped line feed takes two bytes in JSON. The two quotation marks that `quoted` adds
         // account for them.
         let count = countThatFits(rest, in: maximumBytes - frame.count) { $0.quoted.utf8.count }
         let end = rest.startIndex + count
         let text = rest.prefix(count).map { $0 + "\n" }.joined()
         return try encode(
-            reply(text, end < lines.count ? UInt64(end) : nil), maximumBytes: maximumBytes)
+            makeReply(text, end < lines.count ? UInt64(end) : nil), maximumBytes: maximumBytes)
     }
 
     /// Returns how many of the leading elements fit into `room` bytes.

@@ -14,7 +14,7 @@ package struct ForeignPeerSession: Hashable, Sendable {
         Signature(endOf: datagram).map(sessions.keys.verify) ?? false
     }
 
-    /// Checks a datagram as ``Authenticator/receive(_:from:at:using:)`` does.
+    /// Checks a datagram as ``Authenticator/receiveDatagram(_:from:at:using:)`` does.
     package mutating func receive(
         _ datagram: [UInt8], at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> ReceiveOutcome {

@@ -63,20 +63,22 @@ struct LeaderChangeHistory: Hashable, Sendable {
         in observation: Observation, after event: Event?, of node: RaftNode, at now: Instant
     ) {
         let term = node.durable.term
-        func add(_ leader: NodeID?, in term: Term, because cause: String?, at instant: Instant) {
+        func addChange(
+            _ leader: NodeID?, in term: Term, because cause: String?, at instant: Instant
+        ) {
             self.appendChange(leader, in: term, because: cause, "\(observation)", at: instant)
         }
         switch observation {
         case .leadershipWon(let term, _, _, let cause):
-            add(node.id, in: term, because: cause.rawValue, at: now)
+            addChange(node.id, in: term, because: cause.rawValue, at: now)
         case .following(let leader, let term, let cause):
             recordMissedLeaderLoss(before: term, cause: cause, at: now)
-            add(leader, in: term, because: cause?.rawValue, at: now)
+            addChange(leader, in: term, because: cause?.rawValue, at: now)
         case .leadershipLost(let term, let reason):
-            add(nil, in: term, because: reason.kind.rawValue, at: now)
+            addChange(nil, in: term, because: reason.kind.rawValue, at: now)
         case .leaderSuspected(_, let cause):
-            add(nil, in: term, because: cause.rawValue, at: lastLeaderContact)
-        case .suspicionLifted(let leader): add(leader, in: term, because: nil, at: now)
+            addChange(nil, in: term, because: cause.rawValue, at: lastLeaderContact)
+        case .suspicionLifted(let leader): addChange(leader, in: term, because: nil, at: now)
         case .voteGranted: hasSeenElection = true
         case .termAdvanced:
             guard case .received(.requestVote(let request), _, _) = event,
@@ -90,9 +92,9 @@ struct LeaderChangeHistory: Hashable, Sendable {
             // If the leader ordered this election, or if probing is off, the leader was never
             // suspected. The end of its leadership has then not been recorded yet.
             if cause.mayFollowTimeoutNow, hasJustHeardLeader(node.timing, at: now) {
-                add(nil, in: term, because: cause.rawValue, at: now)
+                addChange(nil, in: term, because: cause.rawValue, at: now)
             } else {
-                add(nil, in: last.term, because: cause.rawValue, at: lastLeaderContact)
+                addChange(nil, in: last.term, because: cause.rawValue, at: lastLeaderContact)
             }
         default: break
         }

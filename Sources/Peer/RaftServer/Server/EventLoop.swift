@@ -45,7 +45,7 @@ package enum WriteOutcome: Hashable, Sendable {
 /// it, and does the following in each iteration:
 ///
 /// 1. It reports a finished write with ``endWrite(_:at:)``, and adds all inputs that have arrived.
-/// 2. It calls ``next(at:using:)`` repeatedly, and carries out each ``Effect``. If an effect
+/// 2. It calls ``nextEffect(at:using:)`` repeatedly, and carries out each ``Effect``. If an effect
 ///    produces an input at once, such as a failure to send, the host adds that input too.
 /// 3. When there are no more effects, it waits for an input or for the ``deadline``.
 ///

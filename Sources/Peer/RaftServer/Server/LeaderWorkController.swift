@@ -29,7 +29,7 @@ struct LeaderWorkController: Hashable, Sendable {
 
     private var phase = Phase.idle
 
-    /// When `update` last checked whether the work can start.
+    /// When `decideNextOrder` last checked whether the work can start.
     ///
     /// `nextUpdateTime(for:)` ignores earlier times, or the event loop would spin.
     private var lastStartCheck = Instant.zero

@@ -70,7 +70,7 @@ extension RaftServer {
     }
 
     private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {
-        func fittest(_ why: String, _ isSuitable: (Fitness) -> Bool) -> (NodeID, LogLine)? {
+        func findSuccessor(_ why: String, _ isSuitable: (Fitness) -> Bool) -> (NodeID, LogLine)? {
             node.fittestSuccessor(at: now) { $1.rank < fitness.rank && isSuitable($1) }
                 .map { ($0, .handOverAfterFailure(to: $0, because: why)) }
         }
@@ -78,14 +78,14 @@ extension RaftServer {
         case .check:
             // A peer whose service is cold runs its health check only while it leads. So it gets
             // another try each time its backoff has ended.
-            return fittest("the check fails") { follower in
+            return findSuccessor("the check fails") { follower in
                 // The default fitness is cold, has no failure, and does not forbid preemption.
                 let isColdWithoutFailure = follower == Fitness()
                 return follower.readiness == .ready || isColdWithoutFailure
             }
-        case .stuck: return fittest("the last run does not end") { _ in true }
+        case .stuck: return findSuccessor("the last run does not end") { _ in true }
         case .start where workState == .ended && fitness.failure?.term == node.durable.term:
-            return fittest("the service cannot start") { $0.reason != .start }
+            return findSuccessor("the service cannot start") { $0.reason != .start }
         case .noService:
             return node.fittestSuccessor(at: now) { peer, _ in peersWithCommand.contains(peer) }
                 .map { ($0, .handOverToPeerWithService(to: $0)) }

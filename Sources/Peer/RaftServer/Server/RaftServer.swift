@@ -16,13 +16,13 @@ package import RaftWire
 ///
 /// 1. The host reads the datagram and adds it to the event loop, which starts a step.
 ///    ``handle(_:_:)`` passes the datagram through `receive` to `processDatagram`.
-/// 2. `processDatagram` checks the signature (`authenticate`), decodes the message, and checks the
-///    sender's address (`verifySender`), settings (`checkConfiguration`) and membership
-///    (`admitMessage`).
-/// 3. `deliver` calls `stepNode`, where the Raft node grants the vote. The node returns a
-///    `DurableChange` with the term and the vote, and a reply.
-/// 4. `runNodeStep` adds the change to the step with `ServerStep.save`. `send` encodes and signs
-///    the reply, and `enqueue` puts it among the step's actions.
+/// 2. `processDatagram` checks the signature (`authenticateDatagram`), decodes the message, and
+///    checks the sender's address (`verifySender`), settings (`checkPeerConfiguration`) and
+///    membership (`admitMessage`).
+/// 3. `deliverOrBatchMessage` calls `stepNode`, where the Raft node grants the vote. The node
+///    returns a `DurableChange` with the term and the vote, and a reply.
+/// 4. `runNodeStep` adds the change to the step with `ServerStep.save`. `sendMessage` encodes and
+///    signs the reply, and `enqueueDatagram` puts it among the step's actions.
 /// 5. The event loop gives the step's output to `GroupCommit`, which holds the actions back because
 ///    the vote is not saved yet. The loop then tells the host to save the change (`Effect.save`).
 /// 6. When the vote is on the disk, the host calls ``EventLoop/endWrite(_:at:)``. `GroupCommit`

@@ -156,7 +156,8 @@ package struct LeaderChangeEvent: Hashable, Sendable {
 /// results so far.
 ///
 /// A step handles all inputs that have arrived together. It is passed `inout` through the server's
-/// methods, which add their results to it, and ``end(adding:)`` turns it into a ``ServerOutput``.
+/// methods, which add their results to it, and ``makeOutput(adding:)`` turns it into a
+/// ``ServerOutput``.
 package struct ServerStep {
     /// The time on the peer's monotonic clock, which is read once for the whole step.
     package let now: Instant

@@ -4,8 +4,9 @@ package import Raft
 /// Creates the files of a new data directory, or reads those of an existing one.
 ///
 /// A value of this type holds the open directory, its path and its owner. `DataDirectory.open`
-/// calls `createFiles()` if the directory has no file `identity`, and then calls `load`. The
-/// resulting `DataDirectory` keeps this value in order to access the directory later.
+/// calls `createFiles()` if the directory has no file `identity`, and then calls
+/// `loadDataDirectory`. The resulting `DataDirectory` keeps this value in order to access the
+/// directory later.
 struct DirectoryOpener<Files: FileSystem> {
     typealias OpenFile = Files.OpenDirectory.OpenFile
 
