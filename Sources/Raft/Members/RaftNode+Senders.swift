@@ -14,9 +14,9 @@ extension RaftNode {
         return finishStep(&step, since: before)
     }
 
-    /// Checks the sender's membership header, and handles the message if it is acceptable.
+    /// Handles a message if the sender's membership header passes this peer's checks.
     ///
-    /// Any other message gets no reply and does not change this peer's term.
+    /// A rejected message gets no reply and does not change this peer's term.
     mutating func receive(
         _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ step: inout Step
     ) {

@@ -151,7 +151,9 @@ struct CleanupTests {
         #expect(!rig.subject.isBusy)
     }
 
-    @Test("raftd's last-will datagram does not release the lease until a killed cleanup has exited")
+    @Test(
+        "after raftd dies, the guard releases the lease only once the killed cleanup process is gone"
+    )
     func will() {
         var rig = killedCleanup()
         rig.handle(.daemonDied)

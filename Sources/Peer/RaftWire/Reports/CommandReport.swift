@@ -130,11 +130,12 @@ package struct CommandReport: Hashable, Sendable {
     /// root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
-    /// A file system path through which an ordinary user could gain root on the peer's machine.
+    /// A file system path through which an ordinary user could gain root on the peer's machine, or
+    /// `nil` if there is none.
     ///
-    /// The lease check of a systemd unit (its gate) sometimes has to run as root. A user who can
-    /// change this path can make the check run their own code. The value is `nil` if there is no
-    /// such path.
+    /// Before systemd starts the service's unit, it runs commands that check for the lease (the
+    /// gate). Sometimes they have to run as root, and they still get the unit's environment. A user
+    /// who can edit the unit's environment file, for example, could then make root load any code.
     package var pathThatExposesRoot: String?
 
     /// The service's floating IP addresses, in the form that ``summary(ofAddresses:)`` returns.

@@ -135,7 +135,8 @@ extension SimulatedCluster {
     /// Tells the checker which cluster a machine belongs to after a step of its node.
     ///
     /// A run can contain several clusters, because every bootstrap and every recovery creates a new
-    /// cluster id. This method also records a new candidacy as an opportunity for a fault.
+    /// cluster id. If the node has just become a candidate, this method also records that moment,
+    /// so that the simulator can inject a fault during the election.
     private mutating func trackClusterOfMachine(
         after step: NodeStep, at index: Int
     ) {
