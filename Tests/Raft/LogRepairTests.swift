@@ -47,7 +47,7 @@ struct LogRepairTests {
             }
             var node = peer.node
             var repair = LogRepair(at: peer.now)
-            for probe in repair.beginRound(of: node, at: peer.now) {
+            for probe in repair.beginProbeRound(of: node, at: peer.now) {
                 guard let reply = replies[probe.to] else { continue }
                 let header =
                     (probe.to == 2 ? membershipHeader : nil)
@@ -66,8 +66,8 @@ struct LogRepairTests {
     }
 
     private func recorded(
-        _ ids: [NodeID] = [0, 1, 2], _ phase: MembershipRecord.Phase = .settled,
-        _ statuses: [Int: MembershipRecord.Member.Status] = [:]
+        _ ids: [NodeID] = [0, 1, 2], _ phase: MembershipRecord.ChangePhase = .settled,
+        _ statuses: [Int: MembershipRecord.Member.VotingStatus] = [:]
     ) -> DamagedPeer {
         var record = MembershipRecord.of(ids)
         record.phase = phase
@@ -132,7 +132,7 @@ struct LogRepairTests {
         var peer = Scenario(under: .of())
         peer.reconfigure(.diskObserved(2, disk: 999))
         var repair = LogRepair(at: peer.now)
-        #expect(repair.beginRound(of: peer.node, at: peer.now).map(\.to) == [1, 2])
+        #expect(repair.beginProbeRound(of: peer.node, at: peer.now).map(\.to) == [1, 2])
     }
 
     @Test(
@@ -212,7 +212,7 @@ struct LogRepairTests {
     func earlierIncarnation() {
         let peer = Scenario(peers: [0, 1])
         var repair = LogRepair(at: peer.now)
-        for probe in repair.beginRound(of: peer.node, at: peer.now) {
+        for probe in repair.beginProbeRound(of: peer.node, at: peer.now) {
             repair.recordReply(whole, from: probe.to, nil, probe.sequence + 1)
         }
         #expect(repair.waitReasons(for: peer.node, ClusterMemory()) == [1: .silent])

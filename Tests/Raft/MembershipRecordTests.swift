@@ -306,7 +306,8 @@ struct MembershipRecordTests {
         func quorums(of record: MembershipRecord) -> [Set<UInt64>] {
             (0..<32).compactMap { (mask: Int) -> Set<UInt64>? in
                 let members = record.members.filter { $0.isVoting && mask >> $0.id.number & 1 == 1 }
-                let isQuorum = record.membership().isQuorum { id in members.contains { $0.id == id }
+                let isQuorum = record.votingMembership().isQuorum { id in
+                    members.contains { $0.id == id }
                 }
                 return isQuorum ? Set(members.map(\.disk)) : nil
             }

@@ -7,7 +7,7 @@ import Testing
 /// on a *warming* peer the service is not ready to take over yet.
 @Suite("The readiness of each peer's service steers elections and hand-overs")
 struct ReadinessTests {
-    private func answer(_ leader: inout Scenario, _ readiness: [Fitness.Readiness]) {
+    private func answer(_ leader: inout Scenario, _ readiness: [Fitness.ServiceReadiness]) {
         for (peer, readiness) in zip(leader.node.others, readiness) {
             var reply = AppendEntries.Reply(
                 term: leader.node.durable.term, isSuccess: true, match: .zero)
@@ -16,7 +16,9 @@ struct ReadinessTests {
         }
     }
 
-    private func lead(_ leader: inout Scenario, rounds: Int, _ readiness: [Fitness.Readiness]) {
+    private func lead(
+        _ leader: inout Scenario, rounds: Int, _ readiness: [Fitness.ServiceReadiness]
+    ) {
         for _ in 0..<rounds {
             leader.wait(.milliseconds(100))
             answer(&leader, readiness)
@@ -30,7 +32,8 @@ struct ReadinessTests {
     }
 
     /// Returns a follower of peer 2 that has just learned that peer 2 no longer leads.
-    private func leaderlessFollower(_ id: NodeID, _ readiness: Fitness.Readiness) -> Scenario {
+    private func leaderlessFollower(_ id: NodeID, _ readiness: Fitness.ServiceReadiness) -> Scenario
+    {
         var peer = Scenario.following(2, id, timing: Timing())
         peer.setReadiness(readiness)
         peer.receive(.probeReply(5), from: 2)

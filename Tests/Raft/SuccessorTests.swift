@@ -126,7 +126,7 @@ struct SuccessorTests {
     mutating func cannotWait() {
         run(rounds: 2, saving: [1, 2])
         run(rounds: 8, saving: [])
-        leader.setFailure(Fitness.Failure(.network))
+        leader.setFailure(Fitness.ServiceFailure(.network))
         #expect(preferred == 1)
     }
 

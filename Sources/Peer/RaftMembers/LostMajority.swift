@@ -82,7 +82,7 @@ extension MembersPolicy {
     /// A member that has lost its log is not counted. Such a member votes only for a candidate with
     /// a sufficiently up-to-date log, and every such candidate may be gone.
     func canElectLeader(_ node: RaftNode, at now: Instant) -> Bool {
-        node.record?.membership().isQuorum { peer in
+        node.record?.votingMembership().isQuorum { peer in
             isResponsiveVoter(peer, to: node, at: now) && hasWholeLog(peer, node)
         } ?? true
     }
@@ -138,7 +138,7 @@ extension MembershipPlanner {
         func isPresent(_ peer: NodeID) -> Bool { policy.isResponsiveVoter(peer, to: node, at: now) }
         func isListedAndPresent(_ peer: NodeID) -> Bool { file.lists(peer) && isPresent(peer) }
         guard recoveryBlocker == nil, file.validationError(against: record) == nil,
-            !record.membership().isQuorum(where: isPresent)
+            !record.votingMembership().isQuorum(where: isPresent)
         else { return nil }
         let isLossless =
             !record.requiresUnanimity && file.ids.allSatisfy { policy.hasWholeLog($0, node) }
@@ -232,7 +232,7 @@ extension MembershipPlanner {
     ///
     /// The record has a new cluster id, and its members are the peers in the cluster file.
     fileprivate func makeRecoveryRecord(
-        from old: MembershipRecord, as phase: MembershipRecord.Phase, jumpsTerms: Bool,
+        from old: MembershipRecord, as phase: MembershipRecord.ChangePhase, jumpsTerms: Bool,
         using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
         let highest = policy.contacts.values.compactMap(\.lastProbeResult?.reply.term)

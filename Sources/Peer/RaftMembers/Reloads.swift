@@ -80,7 +80,7 @@ extension MembersPolicy {
         -> [NodeID]
     {
         guard !node.isMember, isSearchingForLeader(node, file), let record = node.record,
-            !record.membership().isQuorum(where: file.lists),
+            !record.votingMembership().isQuorum(where: file.lists),
             !node.isRemoved || record[node.id]?.address == file[node.id]?.address
         else { return [] }
         return node.others.filter { !file.lists($0) && !wasHeardRecently($0, by: node, at: now) }

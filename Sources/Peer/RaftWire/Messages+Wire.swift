@@ -124,7 +124,8 @@ extension Fitness: WireObject {
         if fields.contains("ready") { readiness = try fields.flag("ready") ? .ready : .warming }
         guard let name = try fields.textIfPresent("failing") else { return }
         // A later release may send a reason that this one does not know.
-        failure = Failure(Reason(rawValue: name) ?? .run, in: try fields.number("failedTerm"))
+        failure = ServiceFailure(
+            FailureReason(rawValue: name) ?? .run, in: try fields.number("failedTerm"))
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {

@@ -32,7 +32,7 @@ extension Explorer {
                 {
                     node, message, peer, standing, sequence, now in
                     var generator = ConstantGenerator()
-                    return node.receive(
+                    return node.receiveMessage(
                         message, from: peer, standing, sequence: sequence, at: now,
                         using: &generator)
                 }

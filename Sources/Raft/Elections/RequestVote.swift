@@ -101,7 +101,7 @@ extension RaftNode {
     private func voteRefusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         // "1. Reply false if term < currentTerm (§5.1)"
         guard request.term >= durable.term else { return .staleTerm(durable.term) }
-        if let refusal = refusalToProtectLeader(from: request, at: now) { return refusal }
+        if let refusal = leaderStickinessRefusal(of: request, at: now) { return refusal }
         // "2. If votedFor is null or candidateId, ..."
         // `hasAlreadyGranted` covers "or candidateId". After a restart or a membership change, that
         // id may belong to a new disk, so even the same id can be refused (`isVoteRepeatable`).

@@ -127,7 +127,7 @@ extension RaftNode {
     mutating func endElectionIfDecided(_ step: inout Step) {
         guard let candidate = role.candidate else { return }
         // "If votes received from majority of servers: become leader"
-        switch candidate.campaign.result(in: membership) {
+        switch candidate.campaign.electionResult(in: membership) {
         case .pending: break
         case .won: if candidate.hasSavedVote { becomeLeader(candidate, &step) }
         case .lost: loseElection(&step)
@@ -141,7 +141,7 @@ extension RaftNode {
     mutating func handleCandidateTimers(_ candidate: Candidate, _ step: inout Step) {
         if step.now < candidate.electionDeadline {
             if step.now >= candidate.campaign.requests.nextSendTime { sendVoteRequests(&step) }
-        } else if candidate.campaign.result(in: membership) == .won {
+        } else if candidate.campaign.electionResult(in: membership) == .won {
             // The candidate has a majority, and is only waiting for its disk to save its own vote.
             role.candidate?.electionDeadline = step.now + timing.electionTimeout.upperBound
         } else {
@@ -170,7 +170,7 @@ extension Campaign {
     ///
     /// "A candidate wins an election if it receives votes from a majority of the servers in the
     /// full cluster" (§5.2). It has lost as soon as too few voters remain for a majority.
-    func result(in membership: Membership) -> VoteResult {
+    func electionResult(in membership: Membership) -> VoteResult {
         if membership.isQuorum(where: granted.contains) { return .won }
         // Expect no vote from a former leader that seems to have failed and has not replied.
         let suspect = silentSuspectedLeader

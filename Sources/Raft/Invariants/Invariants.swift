@@ -52,7 +52,7 @@ extension Invariants {
         guard let preVote = follower.preVote else { return }
         expect(preVote.granted.contains(node.id), "a pre-vote begins with the peer's own")
         expect(
-            preVote.result(in: node.membership) != .won || follower.isVerifyingRefusal,
+            preVote.electionResult(in: node.membership) != .won || follower.isVerifyingRefusal,
             "a pre-vote that is won is an election, unless the leader may yet contradict")
         expect(node.mayStartElection, "only a peer that may vote asks for votes")
     }
@@ -65,7 +65,7 @@ extension Invariants {
         expect(
             campaign.granted.isDisjoint(with: campaign.refused),
             "no voter both grants and refuses a vote")
-        let result = campaign.result(in: node.membership)
+        let result = campaign.electionResult(in: node.membership)
         let awaitsOwnVote = result == .won && !candidate.hasSavedVote
         expect(
             result == .pending || awaitsOwnVote,

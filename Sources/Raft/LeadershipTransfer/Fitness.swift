@@ -8,7 +8,7 @@ package struct Fitness: Hashable, Sendable {
     /// How soon the service would be available on a peer.
     ///
     /// The cases are ordered from soonest to latest.
-    package enum Readiness: Hashable, Sendable, Comparable {
+    package enum ServiceReadiness: Hashable, Sendable, Comparable {
         /// The service can take over at once.
         ///
         /// Either the service is already running as a standby process, or the peer's server passes
@@ -23,7 +23,7 @@ package struct Fitness: Hashable, Sendable {
     /// The reason why the service does not work on a peer.
     ///
     /// The raw values appear in datagrams.
-    package enum Reason: String, Hashable, Sendable {
+    package enum FailureReason: String, Hashable, Sendable {
         /// The service failed, or failed its health check, the last time that it ran on this peer.
         case run
         /// The service could not be started.
@@ -44,11 +44,11 @@ package struct Fitness: Hashable, Sendable {
     /// A failure of the service, together with the term in which it happened.
     ///
     /// The term serves as a timestamp, because the clocks of different peers cannot be compared.
-    package struct Failure: Hashable, Sendable {
-        package let reason: Reason
+    package struct ServiceFailure: Hashable, Sendable {
+        package let reason: FailureReason
         package let term: Term
 
-        package init(_ reason: Reason, in term: Term = .zero) {
+        package init(_ reason: FailureReason, in term: Term = .zero) {
             self.reason = reason
             self.term = term
         }
@@ -57,9 +57,9 @@ package struct Fitness: Hashable, Sendable {
     /// A sort key that orders peers from the most suitable leader to the least suitable one.
     ///
     /// An older failure sorts before a newer failure.
-    package enum Rank: Hashable, Sendable, Comparable {
+    package enum SuitabilityRank: Hashable, Sendable, Comparable {
         /// The service has no known failure on this peer.
-        case healthy(Readiness)
+        case healthy(ServiceReadiness)
         /// The service failed in the given term, and only running it again can show whether it
         /// works now.
         case failed(Term)
@@ -69,8 +69,8 @@ package struct Fitness: Hashable, Sendable {
         case lastResort
     }
 
-    package var readiness: Readiness
-    package var failure: Failure?
+    package var readiness: ServiceReadiness
+    package var failure: ServiceFailure?
 
     /// Whether a leader must not hand over to this peer merely because of its higher priority.
     ///
@@ -78,7 +78,7 @@ package struct Fitness: Hashable, Sendable {
     /// is also set while the peer's machine is booting or its disk is full.
     package var mustNotPreempt = false
 
-    package init(_ readiness: Readiness = .cold, failure: Failure? = nil) {
+    package init(_ readiness: ServiceReadiness = .cold, failure: ServiceFailure? = nil) {
         self.readiness = readiness
         self.failure = failure
     }
@@ -87,13 +87,15 @@ package struct Fitness: Hashable, Sendable {
     ///
     /// The readiness is set to `warming` for the sake of peers that run earlier releases. They
     /// ignore the failure, and read only the readiness.
-    package static func unableToRunService(_ reason: Reason, since term: Term = .zero) -> Fitness {
-        Fitness(.warming, failure: Failure(reason, in: term))
+    package static func unableToRunService(_ reason: FailureReason, since term: Term = .zero)
+        -> Fitness
+    {
+        Fitness(.warming, failure: ServiceFailure(reason, in: term))
     }
 
-    package var reason: Reason? { failure?.reason }
+    package var reason: FailureReason? { failure?.reason }
 
-    package var rank: Rank {
+    package var rank: SuitabilityRank {
         guard let failure else { return .healthy(readiness) }
         return switch failure.reason {
         case .run, .start: .failed(failure.term)

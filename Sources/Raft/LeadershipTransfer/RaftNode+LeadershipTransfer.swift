@@ -96,7 +96,7 @@ extension RaftNode {
         let referenceTime = leader.livenessReferenceTime(at: now)
         // A follower that did not answer one of the last two rounds may have died.
         let recent = referenceTime - timing.twoRoundsWindow
-        var ranks: [(UInt64, Int, Int, Fitness.Rank, Int, peer: NodeID)] = []
+        var ranks: [(UInt64, Int, Int, Fitness.SuitabilityRank, Int, peer: NodeID)] = []
         ranks.reserveCapacity(leader.followers.count)
         for follower in leader.followers
         where follower.isWilling && follower.isResponsive(at: referenceTime, timing) {

@@ -52,7 +52,7 @@ extension MembershipRecord {
     /// is safe once the joint record is committed. A majority of the old members and a majority of
     /// the new members then both have every committed entry.
     package func recordAfterChange(keepingNew: Bool) -> MembershipRecord {
-        let dropped: Member.Status = keepingNew ? .leaving : .joining
+        let dropped: Member.VotingStatus = keepingNew ? .leaving : .joining
         var next = self
         next.phase = .settled
         for index in members.indices where members[index].isVoting {

@@ -41,7 +41,7 @@ package struct MembershipRecord: Hashable, Sendable {
     }
 
     /// Whether the members are stable, or which kind of change is in progress.
-    package enum Phase: String, Hashable, Sendable {
+    package enum ChangePhase: String, Hashable, Sendable {
         /// No change is in progress, and decisions need a simple majority of the members.
         case settled
         /// The members are changing, and decisions need both a majority of the old members and a
@@ -62,7 +62,7 @@ package struct MembershipRecord: Hashable, Sendable {
     package struct Member: Hashable, Sendable {
         /// Whether a member is a regular voter, is affected by a change in progress, or has left
         /// the cluster.
-        package enum Status: String, Hashable, Sendable {
+        package enum VotingStatus: String, Hashable, Sendable {
             /// A regular member, which no change in progress affects.
             case voter
             /// A peer that belongs only to the new members of a joint consensus.
@@ -94,7 +94,7 @@ package struct MembershipRecord: Hashable, Sendable {
         package var formerAddress: String?
 
         package var priority: Int
-        package var status = Status.voter
+        package var status = VotingStatus.voter
 
         package init(_ id: NodeID, disk: UInt64, address: String, priority: Int) {
             self.id = id
@@ -129,7 +129,7 @@ package struct MembershipRecord: Hashable, Sendable {
     package var ancestors: [UInt64] = []
 
     package var version: Version
-    package var phase = Phase.settled
+    package var phase = ChangePhase.settled
 
     /// The current members and the most recent former members, sorted by id.
     package var members: [Member]
@@ -175,7 +175,7 @@ package struct MembershipRecord: Hashable, Sendable {
     ///
     /// During a recovery from a lost majority, the quorum is *every* remaining peer. So the peer
     /// with the most up-to-date log wins the election.
-    package func membership(
+    package func votingMembership(
         vacancies: [NodeID] = [], priorities: [NodeID: Int] = [:]
     ) -> Membership {
         let old = ids

@@ -111,7 +111,7 @@ extension RaftNode {
         case .saved(let record):
             roster?.savedClusterID = record.clusterID
             roster?.savedVersion = record.version
-        case .diskObserved(let peer, let disk): recordDisk(of: peer, disk: disk, &step)
+        case .diskObserved(let peer, let disk): recordDiskID(of: peer, disk: disk, &step)
         case .file(let file): applyClusterFile(file, &step)
         case .storage(let storage):
             self.storage = storage

@@ -143,7 +143,7 @@ extension RaftNode {
         let old = record
         roster?.record = next
         roster?.forgetFormerSenders()
-        if next.clusterID != old?.clusterID { enterCluster(of: next, after: old, &step) }
+        if next.clusterID != old?.clusterID { switchToClusterID(of: next, after: old, &step) }
         updateQuorums(&step)
         if mayHaveOutdatedMembers { grantVotingRightsIfMissing() }
     }
@@ -151,7 +151,7 @@ extension RaftNode {
     /// Switches this peer to a new cluster id.
     ///
     /// That happens with its first membership record, and after a recovery from a lost majority.
-    private mutating func enterCluster(
+    private mutating func switchToClusterID(
         of next: MembershipRecord, after old: MembershipRecord?, _ step: inout Step
     ) {
         for index in roster?.senders.indices ?? 0..<0 {

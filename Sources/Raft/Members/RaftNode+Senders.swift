@@ -3,24 +3,24 @@
 extension RaftNode {
     /// Handles a message like ``handle(_:at:using:)``, but first checks the sender's disk id,
     /// cluster id and record version.
-    package mutating func receive(
+    package mutating func receiveMessage(
         _ message: Message, from peer: NodeID, _ header: MembershipHeader?, sequence: UInt64,
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Output {
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
         step.sequence = sequence
         let before = durable
-        receive(message, from: peer, header, &step)
+        dispatchMessageIfAdmitted(message, from: peer, header, &step)
         return finishStep(&step, since: before)
     }
 
     /// Handles a message if the sender's membership header passes this peer's checks.
     ///
     /// A rejected message gets no reply and does not change this peer's term.
-    mutating func receive(
+    mutating func dispatchMessageIfAdmitted(
         _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ step: inout Step
     ) {
-        recordDisk(of: peer, disk: header?.disk, &step)
+        recordDiskID(of: peer, disk: header?.disk, &step)
         guard admits(message, from: peer, header), storageAllowsHandling(message) else { return }
         if let header { trackSavedRecordVersion(header, of: peer, in: message.term) }
         dispatch(message, from: peer, &step)
@@ -93,7 +93,7 @@ extension RaftNode {
     ///
     /// A vote belongs to a disk (rule 5 in <doc:Safety>), and so does a match index. When the disk
     /// changes, everything that the previous disk reported stops counting.
-    mutating func recordDisk(of peer: NodeID, disk: UInt64?, _ step: inout Step) {
+    mutating func recordDiskID(of peer: NodeID, disk: UInt64?, _ step: inout Step) {
         guard self.disk != nil else { return }
         let known = roster?.sender(peer)
         guard known == nil || known?.disk != disk else { return }

@@ -33,13 +33,13 @@ struct Roster: Hashable, Sendable {
     var leadsWhileLeaving: Bool
 
     /// The peers from which this peer has received messages.
-    var senders: [Sender] = []
+    var senders: [KnownSender] = []
 
     /// The last membership record that this peer wrote as the leader, or `nil` if it has written
     /// none.
     var lastWritten: RecordWrittenAsLeader?
 
-    struct Sender: Hashable {
+    struct KnownSender: Hashable {
         let id: NodeID
 
         /// The id of the disk that the peer was using when it last sent a message.
@@ -82,7 +82,7 @@ struct Roster: Hashable, Sendable {
         savedClusterID == record?.clusterID && savedVersion == record?.version
     }
 
-    func sender(_ id: NodeID) -> Sender? { senders.first { $0.id == id } }
+    func sender(_ id: NodeID) -> KnownSender? { senders.first { $0.id == id } }
 
     /// Forgets the disk ids of peers that are in neither the membership record nor the cluster
     /// file.
@@ -102,7 +102,7 @@ struct Roster: Hashable, Sendable {
         var priorities: [NodeID: Int] = [:]
         for member in record.members where member.isVoting {
             let isOwn = member.id == own
-            let replying = isOwn ? Sender(id: own, disk: disk) : sender(member.id)
+            let replying = isOwn ? KnownSender(id: own, disk: disk) : sender(member.id)
             if let replying, replying.disk != member.disk { vacancies.append(member.id) }
             let priority = file.contains(member.id) ? file.priority(of: member.id) : member.priority
             let keepsLeading = isOwn && leadsWhileLeaving
@@ -112,7 +112,7 @@ struct Roster: Hashable, Sendable {
         // A cluster file that adds new peers may give every current member priority 0. One of them
         // still has to lead the change, so ignore the priorities in that case.
         if record.phase == .settled, priorities.values.allSatisfy({ $0 == 0 }) { priorities = [:] }
-        let membership = record.membership(vacancies: vacancies, priorities: priorities)
+        let membership = record.votingMembership(vacancies: vacancies, priorities: priorities)
         let learners = Set(file.members + vacancies).filter {
             $0 != own && !membership.contains($0)
         }

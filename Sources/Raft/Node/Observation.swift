@@ -70,7 +70,7 @@ extension Observation {
     /// The parts of the log line that describes an observation.
     ///
     /// The message and the fields are computed only when they are needed.
-    private struct LogDescription {
+    private struct LogLineParts {
         let kind: Kind
         let level: LogLevel
         let fields: () -> [LogField]
@@ -87,96 +87,96 @@ extension Observation {
         }
     }
 
-    private var logDescription: LogDescription {
+    private var logDescription: LogLineParts {
         switch self {
-        case .bootstrapped: LogDescription(.info, .bootstrapped, "the cluster is new; may vote")
+        case .bootstrapped: LogLineParts(.info, .bootstrapped, "the cluster is new; may vote")
         case .votingRightsRecovered(let term):
-            LogDescription(
+            LogLineParts(
                 .info, .votingRightsRecovered,
                 "heard from every other peer; may now vote in terms above \(term)", [.term(term)])
         case .votingRightsAwaited(let peers):
-            LogDescription(
+            LogLineParts(
                 .warning, .votingRightsAwaited,
                 "cannot vote: waits for peer\(peers.count == 1 ? "" : "s") \(peers.commaSeparated)",
                 [.text("others", peers.commaSeparated)])
         case .votingRightsVouched:
-            LogDescription(
+            LogLineParts(
                 .info, .votingRightsVouched, "may vote, because the operator vouches for this peer")
         case .heartbeatLate(let leader):
-            LogDescription(
+            LogLineParts(
                 .debug, .heartbeatLate, "no heartbeat from leader \(leader) in time; probes it",
                 [.leader(leader)])
         case .suspicionLifted(let leader):
-            LogDescription(
+            LogLineParts(
                 .info, .suspicionLifted, "leader \(leader) is heard again", [.leader(leader)])
         case .leaderSuspected(let leader, let cause):
-            LogDescription(
+            LogLineParts(
                 .info, .leaderSuspected, "suspects leader \(leader): \(cause)",
                 [.leader(leader), .reason(cause.rawValue)])
         case .preVoteStarted(let term, let cause):
-            LogDescription(
+            LogLineParts(
                 .debug, .preVoteStarted, "asks if it could win term \(term), because \(cause)",
                 [.term(term), .reason(cause.rawValue)])
         case .preVoteRefused(let peer, let term, let refusal):
-            LogDescription(
+            LogLineParts(
                 .debug, .preVoteRefused,
                 "refuses peer \(peer) a pre-vote for term \(term): \(refusal)",
                 [.term(term), .otherPeer(peer), .reason(refusal.kind.rawValue)])
         case .electionStarted(let term, let cause):
-            LogDescription(
+            LogLineParts(
                 .info, .electionStarted, "stands for election in term \(term), because \(cause)",
                 [.term(term), .reason(cause.rawValue)])
         case .voteGranted(let peer, let term):
-            LogDescription(
+            LogLineParts(
                 .info, .voteGranted, "votes for peer \(peer) in term \(term)",
                 [.term(term), .otherPeer(peer)])
         case .voteRefused(let peer, let term, let refusal):
-            LogDescription(
+            LogLineParts(
                 .info, .voteRefused, "refuses peer \(peer) its vote in term \(term): \(refusal)",
                 [.term(term), .otherPeer(peer), .reason(refusal.kind.rawValue)])
         case .electionLost(let term):
-            LogDescription(
+            LogLineParts(
                 .info, .electionLost, "lost the election for term \(term)", [.term(term)])
         case .leadershipWon(let term, let votes, let peers, let cause):
-            LogDescription(
+            LogLineParts(
                 .info, .leadershipWon,
                 "leads term \(term) with \(votes) of \(peers) votes, because \(cause)",
                 [.term(term), .number("votes", UInt64(votes)), .reason(cause.rawValue)])
         case .leadershipLost(let term, let reason):
-            LogDescription(
+            LogLineParts(
                 .info, .leadershipLost, "no longer leads term \(term): \(reason)",
                 [.term(term), .reason(reason.kind.rawValue)])
         case .following(let leader, let term, let cause):
-            LogDescription(
+            LogLineParts(
                 .info, .following,
                 "follows peer \(leader), the leader of term \(term)"
                     + (cause.map { ", elected because \($0)" } ?? ""),
                 [.term(term), .leader(leader)] + (cause.map { [.reason($0.rawValue)] } ?? []))
         case .termAdvanced(let term, let peer):
-            LogDescription(
+            LogLineParts(
                 .debug, .termAdvanced, "learns of term \(term) from peer \(peer)",
                 [.term(term), .otherPeer(peer)])
         case .transferStarted(let peer, let term):
-            LogDescription(
+            LogLineParts(
                 .info, .transferStarted, "hands term \(term) over to peer \(peer)",
                 [.term(term), .otherPeer(peer)])
         case .transferRefused(let refusal):
-            LogDescription(
+            LogLineParts(
                 .info, .transferRefused, "cannot hand over: \(refusal)",
                 [.reason(refusal.kind.rawValue)])
         case .leaseOutOfReach(let roundTrip, let timeout):
-            LogDescription(
+            LogLineParts(
                 .warning, .leaseOutOfReach,
                 "cannot renew its lease in time: a majority takes "
                     + "\(roundTrip.milliseconds) ms to answer; \(Self.advice(timeout))",
                 [.duration("roundTrip", roundTrip)]
                     + (timeout.map { [.duration("electionTimeout", $0.lowerBound)] } ?? []))
         case .committed(let index):
-            LogDescription(
+            LogLineParts(
                 .debug, .committed, "entries up to \(index) are committed",
                 [.number("index", index.number)])
         case .contradicted(let peer, let term):
-            LogDescription(
+            LogLineParts(
                 .warning, .contradicted,
                 "ignores peer \(peer), which contradicts what was decided in term \(term): "
                     + "a data directory was rolled back to a snapshot or a backup, two processes run "

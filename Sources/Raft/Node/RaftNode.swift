@@ -286,7 +286,7 @@ public struct RaftNode: Hashable, Sendable {
         case .clockAdvanced: handleTimers(&step)
         case .received(let message, let peer, let sequence):
             step.sequence = sequence
-            receive(message, from: peer, nil, &step)
+            dispatchMessageIfAdmitted(message, from: peer, nil, &step)
         case .connectionRefused(let peer): handleConnectionRefused(by: peer, &step)
         case .transferRequested(let target): startTransfer(to: target, &step)
         case .electionCooldown(let duration):

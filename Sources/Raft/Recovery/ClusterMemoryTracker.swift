@@ -16,7 +16,7 @@
 /// are saved after a short delay, so that saving them never holds up a vote.
 package struct ClusterMemoryTracker: Hashable, Sendable {
     /// Evidence that the disk of some peer was rolled back to an earlier state.
-    package enum Rollback: Hashable, Sendable {
+    package enum DiskRollbackEvidence: Hashable, Sendable {
         /// This peer's own disk was rolled back.
         ///
         /// The `Term` is the term that was on disk at startup. The `NodeID` is the peer that
@@ -132,7 +132,7 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     package mutating func checkForRollback(
         _ message: Message, from peer: NodeID, disk: UInt64?, _ sequence: UInt64, to node: RaftNode,
         at now: Instant
-    ) -> Rollback? {
+    ) -> DiskRollbackEvidence? {
         // A reply from a different disk under the same id says nothing about the member's own disk.
         let isOtherDisk = node.record?[peer].map { $0.disk != disk } ?? false
         if message.hasSavedTerm, !isOtherDisk, memory.recordReply(from: peer, in: message.term) {
@@ -167,7 +167,7 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     ///   no reply in that term, or if `age` exceeds its uptime.
     private mutating func checkOwnDiskForRollback(
         _ remembered: Term?, for age: Duration, by peer: NodeID, at now: Instant
-    ) -> Rollback? {
+    ) -> DiskRollbackEvidence? {
         guard !isRolledBack, let restoredTerm, let remembered, remembered > restoredTerm else {
             return nil
         }
@@ -181,7 +181,7 @@ package struct ClusterMemoryTracker: Hashable, Sendable {
     }
 
     private mutating func checkForSecondLeader(_ leadership: ClusterMemory.ObservedLeadership)
-        -> Rollback?
+        -> DiskRollbackEvidence?
     {
         guard let other = memory.recordLeadership(leadership), leadership.term != disputedTerm
         else {

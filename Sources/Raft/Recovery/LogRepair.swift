@@ -13,12 +13,12 @@
 /// 10 would be lost. Instead peer 2 waits until peer 1 is back and has replied. From then on, it
 /// votes only for a log that is at least as up to date as that of peer 1.
 ///
-/// The server calls ``beginRound(of:at:)`` periodically, passes in the replies, and tries to
+/// The server calls ``beginProbeRound(of:at:)`` periodically, passes in the replies, and tries to
 /// replace the log with `RaftNode.replaceDamagedLog(after:_:)`.
 package struct LogRepair: Hashable, Sendable {
     /// The rounds of probes that are recent enough for their replies to count.
     private var rounds: [ProbeRound] = []
-    private var replies: [NodeID: Reply] = [:]
+    private var replies: [NodeID: ReceivedProbeReply] = [:]
 
     /// The last entry in the leader's log when the leader first replied, or `nil` if no leader has
     /// replied.
@@ -36,7 +36,7 @@ package struct LogRepair: Hashable, Sendable {
         let sendTime: Instant
     }
 
-    struct Reply: Hashable {
+    struct ReceivedProbeReply: Hashable {
         let message: Probe.Reply
 
         /// The sender's disk id and membership record version at the time of the reply.
@@ -61,7 +61,7 @@ package struct LogRepair: Hashable, Sendable {
     package init(at now: Instant) { firstReportTime = now + Self.minimumReplyLifetime }
 
     /// Discards expired replies, starts a new round, and returns the probes to send.
-    package mutating func beginRound(of node: RaftNode, at now: Instant) -> [Envelope] {
+    package mutating func beginProbeRound(of node: RaftNode, at now: Instant) -> [Envelope] {
         let lifetime = max(Self.minimumReplyLifetime, node.timing.electionTimeout.upperBound)
         rounds.removeAll { now - $0.sendTime > lifetime }
         replies = replies.filter { now - $0.value.round.sendTime <= lifetime }
@@ -83,7 +83,7 @@ package struct LogRepair: Hashable, Sendable {
     ) {
         guard let round = rounds.first(where: { $0.sequence == sequence }) else { return }
         if let previous = replies[peer], round.sendTime < previous.round.sendTime { return }
-        replies[peer] = Reply(message: reply, membershipHeader: header, round: round)
+        replies[peer] = ReceivedProbeReply(message: reply, membershipHeader: header, round: round)
         if reply.isLeader { leaderLastEntry = min(leaderLastEntry ?? reply.lastLog, reply.lastLog) }
     }
 
@@ -91,7 +91,7 @@ package struct LogRepair: Hashable, Sendable {
     ///
     /// If there is a membership record, a reply counts only if it has this cluster's id and comes
     /// from the disk that the record lists for that member.
-    func validReplies(for node: RaftNode) -> [NodeID: Reply] {
+    func validReplies(for node: RaftNode) -> [NodeID: ReceivedProbeReply] {
         replies.filter { peer, reply in
             guard let record = node.record else { return node.others.contains(peer) }
             return reply.membershipHeader?.clusterID == record.clusterID

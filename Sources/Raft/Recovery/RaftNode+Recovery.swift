@@ -21,7 +21,7 @@ struct VotingRightsRecovery: Hashable, Sendable {
     /// The schedule for repeating the probes.
     var requests: RequestSchedule
 
-    var replies: [NodeID: Reply] = [:]
+    var replies: [NodeID: ProbeReplySummary] = [:]
 
     /// The peers that have been probed in response to their own probes.
     ///
@@ -41,7 +41,7 @@ struct VotingRightsRecovery: Hashable, Sendable {
     let mismatch: MembershipMismatch?
 
     /// The parts of a probe reply that determine the voting rights.
-    struct Reply: Hashable, Sendable {
+    struct ProbeReplySummary: Hashable, Sendable {
         let term: Term
         let lastLog: LogPosition
         let isEmpty: Bool
@@ -67,7 +67,7 @@ struct VotingRightsRecovery: Hashable, Sendable {
         return lacksReply(from: peer) && mayBeLost && probedInReturn.insert(peer).inserted
     }
 
-    mutating func scheduleNextRound(at now: Instant) {
+    mutating func scheduleNextProbeRound(at now: Instant) {
         probedInReturn = []
         requests.scheduleRetry(after: now, maxBackoff: Timing.maxRecoveryBackoff)
     }
@@ -114,7 +114,7 @@ extension RaftNode {
     mutating func probeForVotingRights(_ step: inout Step) {
         guard let recovery, step.now >= recovery.requests.nextSendTime else { return }
         reportAwaitedPeers(&step)
-        self.recovery?.scheduleNextRound(at: step.now)
+        self.recovery?.scheduleNextProbeRound(at: step.now)
         // A peer that may not bootstrap keeps probing all peers, in order to learn when they have
         // created a cluster.
         let probesAll = !mayBootstrap && recovery.clusterAppearsNew(to: self)
@@ -179,7 +179,7 @@ extension RaftNode {
         guard let recovery, let sendTime = step.requestSendTime,
             sendTime >= recovery.requests.firstSendTime
         else { return }
-        self.recovery?.replies[peer] = VotingRightsRecovery.Reply(
+        self.recovery?.replies[peer] = VotingRightsRecovery.ProbeReplySummary(
             term: reply.term, lastLog: reply.lastLog, isEmpty: reply.isEmpty)
         evaluateRecoveryReplies(&step)
     }

@@ -90,7 +90,7 @@ struct Progress: Hashable, Sendable {
         ///
         /// The associated value is the request that awaits a reply, if any. A follower that runs an
         /// earlier release never reports its match index, so it stays in this mode.
-        case probe(Request?)
+        case probe(InFlightRequest?)
 
         /// The leader sends requests without waiting for replies.
         ///
@@ -104,7 +104,7 @@ struct Progress: Hashable, Sendable {
 
     /// An AppendEntries request for the entries after index `previous`, up to and including index
     /// `last`.
-    struct Request: Hashable, Sendable {
+    struct InFlightRequest: Hashable, Sendable {
         /// When the request was first sent.
         ///
         /// A reply to any later copy of the request counts as well.
@@ -167,13 +167,13 @@ extension Progress {
     ///
     /// The entries in a heartbeat fill at most half of a request. So the leader keeps its lease
     /// even on a network path that drops large datagrams.
-    mutating func nextRequest(
+    mutating func nextAppendRequest(
         from log: Log, within limits: ReplicationLimits, asHeartbeat: Bool, isInBurst: Bool = false,
         at now: Instant
-    ) -> Request? {
+    ) -> InFlightRequest? {
         let previous = max(next.previous, log.base.index)
-        func request(_ entries: ArraySlice<LogEntry>) -> Request {
-            Request(
+        func makeRequest(_ entries: ArraySlice<LogEntry>) -> InFlightRequest {
+            InFlightRequest(
                 firstSendTime: now, previous: previous, last: entries.last?.index ?? previous,
                 isAmbiguous: lastSendTime == now,
                 isLong: limits.entriesFillOverHalfOfRequest(entries))
@@ -190,7 +190,7 @@ extension Progress {
             return unanswered
         case .probe(let unanswered?): return asHeartbeat ? unanswered : nil
         case .probe(nil):
-            let request = request(nextEntries())
+            let request = makeRequest(nextEntries())
             guard asHeartbeat || request.last > previous else { return nil }
             mode = .probe(request)
             if request.last > previous { scheduleResending(at: now) }
@@ -202,7 +202,7 @@ extension Progress {
             let maySendPartial = ends.isEmpty || isInBurst
             let sendsPartial = maySendPartial && !entries.isEmpty
             guard asHeartbeat || isFull || sendsPartial else { return nil }
-            let request = request(entries)
+            let request = makeRequest(entries)
             // Drop the second reference to `ends`, so that appending does not copy the array.
             mode = .probe(nil)
             if request.last > previous {
@@ -241,7 +241,7 @@ extension Progress {
 
     /// Returns the next pieces of the snapshot and records them as sent, starting a transfer if
     /// none is in progress.
-    mutating func nextPieces(
+    mutating func nextSnapshotPieces(
         of snapshot: Snapshot, bytes: Int, asHeartbeat: Bool, at now: Instant
     ) -> [SnapshotPiece] {
         var transfer = SnapshotTransfer(of: snapshot, at: now)

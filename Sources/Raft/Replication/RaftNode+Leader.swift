@@ -60,14 +60,14 @@ extension RaftNode {
         }
         dropOutdatedSnapshotTransfer(to: &follower, at: step.now)
         if let snapshot = snapshotToSend(to: follower) {
-            let pieces = follower.nextPieces(
+            let pieces = follower.nextSnapshotPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)
             // A follower that already has the snapshot's last entry says so in its reply. A
             // follower that runs an earlier release treats the message as a heartbeat.
             for piece in pieces { send(after: snapshot.last, [], piece) }
         } else {
             var isInBurst = false
-            while let request = follower.nextRequest(
+            while let request = follower.nextAppendRequest(
                 from: log, within: limits, asHeartbeat: asHeartbeat && !isInBurst,
                 isInBurst: isInBurst, at: step.now)
             {

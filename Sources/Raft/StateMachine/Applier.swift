@@ -50,7 +50,7 @@ public struct Applier: Hashable, Sendable {
     ///
     /// The result is `nil` if the entry holds no command or only the beginning of one.
     public mutating func apply(_ entry: LogEntry) -> AppliedCommand? {
-        cursor.apply(entry, to: &machine)
+        cursor.applyEntry(entry, to: &machine)
     }
 
     /// Whether every command that the applier has begun to receive is complete.
@@ -115,7 +115,7 @@ package struct ApplyCursor: Hashable, Sendable {
     /// Applies the next committed entry, and returns the command that the entry completes.
     ///
     /// The result is `nil` if the entry holds no command or only the beginning of one.
-    package mutating func apply(
+    package mutating func applyEntry(
         _ entry: LogEntry, to stateMachine: inout some StateMachine
     ) -> AppliedCommand? {
         // If a leader dies before it has replicated all parts of a command, the remaining parts

@@ -84,7 +84,7 @@ struct Bench {
         _ = policy.updateContact(NodeID(id), with: digest, at: Self.address(id), node, now)
         policy.observeMessage(message, from: NodeID(id), digest.membershipHeader, node, now)
         save(
-            node.receive(
+            node.receiveMessage(
                 message, from: NodeID(id), digest.membershipHeader,
                 sequence: node.sequenceNumber(at: now),
                 at: now, using: &generator))

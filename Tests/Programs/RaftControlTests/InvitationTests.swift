@@ -88,8 +88,8 @@ struct InvitationTests {
         arguments: [
             (.voter, false, false), (.joining, false, false), (.leaving, false, false),
             (.removed, true, true), (.lost, false, true),
-        ] as [(MembershipRecord.Member.Status, Bool, Bool)])
-    func undoing(_ other: MembershipRecord.Member.Status, _ may: Bool, _ mayByForce: Bool) {
+        ] as [(MembershipRecord.Member.VotingStatus, Bool, Bool)])
+    func undoing(_ other: MembershipRecord.Member.VotingStatus, _ may: Bool, _ mayByForce: Bool) {
         var installed = member(of: 2)
         installed.record?.members[1].status = other
         #expect((installed.reasonToRefuseUndo(nil, isForced: false) == nil) == may)

@@ -174,7 +174,7 @@ private final class Run {
         let newest = group.compactMap(\.record).max {
             ($0.ancestors.count, $0.version) < ($1.ancestors.count, $1.version)
         }
-        return newest?.membership().isQuorum { id in
+        return newest?.votingMembership().isQuorum { id in
             group.contains {
                 NodeID($0.id) == id && newest?.hasVoter(id, disk: $0.directory.id) == true
             }

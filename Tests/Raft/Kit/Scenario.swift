@@ -93,7 +93,7 @@ struct Scenario {
         _ message: Message, from peer: NodeID, _ header: MembershipHeader? = nil,
         asked: Instant? = nil
     ) -> Outcome {
-        let output = node.receive(
+        let output = node.receiveMessage(
             message, from: peer, header ?? node.record?.membershipHeader(of: peer),
             sequence: node.sequenceNumber(at: asked ?? now), at: now, using: &generator)
         return saving(outcome(of: output))
@@ -104,11 +104,11 @@ struct Scenario {
     }
 
     /// Sets how soon the service would be available on this peer.
-    mutating func setReadiness(_ readiness: Fitness.Readiness) {
+    mutating func setReadiness(_ readiness: Fitness.ServiceReadiness) {
         node.fitness.readiness = readiness
     }
 
-    mutating func setFailure(_ failure: Fitness.Failure) { node.fitness.failure = failure }
+    mutating func setFailure(_ failure: Fitness.ServiceFailure) { node.fitness.failure = failure }
 
     mutating func setFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
 

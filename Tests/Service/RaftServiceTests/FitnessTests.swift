@@ -165,12 +165,13 @@ struct FitnessTests {
     @Test(
         "the leader's health check keeps its full grace period if the service has failed on a follower",
         arguments: [
-            (Fitness.Failure(.run, in: Term(4)), 1, true), (.init(.start, in: Term(4)), 1, true),
+            (Fitness.ServiceFailure(.run, in: Term(4)), 1, true),
+            (.init(.start, in: Term(4)), 1, true),
             (.init(.start, in: Term(4)), 0, false), (.init(.start), 1, false),
             (.init(.network), 1, false),
         ])
     func gracePeriodWithFailingFollower(
-        failure: Fitness.Failure, priority: Int, isKept: Bool
+        failure: Fitness.ServiceFailure, priority: Int, isKept: Bool
     ) {
         let rig = checkedLeader(
             priorityOfPeer3: priority, fitnessOfPeer3: Fitness(failure: failure))

@@ -100,7 +100,7 @@ struct StandbyTests {
     @Test("a follower reports to its leader whether its standby is ready")
     func reportsReadiness() {
         var rig = warming()
-        for readiness in [Fitness.Readiness.warming, .ready] {
+        for readiness in [Fitness.ServiceReadiness.warming, .ready] {
             rig.heartbeat(from: 2)
             let reported = rig.sent.compactMap { sent in
                 if case .appendEntriesReply(let reply) = sent.message {

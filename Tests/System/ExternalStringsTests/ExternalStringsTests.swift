@@ -47,14 +47,15 @@ private struct Strings {
 private let pinnedStrings: [Strings] = [
     Strings(ElectionCause.self, ["start", "timeout", "silent", "refused", "deposed", "handover"]),
     Strings(
-        Fitness.Reason.self, ["run", "start", "check", "stuck", "noService", "network", "drained"]),
+        Fitness.FailureReason.self,
+        ["run", "start", "check", "stuck", "noService", "network", "drained"]),
     Strings(NodeStateSummary.LeaderHealth.self, ["off", "trusting", "probing", "suspecting"]),
     Strings(NodeStateSummary.RoleName.self, ["follower", "candidate", "leader"]),
     Strings(LogLevel.self, ["error", "warning", "info", "debug"]),
     Strings(
-        MembershipRecord.Member.Status.self,
+        MembershipRecord.Member.VotingStatus.self,
         ["voter", "joining", "leaving", "replacing", "removed", "lost"]),
-    Strings(MembershipRecord.Phase.self, ["settled", "joint", "regrouping", "recovering"]),
+    Strings(MembershipRecord.ChangePhase.self, ["settled", "joint", "regrouping", "recovering"]),
     Strings(Observation.ElectionStage.self, ["started", "won", "lost"]),
     Strings(
         Observation.Kind.self,

@@ -23,7 +23,7 @@ extension LogLine {
                 + "Otherwise this peer votes when it hears a leader of these peers, \(remedy)")
     }
 
-    init(_ rollback: ClusterMemoryTracker.Rollback) {
+    init(_ rollback: ClusterMemoryTracker.DiskRollbackEvidence) {
         switch rollback {
         case .ownDisk(let restored, let peer, let term):
             self = .diskRolledBack(to: restored, peer, remembers: term)

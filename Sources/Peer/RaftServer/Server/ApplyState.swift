@@ -68,7 +68,7 @@ struct ApplyState: Hashable, Sendable {
         var applied: [AppliedCommand] = []
         while step.appliedBytes < limit, let entry = backlog.popFirst() {
             let before = cursor.bytes
-            if let command = cursor.apply(entry, to: &stateMachine) { applied.append(command) }
+            if let command = cursor.applyEntry(entry, to: &stateMachine) { applied.append(command) }
             step.appliedBytes += cursor.bytes - before
         }
         if backlog.isEmpty {

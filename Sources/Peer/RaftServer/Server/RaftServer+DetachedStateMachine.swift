@@ -102,7 +102,7 @@ extension ApplyState {
             backlog.removeFirst()
             queue.waitingBytes -= entry.bytes
             step.appliedBytes += entry.bytes
-            if let command = cursor.apply(entry, to: &stateMachine) {
+            if let command = cursor.applyEntry(entry, to: &stateMachine) {
                 queued.append(command)
                 add(.apply(command.command, at: command.position))
             }

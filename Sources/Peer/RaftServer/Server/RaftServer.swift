@@ -322,7 +322,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         distantFollowers.measureRoundTrip(
             message, from: peer, sequence: sequence, node, at: step.now)
         runNodeStep(for: .received(message, from: peer, sequence: sequence), &step) {
-            $0.receive(
+            $0.receiveMessage(
                 message, from: peer, membershipHeader, sequence: sequence, at: $1, using: &$2)
         }
     }

@@ -16,7 +16,7 @@ package struct WorkFailureTracker: Hashable, Sendable {
     /// The most recent failure.
     ///
     /// The value is `nil` if the work has not failed on this peer, or has succeeded here since.
-    package var last: Fitness.Failure?
+    package var last: Fitness.ServiceFailure?
 
     /// The earliest time at which the work may be started again after a failure.
     package var backoffEnd = Instant.zero
@@ -141,7 +141,7 @@ package struct WorkFailureTracker: Hashable, Sendable {
     /// Records a failure, starts the backoff that follows it, and doubles the delays for the next
     /// failure.
     package mutating func beginBackoff(
-        after failure: Fitness.Failure, handsOver: Bool, at now: Instant
+        after failure: Fitness.ServiceFailure, handsOver: Bool, at now: Instant
     ) {
         backoffEnd = now + nextBackoff
         // A standby that fails while its peer holds no lease has term zero. It only counts as not
@@ -156,7 +156,7 @@ package struct WorkFailureTracker: Hashable, Sendable {
     }
 
     package mutating func recordFailure(
-        _ failure: Fitness.Failure, unpreferredUntil end: Instant = .zero
+        _ failure: Fitness.ServiceFailure, unpreferredUntil end: Instant = .zero
     ) {
         last = failure
         unpreferredUntil = max(unpreferredUntil, end)

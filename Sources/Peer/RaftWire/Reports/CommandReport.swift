@@ -162,7 +162,7 @@ package struct CommandReport: Hashable, Sendable {
     ///
     /// While there is such a reason, other peers are preferred as the leader. The value is `nil` if
     /// the service is not failing, or if the peer does not report a reason.
-    package var failing: Fitness.Reason?
+    package var failing: Fitness.FailureReason?
 
     /// Returns a short description of a list of addresses.
     ///
@@ -215,7 +215,7 @@ extension CommandReport: WireObject {
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         hasStrayAddress = try fields.flagIfPresent("strayIP")
         isUnfit = try fields.flagIfPresent("unfit")
-        failing = try fields.textIfPresent("failing").flatMap(Fitness.Reason.init)
+        failing = try fields.textIfPresent("failing").flatMap(Fitness.FailureReason.init)
         standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
     }
 

@@ -131,7 +131,7 @@ struct MembersStatus {
                 }
         }
         let newDisks = reports.filter(hasReplacedDisk)
-        let isCommitted = record.membership().isQuorum { id in
+        let isCommitted = record.votingMembership().isQuorum { id in
             guard let header = report(of: id)?.digest.membershipHeader else { return false }
             return header.clusterID == record.clusterID && !header.isUnsaved
                 && header.version?.number == record.version.number
@@ -207,7 +207,7 @@ struct MembersStatus {
     /// A member does not count if its disk differs from the one in the membership record.
     private var hasMajority: Bool {
         guard let record else { return false }
-        return record.membership().isQuorum {
+        return record.votingMembership().isQuorum {
             record.hasVoter($0, disk: report(of: $0)?.digest.membershipHeader?.disk)
         }
     }

@@ -88,7 +88,7 @@ extension MembershipChangeOperator {
         let record = running.filter { cluster.checker.clusterIndex(ofMachine: $0) == clusterIndex }
             .compactMap { cluster.peers[$0].disk.record }.max { $0.version < $1.version }
         guard let record else { return false }
-        return !record.membership().isQuorum { id in
+        return !record.votingMembership().isQuorum { id in
             running.contains {
                 cluster.peers[$0].id == id && record.hasVoter(id, disk: cluster.peers[$0].disk.id)
             }

@@ -120,7 +120,7 @@ extension MembershipChangeOperator {
     /// has sent the record to anyone, so that the caller can cut links first. The result is `false`
     /// if no such record appears within 4 s.
     private mutating func awaitMembershipRecord(
-        _ phase: MembershipRecord.Phase, after number: UInt64 = 0, among machines: [Int]
+        _ phase: MembershipRecord.ChangePhase, after number: UInt64 = 0, among machines: [Int]
     ) -> Bool {
         runEventByEvent(withinMilliseconds: 4_000) { this in
             this.cluster.faultOpportunities.contains { opening in

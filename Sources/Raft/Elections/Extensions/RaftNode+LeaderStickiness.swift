@@ -42,7 +42,7 @@ extension RaftNode {
     /// A peer that has just restarted refuses too. It may have acknowledged a heartbeat just before
     /// the restart, and the leader's lease may still rely on that. If this peer has already granted
     /// the vote, a live leader does not stop it from repeating the vote.
-    func refusalToProtectLeader(from request: RequestVote, at now: Instant) -> VoteRefusal? {
+    func leaderStickinessRefusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         if isBoundByEarlierPromise { return .leaderIsAlive(nil) }
         guard !hasAlreadyGranted(request), protectsLeader(from: request, at: now) else {
             return nil

@@ -108,7 +108,7 @@ extension RaftNode {
     /// that time is up.
     mutating func startElectionIfPreVoteWon(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote,
-            campaign.result(in: membership) == .won,
+            campaign.electionResult(in: membership) == .won,
             !follower.failureDetector.isInGracePeriod(at: step.now)
         else { return }
         startElection(campaign.cause, &step)

@@ -165,7 +165,7 @@ struct CommandExitTracker: Hashable, Sendable {
 
     /// Starts the backoff after a failure, and returns the reaction that the exit policy calls for.
     private mutating func beginBackoff(
-        _ policy: CommandSettings.ExitPolicy, after failure: Fitness.Failure, status: UInt32,
+        _ policy: CommandSettings.ExitPolicy, after failure: Fitness.ServiceFailure, status: UInt32,
         at now: Instant
     ) -> FailureReaction {
         failures.beginBackoff(

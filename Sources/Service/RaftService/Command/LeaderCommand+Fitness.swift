@@ -33,7 +33,7 @@ extension LeaderCommand {
         // A peer that expects its start to fail never preempts the leader. It still leads as a last
         // resort, because the start may work after all.
         if startBlocker != nil, !settings.isStandby {
-            fitness.failure = fitness.failure ?? Fitness.Failure(.start)
+            fitness.failure = fitness.failure ?? Fitness.ServiceFailure(.start)
             fitness.mustNotPreempt = true
         }
         return fitness

@@ -137,7 +137,9 @@ extension LeaderCommand {
     }
 
     /// Returns how soon the service could start working if this peer became the leader.
-    func readiness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness.Readiness {
+    func readiness<Machine>(on peer: RaftServer<Machine>, at now: Instant)
+        -> Fitness.ServiceReadiness
+    {
         guard settings.checkScope == .leader else {
             return isPaused || machineHealthCheck?.result == .passing ? .ready : .warming
         }

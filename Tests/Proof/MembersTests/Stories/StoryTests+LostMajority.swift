@@ -79,13 +79,13 @@ extension StoryTests {
 
     @Test(
         "during a recovery, a quorum requires every member",
-        arguments: [MembershipRecord.Phase.regrouping, .recovering])
-    func unanimous(phase: MembershipRecord.Phase) throws {
+        arguments: [MembershipRecord.ChangePhase.regrouping, .recovering])
+    func unanimous(phase: MembershipRecord.ChangePhase) throws {
         try begin(three)
         var record = try #require(world[1].record)
         record.phase = phase
-        #expect(record.membership().isQuorum { _ in true })
-        #expect(!record.membership().isQuorum { $0 != NodeID(3) })
+        #expect(record.votingMembership().isQuorum { _ in true })
+        #expect(!record.votingMembership().isQuorum { $0 != NodeID(3) })
     }
 
     @Test("two survivors that each recover alone stay separate clusters when they meet again")
