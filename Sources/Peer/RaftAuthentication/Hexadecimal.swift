@@ -8,12 +8,12 @@ enum Hexadecimal {
     /// Returns a number as `count` lower-case hexadecimal digits, most significant first.
     static func digits(of number: some UnsignedInteger & FixedWidthInteger, count: Int) -> [UInt8] {
         var digits: [UInt8] = []
-        append(number, count: count, to: &digits)
+        appendDigits(number, count: count, to: &digits)
         return digits
     }
 
     /// Appends a number to `text` as `count` lower-case hexadecimal digits, most significant first.
-    static func append(
+    static func appendDigits(
         _ number: some UnsignedInteger & FixedWidthInteger, count: Int, to text: inout [UInt8]
     ) {
         let start = text.count

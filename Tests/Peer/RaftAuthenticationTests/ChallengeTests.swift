@@ -119,6 +119,6 @@ extension Authenticator {
     /// Signs a datagram without mutating the authenticator.
     fileprivate func signed(_ datagram: [UInt8], to peer: UInt64) -> [UInt8] {
         var copy = self
-        return copy.sign(datagram, to: peer, at: .zero) ?? []
+        return copy.signDatagram(datagram, to: peer, at: .zero) ?? []
     }
 }

@@ -89,7 +89,7 @@ struct DocumentedVectorsTests {
         let signature = try #require(Signature(endOf: Array(vector.text.utf8)))
         #expect(signature.isValid(for: key))
         let unsigned = Array((vector.text.dropLast(Signature.byteCount) + "}").utf8)
-        let again = Signature.append(
+        let again = Signature.appendingSignature(
             signature.claims, to: unsigned, keyID: Key(0).id, using: key)
         #expect(again.text == vector.text)
     }

@@ -79,7 +79,7 @@ struct RotationTests {
         var claims = try #require(Signature(endOf: bytes)?.claims)
         claims.counter = Session.firstPresignedCounter - 1
         let direction = DatagramDirection(cluster: "demo", sender: .peer(1), receiver: .peer(2))
-        let forged = Signature.append(
+        let forged = Signature.appendingSignature(
             claims, to: datagram(1), keyID: Key(1).id, using: Key(1).derivedKey(for: direction))
         #expect(two.receive(forged, from: one).result == .accepted)
         #expect(two.receive(one.sign(2, to: two), from: one).result == .dropped(.replayed))

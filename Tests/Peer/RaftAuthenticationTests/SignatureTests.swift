@@ -15,7 +15,7 @@ struct SignatureTests {
     }
 
     private func signed(_ datagram: [UInt8]) -> [UInt8] {
-        Signature.append(claims, to: datagram, keyID: key.id, using: code)
+        Signature.appendingSignature(claims, to: datagram, keyID: key.id, using: code)
     }
 
     @Test(
@@ -38,7 +38,8 @@ struct SignatureTests {
     func noReceiver() throws {
         var claims = claims
         claims.receiver = nil
-        let bytes = Signature.append(claims, to: datagram(1), keyID: key.id, using: code)
+        let bytes = Signature.appendingSignature(
+            claims, to: datagram(1), keyID: key.id, using: code)
         #expect(bytes.text.contains(".0123456789abcdef.0000000000000000.000000000011."))
         #expect(try #require(Signature(endOf: bytes)).claims == claims)
     }
@@ -51,7 +52,8 @@ struct SignatureTests {
     func kinds(kind: Signature.Kind, letter: String) throws {
         var claims = claims
         claims.kind = kind
-        let bytes = Signature.append(claims, to: datagram(1), keyID: key.id, using: code)
+        let bytes = Signature.appendingSignature(
+            claims, to: datagram(1), keyID: key.id, using: code)
         #expect(bytes.text.contains(#","auth":"\#(letter)."#))
         #expect(try #require(Signature(endOf: bytes)).claims == claims)
     }

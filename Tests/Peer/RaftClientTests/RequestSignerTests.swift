@@ -78,7 +78,7 @@ struct RequestSignerTests {
         let bytes = try request(.transfer(to: nil))
         let stale = try querySender(
             peer.receive(query: requests.sign(bytes, to: 0), at: .zero))
-        let challenge = peer.challenge(stale, at: .zero, using: &generator)
+        let challenge = peer.issueChallenge(stale, at: .zero, using: &generator)
         guard
             case .challenged(let again) = requests.receive(try #require(challenge), from: 0)
         else {

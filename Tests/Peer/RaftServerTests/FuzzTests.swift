@@ -78,10 +78,10 @@ private struct FuzzedServer {
             from: NodeID(2), to: NodeID(1), sequence: sequence, message,
             configuration: Rig.settings().advertisedConfiguration(of: 2))
         let bytes = (try? Rig.codec.encode(datagram)) ?? []
-        var waiting = leader.sign(bytes, to: 1, at: now - .zero).map { [$0] } ?? []
+        var waiting = leader.signDatagram(bytes, to: 1, at: now - .zero).map { [$0] } ?? []
         while !waiting.isEmpty {
             for sent in deliver(waiting.removeFirst(), from: Rig.endpoint(2)) {
-                let reception = leader.receive(
+                let reception = leader.receiveDatagram(
                     sent.bytes, from: 1, at: now - .zero, using: &generator)
                 waiting += reception.replies
             }

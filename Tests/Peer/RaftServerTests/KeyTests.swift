@@ -89,7 +89,7 @@ struct KeyTests {
         let sent = keyed.rig.actions.datagrams.filter { $0.destination == Rig.endpoint(2) }
         #expect(!sent.isEmpty)
         for datagram in sent {
-            let opening = keyed.others[2]?.receive(
+            let opening = keyed.others[2]?.receiveDatagram(
                 datagram.bytes, from: 1, at: .zero, using: &keyed.rig.generator)
             #expect(opening?.result == .challenged)
             let exchange = keyed.converse(opening?.replies.first ?? [], with: 2)

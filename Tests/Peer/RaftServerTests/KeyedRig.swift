@@ -34,7 +34,7 @@ struct KeyedRig {
             from: NodeID(id), to: NodeID(1), sequence: 7, message,
             configuration: rig.advertisedConfiguration(of: id))
         let bytes = (try? Rig.codec.encode(datagram)) ?? []
-        return others[id]?.sign(bytes, to: 1, at: .zero) ?? []
+        return others[id]?.signDatagram(bytes, to: 1, at: .zero) ?? []
     }
 
     static func heartbeat(from leader: UInt64, term: UInt64 = 5) -> Message {
@@ -66,7 +66,7 @@ struct KeyedRig {
             for datagram in datagrams {
                 datagramCount += 1
                 guard
-                    let reception = others[id]?.receive(
+                    let reception = others[id]?.receiveDatagram(
                         datagram.bytes, from: 1, at: .zero, using: &generator)
                 else { continue }
                 replies += reception.replies
@@ -104,7 +104,7 @@ struct KeyedRig {
     }
 
     mutating func authenticationResult(on bytes: [UInt8], by id: UInt64) -> AuthenticationResult? {
-        others[id]?.receive(bytes, from: 1, at: .zero, using: &generator).result
+        others[id]?.receiveDatagram(bytes, from: 1, at: .zero, using: &generator).result
     }
 
     mutating func client() -> ClientSession {

@@ -37,7 +37,7 @@ struct OtherClusterTests {
             from: NodeID(2), to: NodeID(1), sequence: 7, KeyedRig.heartbeat(from: 2),
             configuration: Rig.settings().advertisedConfiguration(of: 2))
         let bytes = try DatagramCodec(cluster: "Demo").encode(datagram)
-        let signed = other.sign(bytes, to: 1, at: .zero)
+        let signed = other.signDatagram(bytes, to: 1, at: .zero)
         keyed.deliver(try #require(signed), from: 2)
         #expect(
             keyed.rig.messages(of: "otherCluster")

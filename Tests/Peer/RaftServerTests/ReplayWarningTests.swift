@@ -181,7 +181,7 @@ struct ReplayWarningTests {
         keyed.rig.now = keyed.rig.server.node.deadline
         let sent = keyed.rig.take(.tick).datagrams.first { $0.destination == Rig.endpoint(2) }
         let bytes = try #require(sent).bytes
-        let reception = keyed.others[2]?.receive(
+        let reception = keyed.others[2]?.receiveDatagram(
             bytes, from: 1, at: .zero, using: &keyed.rig.generator)
         return try #require(reception?.replies.first)
     }

@@ -138,7 +138,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     ///
     /// Returns `nil` if the query is shorter than a challenge, or if the client was challenged too
     /// recently.
-    mutating func challenge(
+    mutating func issueChallenge(
         _ sender: QuerySender, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
         guard sender.bytes >= keys.challengeBytes,

@@ -35,22 +35,22 @@ extension SHA256 {
         var h = state[7]
         var start = 0
         while start < 64 {
-            round(a, b, c, &d, e, f, g, &h, nextRoundInput(start, 0, &schedule))
-            round(h, a, b, &c, d, e, f, &g, nextRoundInput(start, 1, &schedule))
-            round(g, h, a, &b, c, d, e, &f, nextRoundInput(start, 2, &schedule))
-            round(f, g, h, &a, b, c, d, &e, nextRoundInput(start, 3, &schedule))
-            round(e, f, g, &h, a, b, c, &d, nextRoundInput(start, 4, &schedule))
-            round(d, e, f, &g, h, a, b, &c, nextRoundInput(start, 5, &schedule))
-            round(c, d, e, &f, g, h, a, &b, nextRoundInput(start, 6, &schedule))
-            round(b, c, d, &e, f, g, h, &a, nextRoundInput(start, 7, &schedule))
-            round(a, b, c, &d, e, f, g, &h, nextRoundInput(start, 8, &schedule))
-            round(h, a, b, &c, d, e, f, &g, nextRoundInput(start, 9, &schedule))
-            round(g, h, a, &b, c, d, e, &f, nextRoundInput(start, 10, &schedule))
-            round(f, g, h, &a, b, c, d, &e, nextRoundInput(start, 11, &schedule))
-            round(e, f, g, &h, a, b, c, &d, nextRoundInput(start, 12, &schedule))
-            round(d, e, f, &g, h, a, b, &c, nextRoundInput(start, 13, &schedule))
-            round(c, d, e, &f, g, h, a, &b, nextRoundInput(start, 14, &schedule))
-            round(b, c, d, &e, f, g, h, &a, nextRoundInput(start, 15, &schedule))
+            performRound(a, b, c, &d, e, f, g, &h, nextRoundInput(start, 0, &schedule))
+            performRound(h, a, b, &c, d, e, f, &g, nextRoundInput(start, 1, &schedule))
+            performRound(g, h, a, &b, c, d, e, &f, nextRoundInput(start, 2, &schedule))
+            performRound(f, g, h, &a, b, c, d, &e, nextRoundInput(start, 3, &schedule))
+            performRound(e, f, g, &h, a, b, c, &d, nextRoundInput(start, 4, &schedule))
+            performRound(d, e, f, &g, h, a, b, &c, nextRoundInput(start, 5, &schedule))
+            performRound(c, d, e, &f, g, h, a, &b, nextRoundInput(start, 6, &schedule))
+            performRound(b, c, d, &e, f, g, h, &a, nextRoundInput(start, 7, &schedule))
+            performRound(a, b, c, &d, e, f, g, &h, nextRoundInput(start, 8, &schedule))
+            performRound(h, a, b, &c, d, e, f, &g, nextRoundInput(start, 9, &schedule))
+            performRound(g, h, a, &b, c, d, e, &f, nextRoundInput(start, 10, &schedule))
+            performRound(f, g, h, &a, b, c, d, &e, nextRoundInput(start, 11, &schedule))
+            performRound(e, f, g, &h, a, b, c, &d, nextRoundInput(start, 12, &schedule))
+            performRound(d, e, f, &g, h, a, b, &c, nextRoundInput(start, 13, &schedule))
+            performRound(c, d, e, &f, g, h, a, &b, nextRoundInput(start, 14, &schedule))
+            performRound(b, c, d, &e, f, g, h, &a, nextRoundInput(start, 15, &schedule))
             start += 16
         }
         state = state &+ SIMD8(a, b, c, d, e, f, g, h)
@@ -67,7 +67,7 @@ extension SHA256 {
     /// The standard shifts the working variables at the end of a round, but here the caller rotates
     /// the arguments instead.
     @inline(__always)
-    private static func round(
+    private static func performRound(
         _ a: UInt32, _ b: UInt32, _ c: UInt32, _ d: inout UInt32,
         _ e: UInt32, _ f: UInt32, _ g: UInt32, _ h: inout UInt32, _ term: UInt32
     ) {

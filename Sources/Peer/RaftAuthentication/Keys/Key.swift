@@ -86,7 +86,8 @@ struct PairwiseKeys: Hashable, Sendable {
 
     /// Signs a datagram with the key ring's first key, and returns the signed bytes.
     func sign(_ datagram: [UInt8], _ claims: Signature.Claims) -> [UInt8] {
-        Signature.append(claims, to: datagram, keyID: pairs[0].id, using: pairs[0].outgoing)
+        Signature.appendingSignature(
+            claims, to: datagram, keyID: pairs[0].id, using: pairs[0].outgoing)
     }
 
     /// The size of a signed challenge in bytes.

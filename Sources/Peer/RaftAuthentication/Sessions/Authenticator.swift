@@ -129,7 +129,7 @@ extension Authenticator {
     ///
     /// - Precondition: The datagram is a JSON object with at least one member, optionally followed
     ///   by white space.
-    package mutating func sign(
+    package mutating func signDatagram(
         _ datagram: [UInt8], to peer: UInt64, at now: Duration
     ) -> [UInt8]? {
         index(of: peer).map { peers[$0].sign(datagram, at: now) }
@@ -153,7 +153,7 @@ extension Authenticator {
     }
 
     /// Verifies a datagram that came from a peer's address, and decides whether to accept it.
-    package mutating func receive(
+    package mutating func receiveDatagram(
         _ datagram: [UInt8], from peer: UInt64, at now: Duration,
         using generator: inout some RandomNumberGenerator
     ) -> ReceiveOutcome {
@@ -162,7 +162,8 @@ extension Authenticator {
             return ReceiveOutcome(
                 policy == .accepted ? .acceptedUnsigned : .dropped(.unauthenticated))
         }
-        return peers[index].receive(signature, of: datagram.count, at: now, using: &generator)
+        return peers[index].receiveSignedDatagram(
+            signature, of: datagram.count, at: now, using: &generator)
     }
 
     /// Returns whether a correctly signed message repeats a counter that the current session has
@@ -201,10 +202,10 @@ extension Authenticator {
     ///
     /// Returns `nil` if the client was challenged too recently, or if the query is shorter than a
     /// challenge.
-    package mutating func challenge(
+    package mutating func issueChallenge(
         _ sender: QuerySender, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
-        clients.challenge(sender, at: now, using: &generator)
+        clients.issueChallenge(sender, at: now, using: &generator)
     }
 
     /// Returns whether a client's authentication handshake began within the last two seconds.

@@ -15,13 +15,14 @@ package struct ForeignPeerSession: Hashable, Sendable {
     }
 
     /// Checks a datagram as ``Authenticator/receiveDatagram(_:from:at:using:)`` does.
-    package mutating func receive(
+    package mutating func receiveDatagram(
         _ datagram: [UInt8], at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> ReceiveOutcome {
         guard let signature = Signature(endOf: datagram) else {
             return ReceiveOutcome(.dropped(.unauthenticated))
         }
-        return sessions.receive(signature, of: datagram.count, at: now, using: &generator)
+        return sessions.receiveSignedDatagram(
+            signature, of: datagram.count, at: now, using: &generator)
     }
 
     /// Returns the datagram with a signature for this session.

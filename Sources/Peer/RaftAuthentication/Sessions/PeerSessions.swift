@@ -141,7 +141,7 @@ extension PeerSessions {
     ///
     /// `bytes` is the size of the datagram. The cheap checks come first. No state changes until the
     /// signature's tag has been verified.
-    mutating func receive(
+    mutating func receiveSignedDatagram(
         _ signature: Signature, of bytes: Int, at now: Duration,
         using generator: inout some RandomNumberGenerator
     ) -> ReceiveOutcome {

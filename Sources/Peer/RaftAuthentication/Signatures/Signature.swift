@@ -93,7 +93,7 @@ extension Signature {
     ///
     /// If the datagram is padded with white space, the signature replaces as much of the padding as
     /// it needs. So a padded query keeps its length.
-    static func append(
+    static func appendingSignature(
         _ claims: Claims, to datagram: [UInt8], keyID: KeyID, using key: HMAC
     ) -> [UInt8] {
         let count = lengthWithoutPadding(datagram)
@@ -106,7 +106,7 @@ extension Signature {
         bytes.append(UInt8(ascii: claims.kind.rawValue))
         func appendField(_ number: UInt64, digits: Int) {
             bytes.append(dot)
-            Hexadecimal.append(number, count: digits, to: &bytes)
+            Hexadecimal.appendDigits(number, count: digits, to: &bytes)
         }
         appendField(UInt64(keyID.number), digits: 8)
         appendField(claims.sender.number, digits: 16)
@@ -114,7 +114,7 @@ extension Signature {
         appendField(claims.counter, digits: counterDigits)
         bytes.append(dot)
         let tag = key.authenticationCode(of: bytes.span).leading128Bits
-        Hexadecimal.append(tag, count: tagDigits, to: &bytes)
+        Hexadecimal.appendDigits(tag, count: tagDigits, to: &bytes)
         bytes += memberSuffix
         bytes += repeatElement(UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
         return bytes

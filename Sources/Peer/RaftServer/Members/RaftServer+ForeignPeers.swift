@@ -80,7 +80,7 @@ extension RaftServer {
         _ datagram: IncomingDatagram, over link: inout MembershipRecordExchange.ForeignPeerLink,
         _ step: inout ServerStep
     ) -> Bool {
-        let reception = link.session?.receive(
+        let reception = link.session?.receiveDatagram(
             datagram.bytes, at: step.now - .zero, using: &step.secrets)
         if reception?.result == .challenged, let challenge = reception?.replies.first {
             link.credit -= challenge.count

@@ -125,7 +125,7 @@ struct PeerAuthentication: Hashable, Sendable {
 
     /// Signs a datagram for a peer, or returns it unchanged if there are no keys.
     mutating func sign(_ bytes: [UInt8], to peer: NodeID, at now: Instant) -> [UInt8] {
-        authenticator?.sign(bytes, to: peer.number, at: now - .zero) ?? bytes
+        authenticator?.signDatagram(bytes, to: peer.number, at: now - .zero) ?? bytes
     }
 
     /// Signs a datagram that will be sent at some later time.

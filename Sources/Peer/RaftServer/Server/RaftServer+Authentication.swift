@@ -44,7 +44,7 @@ extension RaftServer {
         _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
         guard
-            let reception = authentication.authenticator?.receive(
+            let reception = authentication.authenticator?.receiveDatagram(
                 datagram.bytes, from: peer.number, at: step.now - .zero, using: &step.secrets)
         else { return nil }
         for reply in reception.replies {
@@ -110,7 +110,7 @@ extension RaftServer {
         case .notNeeded, .signed, .unsignedAccepted, .missing: signer = nil
         case .client(let client) where query.isPrivileged:
             guard
-                let challenge = authentication.authenticator?.challenge(
+                let challenge = authentication.authenticator?.issueChallenge(
                     client, at: step.now - .zero, using: &step.secrets)
             else {
                 guard

@@ -25,7 +25,7 @@ struct Peer {
     }
 
     mutating func sign(_ sequence: Int, to peer: Peer, at time: Int = 0) -> [UInt8] {
-        authenticator.sign(
+        authenticator.signDatagram(
             datagram(sequence, from: id, to: peer.id), to: peer.id, at: .milliseconds(time)) ?? []
     }
 
@@ -34,7 +34,7 @@ struct Peer {
     }
 
     mutating func receive(_ bytes: [UInt8], from id: UInt64, at time: Int = 0) -> ReceiveOutcome {
-        authenticator.receive(bytes, from: id, at: .milliseconds(time), using: &generator)
+        authenticator.receiveDatagram(bytes, from: id, at: .milliseconds(time), using: &generator)
     }
 
     mutating func receive(_ bytes: [UInt8], from peer: Peer, at time: Int = 0) -> ReceiveOutcome {
@@ -50,7 +50,7 @@ struct Peer {
     }
 
     mutating func challenge(_ sender: QuerySender, at time: Int = 0) -> [UInt8]? {
-        authenticator.challenge(sender, at: .milliseconds(time), using: &generator)
+        authenticator.issueChallenge(sender, at: .milliseconds(time), using: &generator)
     }
 }
 
