@@ -40,7 +40,7 @@ package struct ClientTransport: ~Copyable {
     /// The events that the next call of `receiveEvents` returns.
     ///
     /// Some of them arise while requests are being sent.
-    private var events: [PeerQuery.Event] = []
+    private var events: [PeerQuery.TransportEvent] = []
 
     /// The earliest time at which to check for `LocalRedirect`s again.
     ///
@@ -200,9 +200,9 @@ extension ClientTransport {
     /// Waits for replies and delivery errors, and returns them in the order in which they occurred.
     ///
     /// The result is empty if the wait ends without any, for example at the deadline.
-    package mutating func receive(
+    package mutating func receiveEvents(
         until deadline: Instant?, or descriptors: [CInt] = [], hangUpOf output: CInt? = nil
-    ) throws(SystemError) -> [PeerQuery.Event] {
+    ) throws(SystemError) -> [PeerQuery.TransportEvent] {
         if events.isEmpty {
             _ = try Poll.wait(
                 for: self.descriptors + descriptors, hangUpOf: output, until: deadline)
@@ -294,7 +294,8 @@ extension ClientTransport {
         _ reason: UnreachableReason, of index: Int, at address: SocketAddress
     ) {
         applyLocalRedirects()
-        guard let reason = peerAddresses.recordFailure(of: index, at: address, reason) else {
+        guard let reason = peerAddresses.recordUnreachableAddress(of: index, at: address, reason)
+        else {
             return
         }
         events.append(.unreachable(reason, index))

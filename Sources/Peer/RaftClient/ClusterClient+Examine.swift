@@ -22,10 +22,10 @@ extension ClusterClient {
         var start = Instant.now
         var nextDiscoveryTime = start
         func view(of query: PeerQuery) -> ClusterView {
-            query.view(of: configuration, at: .now, notOlderThan: .seconds(2))
+            query.makeClusterView(of: configuration, at: .now, notOlderThan: .seconds(2))
         }
         while true {
-            try run(&query, until: deadline) { query in
+            try runQuery(&query, until: deadline) { query in
                 let view = view(of: query)
                 if view.hasUnknownMembers, .now >= nextDiscoveryTime { return true }
                 guard view.isComplete, !view.isProbingPaths else { return false }
@@ -56,7 +56,8 @@ extension ClusterClient {
             leader.isChangingMembers || view.membersDifferFromFile,
             let index = index(of: leader.id)
         else { return }
-        view.waitingFor = try membersReports(ofPeersAt: [index], until: deadline).first?.waitingFor
+        view.waitingFor = try fetchMembersReports(ofPeersAt: [index], until: deadline).first?
+            .waitingFor
     }
 }
 

@@ -34,10 +34,10 @@ extension ClusterClient {
     /// `indices` is `nil`.
     ///
     /// Peers that do not reply are left out of the result.
-    package func membersReports(
+    package func fetchMembersReports(
         ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws -> [MembersReport] {
-        let targets = try replies(to: .members(from: nil), ofPeersAt: indices, until: deadline)
+        let targets = try fetchReplies(to: .members(from: nil), ofPeersAt: indices, until: deadline)
         return zip(configuration.peers, targets).compactMap { peer, target in
             guard
                 case .members(.first(let file, let reason, let foreignPeer))? = target.replies
@@ -62,7 +62,7 @@ extension ClusterClient {
     /// restart any query that is in progress.
     package func discoverMembers(from id: NodeID, until deadline: Instant) -> Bool {
         guard let index = index(of: id),
-            let record = try? membersReports(ofPeersAt: [index], until: deadline).first?.record
+            let record = try? fetchMembersReports(ofPeersAt: [index], until: deadline).first?.record
         else { return false }
         return addMembers(from: record)
     }

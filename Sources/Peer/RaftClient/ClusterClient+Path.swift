@@ -23,7 +23,7 @@ extension ClusterClient {
         guard !indices.isEmpty else { return [] }
         var query = makeQuery(.metrics(after: 0), policy)
         query.restrict(toPeersAt: indices)
-        try run(&query, until: .now + timeout) { query in
+        try runQuery(&query, until: .now + timeout) { query in
             indices.allSatisfy { !query.targets[$0].replies.isEmpty }
         }
         return indices.filter { !query.targets[$0].replies.isEmpty }

@@ -29,7 +29,9 @@ extension ClusterClient {
     /// an unsolicited reply.
     ///
     /// - Returns: The indices of the peers that got a new address.
-    func recordMovedPeers(reportedIn event: PeerQuery.Event, for queries: [PeerQuery]) -> [Int] {
+    func recordMovedPeers(reportedIn event: PeerQuery.TransportEvent, for queries: [PeerQuery])
+        -> [Int]
+    {
         guard case .reply(.state(let report), let sender, let sequence) = event,
             queries.contains(where: { $0.isAwaitingReply(sequence, from: sender) })
         else { return [] }
@@ -57,7 +59,7 @@ extension ClusterClient {
     /// an unexpected address. A moved peer counts as found once it replies from its new address.
     package func findMovedPeers(until deadline: Instant) throws(SystemError) -> Bool {
         var search = makeQuery(.state)
-        try run(
+        try runQuery(
             &search, until: min(deadline, .now + Self.searchTimeout), isEnough: isSearchFinished)
         return configuration.peers.indices.contains {
             confirmedAlternateAddress(ofPeerAt: $0) != nil
@@ -72,17 +74,17 @@ extension ClusterClient {
         throws(SystemError)
     {
         repeat {
-            try advance(&query, until: deadline)
+            try advanceQuery(&query, until: deadline)
         } while !query.isFinished && !query.hasMissingPeer && .now < deadline
         if query.hasMissingPeer {
             var queries = [query, self.makeQuery(.state)]
             let limit = min(deadline, .now + Self.searchTimeout)
             while !queries[1].isFinished, !isSearchFinished(queries[1]), .now < limit {
-                try advance(&queries, until: limit)
+                try advanceQueries(&queries, until: limit)
             }
             query = queries[0]
         }
-        while !query.isFinished, .now < deadline { try advance(&query, until: deadline) }
+        while !query.isFinished, .now < deadline { try advanceQuery(&query, until: deadline) }
         markUnresolvedPeers(in: &query)
     }
 
@@ -132,7 +134,7 @@ extension ClusterClient {
         let known = configuration
         // One reply from a peer that knows the leader is enough. It lists the members, and the
         // leader's address if that differs from the cluster file.
-        _ = try view(until: limit) { $0.reports.contains { $0.leader != nil } }
+        _ = try fetchClusterView(until: limit) { $0.reports.contains { $0.leader != nil } }
         if configuration != known { try resolveNames(until: limit) }
     }
 }

@@ -90,18 +90,18 @@ package final class ClusterClient {
     ///
     /// The wait also ends at `limit`, when one of `descriptors` becomes readable, or when the
     /// reader of `output` closes its end.
-    package func advance(
+    package func advanceQuery(
         _ query: inout PeerQuery, until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
     ) throws(SystemError) {
         var queries = [query]
-        try advance(&queries, until: limit, or: descriptors, hangUpOf: output)
+        try advanceQueries(&queries, until: limit, or: descriptors, hangUpOf: output)
         query = queries[0]
     }
 
     /// Runs one step of several queries: sends the requests that are due, waits for replies or
     /// errors, and passes them to every query.
-    package func advance(
+    package func advanceQueries(
         _ queries: inout [PeerQuery], until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
     ) throws(SystemError) {
@@ -109,7 +109,7 @@ package final class ClusterClient {
             for request in queries[index].takeDueRequests(at: .now) { try transport.send(request) }
         }
         let instants = queries.map(\.deadline) + [limit]
-        let events = try transport.receive(
+        let events = try transport.receiveEvents(
             until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output)
         let found = events.flatMap { recordMovedPeers(reportedIn: $0, for: queries) }
         for index in queries.indices {
@@ -119,12 +119,12 @@ package final class ClusterClient {
     }
 
     /// Runs a query until `isEnough` returns true, the deadline passes, or no peer is left to ask.
-    package func run(
+    package func runQuery(
         _ query: inout PeerQuery, until deadline: Instant,
         isEnough: (PeerQuery) -> Bool = { _ in false }
     ) throws(SystemError) {
         repeat {
-            try advance(&query, until: deadline)
+            try advanceQuery(&query, until: deadline)
         } while !isEnough(query) && !query.isFinished && .now < deadline
         markUnresolvedPeers(in: &query)
     }
@@ -143,7 +143,7 @@ package final class ClusterClient {
     /// Runs a query, and returns all pages of each peer's reply, in the order of the cluster file.
     ///
     /// If `indices` is not `nil`, only the peers at those indices are asked.
-    package func replies(
+    package func fetchReplies(
         to query: Query, ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws(SystemError) -> [PeerQuery.Target] {
         var query = self.makeQuery(query)
@@ -155,13 +155,13 @@ package final class ClusterClient {
     /// Asks only the peers at the given indices for their state.
     ///
     /// All other peers appear in the view as not having replied.
-    package func view(
+    package func fetchClusterView(
         ofPeersAt indices: [Int], until deadline: Instant
     ) throws(SystemError) -> ClusterView {
         var query = makeQuery(.state)
         query.restrict(toPeersAt: indices)
-        if !indices.isEmpty { try run(&query, until: deadline) }
-        return query.view(of: configuration, at: .now)
+        if !indices.isEmpty { try runQuery(&query, until: deadline) }
+        return query.makeClusterView(of: configuration, at: .now)
     }
 
     /// Asks every peer for its state, and returns the replies as a view of the cluster.
@@ -169,21 +169,23 @@ package final class ClusterClient {
     /// The call returns early once `isEnough` accepts the view. To rely on the leader's lease, pass
     /// `Query.lease` as `request`. The leader then promises not to hand over leadership before the
     /// reported lease expires.
-    package func view(
+    package func fetchClusterView(
         asking request: Query = .state, until deadline: Instant,
         isEnough: (ClusterView) -> Bool = { _ in false }
     ) throws(SystemError) -> ClusterView {
         var query = makeQuery(request)
-        try run(&query, until: deadline) { query in
-            let view = query.view(of: configuration, at: .now)
+        try runQuery(&query, until: deadline) { query in
+            let view = query.makeClusterView(of: configuration, at: .now)
             return view.hasUnknownMembers || isEnough(view)
         }
-        let first = query.view(of: configuration, at: .now)
+        let first = query.makeClusterView(of: configuration, at: .now)
         guard first.hasUnknownMembers, .now < deadline else { return first }
         _ = discoverMembers(in: first, until: deadline)
         query = self.makeQuery(request)
-        try run(&query, until: deadline) { isEnough($0.view(of: configuration, at: .now)) }
-        return query.view(of: configuration, at: .now)
+        try runQuery(&query, until: deadline) {
+            isEnough($0.makeClusterView(of: configuration, at: .now))
+        }
+        return query.makeClusterView(of: configuration, at: .now)
     }
 
     /// Asks a peer whether it holds the leader lease.
@@ -191,13 +193,13 @@ package final class ClusterClient {
     /// Asking has a cost, because the reply is a promise. Until the reported lease expires, the
     /// peer cannot hand over leadership, and any successor must wait. So ask only a peer that
     /// probably holds the lease.
-    package func hasLease(
+    package func askWhetherPeerHasLease(
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
         var query = makeQuery(.lease)
         query.restrict(toPeersAt: [index])
-        try run(&query, until: deadline)
+        try runQuery(&query, until: deadline)
         return query.targets[index].hasLease(at: .now)
     }
 
@@ -205,13 +207,13 @@ package final class ClusterClient {
     ///
     /// - Returns: The leader and the last view of the cluster. The leader is `nil` if the deadline
     ///   passed first.
-    package func leader(
+    package func waitForLeader(
         until deadline: Instant,
         where isWanted: (LeaderAndTerm, ClusterView) -> Bool = { _, _ in true }
     ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {
         var query = makeQuery(.state, .fastPolling)
         while true {
-            try advance(&query, until: deadline)
+            try advanceQuery(&query, until: deadline)
             let view = query.recentView(of: configuration, at: .now)
             if let agreedLeader = view.agreement.agreedLeader, isWanted(agreedLeader, view) {
                 return (agreedLeader, view)
@@ -261,7 +263,7 @@ extension ClusterClient {
     /// Waits until all host name lookups have finished, or until the deadline.
     package func resolveNames(until deadline: Instant) throws(SystemError) {
         while !transport.peerAddresses.descriptors.isEmpty, .now < deadline {
-            _ = try transport.receive(until: deadline)
+            _ = try transport.receiveEvents(until: deadline)
         }
     }
 
@@ -308,8 +310,8 @@ extension ClusterClient {
         if try localPeerIndices().isEmpty { try followLocalRedirects() }
         var query = makeQuery(.state)
         while true {
-            try advance(&query, until: deadline)
-            let view = query.view(of: configuration, at: .now)
+            try advanceQuery(&query, until: deadline)
+            let view = query.makeClusterView(of: configuration, at: .now)
             let reports = try localPeerIndices().compactMap { view.peers[$0].report }
             let leader = reports.first { $0.isLeader && $0.holdsLease }
             if let agreedLeader = leader?.leaderAndTerm ?? view.agreement.agreedLeader {

@@ -173,7 +173,7 @@ struct PeerAddresses {
     /// - Returns: The reason why the peer is unreachable, or `nil` if another address may still
     ///   work. The reason is taken from the peer's first address. Later addresses may be guesses,
     ///   and errors about them would not help the user.
-    mutating func recordFailure(
+    mutating func recordUnreachableAddress(
         of index: Int, at address: SocketAddress, _ reason: UnreachableReason
     ) -> UnreachableReason? {
         entries[index].failedAddresses[address] = reason

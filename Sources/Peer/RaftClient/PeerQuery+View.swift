@@ -8,7 +8,7 @@ extension PeerQuery {
     /// A reply that is older than `limit` counts as missing. Each report says how much time was
     /// left on the peer's election timer and lease. The view subtracts the time that has passed
     /// since then.
-    package func view(
+    package func makeClusterView(
         of configuration: ClusterConfiguration, at now: Instant, notOlderThan limit: Duration? = nil
     ) -> ClusterView {
         let statuses = targets.map { $0.status(at: now, notOlderThan: limit) }
@@ -39,7 +39,7 @@ extension PeerQuery {
     /// This suits a client that is polling for a change.
     package func recentView(of configuration: ClusterConfiguration, at now: Instant) -> ClusterView
     {
-        view(of: configuration, at: now, notOlderThan: .milliseconds(250))
+        makeClusterView(of: configuration, at: now, notOlderThan: .milliseconds(250))
     }
 }
 

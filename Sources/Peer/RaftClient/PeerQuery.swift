@@ -96,7 +96,7 @@ package struct PeerQuery: Sendable {
 
     /// A reply or an error for one peer, which is identified by its index in the client's
     /// configuration.
-    package enum Event: Equatable {
+    package enum TransportEvent: Equatable {
         /// The peer replied to the request with the given sequence number.
         case reply(Reply, from: Int, sequence: UInt64)
         case unreachable(UnreachableReason, Int)
@@ -148,7 +148,7 @@ package struct PeerQuery: Sendable {
     /// Updates the query with a reply or an error.
     ///
     /// A reply that does not match the outstanding request is ignored.
-    mutating func handle(_ event: Event, at now: Instant) {
+    mutating func handle(_ event: TransportEvent, at now: Instant) {
         switch event {
         case .reply(let reply, let index, let sequence):
             guard targets[index].sequence == sequence, targets[index].attempt > 0,

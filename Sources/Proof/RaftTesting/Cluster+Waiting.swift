@@ -146,7 +146,7 @@ extension Cluster {
     func processEvents(until deadline: Instant) throws {
         let logs = peers.filter { $0.logDescriptor != nil }
         let descriptors = logs.compactMap(\.logDescriptor) + (proxy?.descriptors ?? [])
-        try client.advance(
+        try client.advanceQueries(
             &queries, until: min(deadline, proxy?.nextDeliveryTime ?? deadline), or: descriptors)
         let ready = try Poll.wait(for: descriptors, until: .zero)
         for (peer, state) in zip(logs, ready) where !state.isEmpty { peer.readLog() }

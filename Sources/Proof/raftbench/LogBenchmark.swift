@@ -216,7 +216,7 @@ struct LogBenchmark {
     ///   `running`.
     private func lateHeartbeatCount(expectingPeers running: Int) throws -> Int {
         let client = try ClusterClient(cluster.configuration)
-        let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
+        let counts = try client.fetchReplies(to: .metrics(after: 0), until: .now + .seconds(1))
             .flatMap(\.replies).compactMap { received -> Int? in
                 guard case .metrics(let page) = received.reply else { return nil }
                 let line = page.text.split(separator: "\n").first {

@@ -68,7 +68,7 @@ package struct StoreClient {
                 try client.transport.send(request)
             }
             if let result = exchange.result { return try result.get() }
-            let events = try client.transport.receive(until: exchange.deadline)
+            let events = try client.transport.receiveEvents(until: exchange.deadline)
             for event in events { exchange.handle(event, at: .now) }
             guard exchange.hasChangedNothing else { continue }
             if events.contains(where: { discoverMembers($0, searchingAfter: &searchTime) }) {
@@ -95,7 +95,7 @@ package struct StoreClient {
     ///
     /// - Returns: Whether the list of peers has changed.
     private func discoverMembers(
-        _ event: PeerQuery.Event, searchingAfter searchTime: inout Instant?
+        _ event: PeerQuery.TransportEvent, searchingAfter searchTime: inout Instant?
     )
         -> Bool
     {

@@ -159,7 +159,7 @@ struct StoreConversation: Sendable {
     /// Handles a reply from a peer, or the report that a peer is unreachable.
     ///
     /// Unexpected replies are ignored.
-    mutating func handle(_ event: PeerQuery.Event, at now: Instant) {
+    mutating func handle(_ event: PeerQuery.TransportEvent, at now: Instant) {
         switch event {
         case .reply(.store(let reply), let peer, let sequence):
             guard sequence >= firstSequence, sequence - firstSequence < UInt64(datagrams.count),

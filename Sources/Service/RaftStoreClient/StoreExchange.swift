@@ -132,7 +132,7 @@ package struct StoreExchange: Sendable {
     /// Handles a reply from a peer, or the report that a peer is unreachable.
     ///
     /// Unexpected replies are ignored.
-    package mutating func handle(_ event: PeerQuery.Event, at now: Instant) {
+    package mutating func handle(_ event: PeerQuery.TransportEvent, at now: Instant) {
         conversation.handle(event, at: now)
     }
 

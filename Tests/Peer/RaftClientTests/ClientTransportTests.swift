@@ -33,11 +33,12 @@ struct ClientTransportTests {
             return (try codec.decode(datagram.bytes), datagram.bytes.count, client)
         }
 
-        mutating func events(within milliseconds: Int = 5_000) throws -> [PeerQuery.Event] {
+        mutating func events(within milliseconds: Int = 5_000) throws -> [PeerQuery.TransportEvent]
+        {
             let end = Instant.now + .milliseconds(milliseconds)
-            var events: [PeerQuery.Event] = []
+            var events: [PeerQuery.TransportEvent] = []
             while events.isEmpty, Instant.now < end {
-                events = try transport.receive(until: end)
+                events = try transport.receiveEvents(until: end)
             }
             return events
         }
@@ -137,7 +138,7 @@ struct ClientTransportTests {
         var transport = try ClientTransport(
             ClusterConfiguration(json: Array(json.utf8), fileName: "test"))
         try transport.send(request)
-        let events = try transport.receive(
+        let events = try transport.receiveEvents(
             until: .now + .seconds(5))
         #expect(events == [.unreachable(.refused, 0)])
     }

@@ -62,7 +62,7 @@ struct PeerAddressesTests {
         #expect(addresses.addresses(of: 0) == here)
         #expect(addresses.addresses(of: 1) == [])
         #expect(addresses.isAwaitingLookup(0), "it is also asked where its name leads")
-        let reasons = here.map { addresses.recordFailure(of: 0, at: $0, .refused) }
+        let reasons = here.map { addresses.recordUnreachableAddress(of: 0, at: $0, .refused) }
         #expect(reasons == [nil, nil], "it may be elsewhere")
         let found = SocketAddress(.ipv4(0x0A00_0009), port: 7_001)
         addresses.setResolvedAddresses([found], of: 0)
@@ -83,9 +83,9 @@ struct PeerAddressesTests {
         #expect(addresses.addresses(of: 1) == [here[1]])
         #expect(addresses.indices(of: here[1]) == [0, 1])
         let reasons = [
-            addresses.recordFailure(of: 0, at: here[1], .otherPeer(NodeID(1))),
-            addresses.recordFailure(of: 0, at: outside, .noRoute),
-            addresses.recordFailure(of: 0, at: here[0], .refused),
+            addresses.recordUnreachableAddress(of: 0, at: here[1], .otherPeer(NodeID(1))),
+            addresses.recordUnreachableAddress(of: 0, at: outside, .noRoute),
+            addresses.recordUnreachableAddress(of: 0, at: here[0], .refused),
         ]
         #expect(reasons == [nil, nil, .noRoute], "a wrong guess ends and explains nothing")
     }
@@ -100,7 +100,7 @@ struct PeerAddressesTests {
         var isNew = addresses.setAlternateAddress(0, to: old, at: .zero)
         #expect(isNew)
         #expect(addresses.addresses(of: 0) == [home, old])
-        #expect(addresses.recordFailure(of: 0, at: home, .refused) == nil)
+        #expect(addresses.recordUnreachableAddress(of: 0, at: home, .refused) == nil)
         addresses.recordReply(0, from: old, at: .zero)
         #expect(addresses.confirmedAlternateAddress(of: 0) == old)
         addresses.recordReply(0, from: home, at: .zero)
@@ -121,7 +121,7 @@ struct PeerAddressesTests {
         earlier.recordReply(0, from: old, at: .zero)
         later.copyLearnedAddresses(from: earlier)
         #expect(later.addresses(of: 0) == [old])
-        #expect(later.recordFailure(of: 0, at: old, .refused) == nil)
+        #expect(later.recordUnreachableAddress(of: 0, at: old, .refused) == nil)
         #expect(later.addresses(of: 0) == [new])
     }
 
@@ -157,10 +157,10 @@ struct PeerAddressesTests {
         addresses.setResolvedAddresses(both, of: 0)
         #expect(both.map { addresses.indices(of: $0) } == [[0], [0]])
         let reasons = [both[0], both[0], both[1]].map {
-            addresses.recordFailure(of: 0, at: $0, .refused)
+            addresses.recordUnreachableAddress(of: 0, at: $0, .refused)
         }
         #expect(reasons == [nil, nil, .refused])
         addresses.recordReply(0, from: both[0], at: .zero)
-        #expect(addresses.recordFailure(of: 0, at: both[1], .refused) == nil)
+        #expect(addresses.recordUnreachableAddress(of: 0, at: both[1], .refused) == nil)
     }
 }

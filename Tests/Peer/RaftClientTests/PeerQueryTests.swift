@@ -94,7 +94,9 @@ struct PeerQueryTests {
         answer.refusingPeers = [NodeID(2)]
         query.handle(.reply(.state(answer), from: 0, sequence: 100), at: instant(1))
         let cluster = try cluster(of: 2)
-        let statuses = [199, 200].map { query.view(of: cluster, at: instant($0)).peers[1].status }
+        let statuses = [199, 200].map {
+            query.makeClusterView(of: cluster, at: instant($0)).peers[1].status
+        }
         #expect(statuses == [.unreachable(.noAnswer), .unreachable(.refused)])
     }
 
@@ -126,7 +128,7 @@ struct PeerQueryTests {
                 .reply(.state(answer), from: index, sequence: 100 + UInt64(index)),
                 at: instant(index == 2 ? 400 : 1))
         }
-        var view = query.view(of: try cluster(of: 3), at: instant(500))
+        var view = query.makeClusterView(of: try cluster(of: 3), at: instant(500))
         view.markUnansweredProbesAsFailed(of: query, since: instant(0))
         #expect(view.reports.map(\.silentMembers) == [[NodeID(3)], [], [NodeID(1)]])
         #expect(view.reports.map(\.membersBeingProbed) == [[], [NodeID(3)], [NodeID(2)]])
@@ -164,14 +166,15 @@ struct PeerQueryTests {
         _ = fastPolling.takeDueRequests(at: instant(11))
         fastPolling.handle(.unreachable(.refused, 0), at: instant(12))
         #expect(
-            fastPolling.view(of: try cluster(of: 1), at: instant(12)).peers[0].status
+            fastPolling.makeClusterView(of: try cluster(of: 1), at: instant(12)).peers[0].status
                 == .unreachable(.refused))
         #expect(fastPolling.takeDueRequests(at: instant(22)).map(\.sequence) == [102])
         fastPolling.handle(.reply(state(2), from: 0, sequence: 102), at: instant(23))
         #expect(
-            fastPolling.view(of: try cluster(of: 1), at: instant(23)).reports.map(\.term) == [
-                Term(2)
-            ])
+            fastPolling.makeClusterView(of: try cluster(of: 1), at: instant(23)).reports.map(\.term)
+                == [
+                    Term(2)
+                ])
     }
 
     @Test("the client omits replies older than 250 ms from its recent view of the cluster")
@@ -251,7 +254,7 @@ struct PeerQueryTests {
                 { "id": 1, "address": "127.0.0.1:7001" } ] }
             """#
         let file = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
-        let view = query().view(of: file, at: instant(0))
+        let view = query().makeClusterView(of: file, at: instant(0))
         let lines = [
             "1 127.0.0.1:7001", "2 127.0.0.1:7002 priority 3", "probing true", "preempt",
         ]

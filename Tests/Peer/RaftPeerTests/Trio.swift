@@ -154,12 +154,12 @@ extension Trio {
     /// The members, as a running peer reports them.
     func members(of id: NodeID) throws -> [NodeID]? {
         let client = try ClusterClient(cluster.configuration)
-        return try client.view(until: .now + .seconds(1)).report(of: id)?.members
+        return try client.fetchClusterView(until: .now + .seconds(1)).report(of: id)?.members
     }
 
     /// What `raftctl check` would say.
     func verdict() throws -> Verdict {
-        try ClusterClient(cluster.configuration).view(until: .now + .seconds(1)).verdict
+        try ClusterClient(cluster.configuration).fetchClusterView(until: .now + .seconds(1)).verdict
     }
 
     /// Waits for a finding with this code, and returns it.
@@ -184,7 +184,7 @@ extension Trio {
 
     /// Returns whether a running peer has a membership record.
     func hasRecord(_ id: NodeID) throws -> Bool {
-        try ClusterClient(cluster.configuration).membersReports(until: .now + .seconds(1))
+        try ClusterClient(cluster.configuration).fetchMembersReports(until: .now + .seconds(1))
             .contains { $0.id == id && $0.record != nil }
     }
 
@@ -192,7 +192,7 @@ extension Trio {
     func hasSnapshot(_ id: NodeID) throws -> Bool {
         let client = try ClusterClient(cluster.configuration)
         let start = "raft_snapshot_bytes{cluster=\"test\",peer=\"\(id)\"} "
-        return try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
+        return try client.fetchReplies(to: .metrics(after: 0), until: .now + .seconds(1))
             .flatMap(\.replies).contains { received in
                 guard case .metrics(let page) = received.reply else { return false }
                 return page.text.split(separator: "\n").contains {

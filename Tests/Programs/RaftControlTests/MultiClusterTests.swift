@@ -156,7 +156,7 @@ struct MultiClusterTests {
             first.isDrained = true
             first.command = CommandReport(state: .idle, timeInState: .zero)
             second.command = CommandReport(state: .running, timeInState: .zero)
-            var view = answeredQuery([first, second, third]).view(
+            var view = answeredQuery([first, second, third]).makeClusterView(
                 of: service.configuration, at: .zero)
             view.configuration = nil
             return MultiClusterOverview(rows: [.init(cluster: service, view: view)]).tableLines(
@@ -177,8 +177,10 @@ struct MultiClusterTests {
     func losing() throws {
         let configuration = try cluster(of: 3)
         func reasonNotToStop(_ third: StateReport?, without id: UInt64 = 1) -> String? {
-            answeredQuery([follower(1, of: 2), leader(2), third]).view(of: configuration, at: .zero)
-                .reasonNotToStop([NodeID(id)])
+            answeredQuery([follower(1, of: 2), leader(2), third]).makeClusterView(
+                of: configuration, at: .zero
+            )
+            .reasonNotToStop([NodeID(id)])
         }
         var third = follower(3, of: 2)
         #expect(reasonNotToStop(third) == nil)
@@ -200,7 +202,8 @@ struct MultiClusterTests {
         let beat = harness.request("/cluster/beat/events")
         _ = harness.handler.answerRequestsThatNeedNoQuery(at: .zero)
         harness.handler.server.beginStream(to: beat, at: .zero)
-        let view = answeredQuery([leader(1), nil, nil]).view(of: harness.configuration, at: .zero)
+        let view = answeredQuery([leader(1), nil, nil]).makeClusterView(
+            of: harness.configuration, at: .zero)
         _ = harness.handler.answerStateRequests(view: view, at: .zero)
         #expect(harness.text(mail).contains("event: state"))
         #expect(!harness.text(beat).contains("event: "))

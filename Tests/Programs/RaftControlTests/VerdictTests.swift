@@ -228,7 +228,7 @@ struct VerdictTests {
         let configuration = try ClusterConfiguration(json: Array(file.utf8), fileName: "file")
         let query = PeerQuery(of: 1, .state, .once, sequence: 1, at: .zero)
         #expect(
-            query.view(of: configuration, at: .zero).verdict.description.hasSuffix(
+            query.makeClusterView(of: configuration, at: .zero).verdict.description.hasSuffix(
                 "with this machine's key, or try a longer --timeout"
             ))
     }

@@ -23,7 +23,7 @@ struct WebEventsTests {
             var report = report(NodeID(1), .leader, term, leader: NodeID(1))
             report.holdsLease = true
             report.command = CommandReport(state: .running, timeInState: .milliseconds(time))
-            let view = answeredQuery([report, nil, nil], at: time).view(
+            let view = answeredQuery([report, nil, nil], at: time).makeClusterView(
                 of: harness.configuration, at: instant(time))
             return harness.handler.answerStateRequests(view: view, at: instant(time))
         }
@@ -40,7 +40,7 @@ struct WebEventsTests {
             report.command = CommandReport(
                 state: .backingOff, timeInState: .milliseconds(time),
                 timeUntilRestart: .milliseconds(left))
-            let view = answeredQuery([report, nil, nil], at: time).view(
+            let view = answeredQuery([report, nil, nil], at: time).makeClusterView(
                 of: harness.configuration, at: instant(time))
             return harness.handler.answerStateRequests(view: view, at: instant(time))
         }
@@ -67,7 +67,7 @@ struct WebEventsTests {
         let watcher = harness.request("/events")
         _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         func publishView(_ reports: [StateReport?], at time: UInt64) {
-            let view = answeredQuery(reports, at: time).view(
+            let view = answeredQuery(reports, at: time).makeClusterView(
                 of: harness.configuration, at: instant(time))
             _ = harness.handler.answerStateRequests(view: view, at: instant(time))
         }
@@ -191,7 +191,7 @@ struct WebEventsTests {
             follower.electionTimer = .milliseconds(left)
             let answers = answeredQuery([leader(1), follower, nil], at: time)
             _ = harness.handler.answerStateRequests(
-                view: answers.view(of: harness.configuration, at: instant(time + 2)),
+                view: answers.makeClusterView(of: harness.configuration, at: instant(time + 2)),
                 at: instant(time + 2))
         }
         try publishView(412, at: 0)
@@ -227,7 +227,7 @@ struct WebEventsTests {
         let watcher = harness.request("/events")
         _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         func publishView(_ reports: [StateReport?], asked: [UInt64?], at time: UInt64) {
-            let view = answeredQuery(reports, at: time).view(
+            let view = answeredQuery(reports, at: time).makeClusterView(
                 of: harness.configuration, at: instant(time))
             _ = harness.handler.answerStateRequests(
                 view: view, requestTimes: asked.map { $0.map(instant) }, at: instant(time))

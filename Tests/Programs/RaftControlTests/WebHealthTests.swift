@@ -87,7 +87,7 @@ struct WebHealthTests {
             change(&own)
             let number = harness.request("/ready")
             let view = answeredQuery([own, other, follower(3, of: 2)])
-                .view(of: harness.configuration, at: .zero)
+                .makeClusterView(of: harness.configuration, at: .zero)
             _ = harness.handler.answerStateRequests(view: view, at: .zero)
             return "\(harness.status(number) ?? 0) \(harness.body(number).dropLast())"
         }

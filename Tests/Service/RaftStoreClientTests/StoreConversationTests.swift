@@ -15,7 +15,7 @@ struct StoreConversationTests {
 
     private func reply(
         _ report: StoreReply, to request: PeerQuery.Request
-    ) -> PeerQuery.Event {
+    ) -> PeerQuery.TransportEvent {
         .reply(.store(report), from: request.peerIndex, sequence: request.sequence)
     }
 
@@ -85,7 +85,7 @@ struct StoreConversationTests {
     mutating func slowLink(roundTrip: UInt64) {
         var conversation = conversation(10, to: [0])
         let answer = [UInt8](repeating: 3, count: 200 * Limits.pieceBytes)
-        var replies: [(at: UInt64, event: PeerQuery.Event)] = []
+        var replies: [(at: UInt64, event: PeerQuery.TransportEvent)] = []
         var now: UInt64 = 0
         var linkFree: UInt64 = 0
         var longestQueue: UInt64 = 0

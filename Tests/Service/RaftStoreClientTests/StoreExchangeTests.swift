@@ -19,7 +19,7 @@ struct StoreExchangeTests {
 
     private func reply(
         _ response: StoreResponse, to request: PeerQuery.Request
-    ) -> PeerQuery.Event {
+    ) -> PeerQuery.TransportEvent {
         .reply(
             .store(.response(PayloadPiece(of: response.encoded, at: 0))), from: request.peerIndex,
             sequence: request.sequence)

@@ -78,7 +78,7 @@ struct Drain {
         let (status, viewAfterMove) = try moveService(
             from: viewBefore, defaultTimeout: context.timeout * 2)
         guard status == .works else { throw serviceNotWorkingError(viewAfterMove) }
-        let (newLeader, view) = try client.leader(until: .now + context.timeout) {
+        let (newLeader, view) = try client.waitForLeader(until: .now + context.timeout) {
             $1.reasonNotToStop(ids) == nil
         }
         guard let newLeader else {
@@ -232,7 +232,7 @@ struct Drain {
     }
 
     private func currentView() throws -> ClusterView {
-        try client.view(until: .now + .milliseconds(500)) { $0.isComplete }
+        try client.fetchClusterView(until: .now + .milliseconds(500)) { $0.isComplete }
     }
 
     /// The context for the steps that wait for the service, with a default timeout of 30 s from

@@ -30,7 +30,7 @@ extension Command {
             examples: ["raftctl history"])
     ) { context in
         let client = try context.makeClient()
-        let targets = try client.replies(to: .leaderChanges(after: 0), until: context.deadline)
+        let targets = try client.fetchReplies(to: .leaderChanges(after: 0), until: context.deadline)
         guard let timeline = client.configuration.timeline(of: targets) else {
             throw client.configuration.noReplyError(within: context.timeout)
         }

@@ -193,8 +193,8 @@ extension ValidatedSetup {
             .state, RetryPolicy(retries: [.milliseconds(3)], pollInterval: nil))
         query.restrict(
             toPeersAt: configuration.peers.indices.filter { configuration.peers[$0].id != id })
-        try client.run(&query, until: .now + .milliseconds(3_500))
-        let others = query.view(of: configuration, at: .now).peers.filter { $0.id != id }
+        try client.runQuery(&query, until: .now + .milliseconds(3_500))
+        let others = query.makeClusterView(of: configuration, at: .now).peers.filter { $0.id != id }
         if let blocker = InitRequest.existingClusterError(among: others, isForced: isForced) {
             throw CommandError(blocker)
         }

@@ -45,7 +45,7 @@ extension Command {
             baseContext.readStandardInput(atMost: Invitation.maximumSize))
         var context = baseContext.withDefaultTimeout(.seconds(10))
         context.configurationPath = SetupPaths(name: invitation.name).clusterFile
-        let view = try? context.makeClient().view(until: .now + .milliseconds(300))
+        let view = try? context.makeClient().fetchClusterView(until: .now + .milliseconds(300))
         let (outcome, plan) = try context.install(invitation, view)
         if context.isDryRun {
             let lines = plan.preview(outcome.paths) + outcome.dryRunLines.map(\.printable)
@@ -96,7 +96,7 @@ extension CommandContext {
         // A busy leader may have missed the first, short query. Ask again, or the health check
         // would go untested.
         if report == nil, try installation.peerProcessID() != nil {
-            let secondView = try? makeClient().view(until: .now + .seconds(2)) {
+            let secondView = try? makeClient().fetchClusterView(until: .now + .seconds(2)) {
                 $0.report(of: setup.id) != nil
             }
             report = secondView?.report(of: setup.id)

@@ -40,7 +40,9 @@ extension Command {
             throw arguments.usageError("--running needs --here")
         }
         guard arguments.has(.here) else {
-            let view = try client.view(until: context.deadline) { $0.agreement.agreedLeader != nil }
+            let view = try client.fetchClusterView(until: context.deadline) {
+                $0.agreement.agreedLeader != nil
+            }
             guard let agreedLeader = view.agreement.agreedLeader else {
                 throw CommandError(context.healthSummary(of: view))
             }
@@ -57,7 +59,7 @@ extension Command {
             let report = view.report(of: leader), report.holdsLease
         else { return .no }
         if arguments.has(.running), report.command?.state != .running { return .no }
-        guard try client.hasLease(leader, until: context.deadline) else { return .no }
+        guard try client.askWhetherPeerHasLease(leader, until: context.deadline) else { return .no }
         return .done
     }
 }

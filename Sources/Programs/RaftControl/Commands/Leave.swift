@@ -51,7 +51,7 @@ extension Command {
         guard hasClusterFiles || !installation.leaseGatedUnits(of: cluster).isEmpty else {
             throw CommandError("this machine has no cluster \(name)")
         }
-        let view = try? context.makeClient().view(until: .now + .seconds(1))
+        let view = try? context.makeClient().fetchClusterView(until: .now + .seconds(1))
         let executor = SetupExecutor(installation: installation, context: context, view: view)
         guard isUndo else { return try executor.leave(cluster) }
         try context.checkUndoIsAllowed(installedState, view)

@@ -53,7 +53,7 @@ extension Command {
             } else {
                 if .now > graceEnd {
                     waitLimit.extendIfNeeded(
-                        for: try client.leader(until: .now + queryTimeout / 4).view)
+                        for: try client.waitForLeader(until: .now + queryTimeout / 4).view)
                 }
                 unblockedSince = .now
             }
@@ -72,9 +72,9 @@ extension ClusterClient {
     /// The replies may name members that are missing from the cluster file, and these members are
     /// queried too. In all there are up to three queries, each of which may last for `timeout`.
     func membersStatus(within timeout: Duration) throws -> MembersStatus {
-        var status = MembersStatus(configuration, try membersReports(until: .now + timeout))
+        var status = MembersStatus(configuration, try fetchMembersReports(until: .now + timeout))
         if let record = status.record, addMembers(from: record) {
-            status = MembersStatus(configuration, try membersReports(until: .now + timeout))
+            status = MembersStatus(configuration, try fetchMembersReports(until: .now + timeout))
         }
         status.moved = status.answeringPeers.compactMap { id in
             index(of: id).flatMap(confirmedAlternateAddress).map { MovedPeer(id, at: "\($0)") }
@@ -82,8 +82,8 @@ extension ClusterClient {
         guard status.needsStates else { return status }
         var query = makeQuery(.state)
         query.restrict(toPeersAt: status.answeringPeers.compactMap(index))
-        try run(&query, until: .now + timeout)
-        status.states = query.view(of: configuration, at: .now).reports
+        try runQuery(&query, until: .now + timeout)
+        status.states = query.makeClusterView(of: configuration, at: .now).reports
         return status
     }
 }

@@ -41,14 +41,14 @@ extension Command {
                 client, named: context.peerID(from: .metricsHere, client), suggesting: "--here ID")
             asked = ids.compactMap(client.index)
         }
-        let targets = try client.replies(
+        let targets = try client.fetchReplies(
             to: .metrics(after: 0), ofPeersAt: asked, until: context.deadline)
         let configuration = client.configuration
         let answering = asked.filter { targets[$0].metrics != nil }
         let deadline = Instant.now + context.timeout
         let text: String
         if context.arguments.has(.metricsHere) {
-            let view = try client.view(ofPeersAt: answering, until: deadline)
+            let view = try client.fetchClusterView(ofPeersAt: answering, until: deadline)
             text = configuration.metricsText(of: targets, at: asked, partialView: view)
         } else {
             // A silent peer has already cost one full timeout, so query only the peers that have
@@ -56,7 +56,7 @@ extension Command {
             let view =
                 try answering == asked
                 ? client.pollClusterHealth(until: deadline, isGood: \.verdict.isConclusive).view
-                : client.view(ofPeersAt: answering, until: deadline)
+                : client.fetchClusterView(ofPeersAt: answering, until: deadline)
             text = configuration.metricsText(of: targets, at: asked, fullView: view)
         }
         try context.console.write(text)

@@ -55,7 +55,7 @@ extension CommandContext {
         let client = try makeClient()
         let context = withDefaultTimeout(.seconds(2))
             .extendingDefaultTimeout(forElectionTimeouts: 2, of: client.configuration.timing)
-        let (found, view) = try client.leader(until: context.deadline)
+        let (found, view) = try client.waitForLeader(until: context.deadline)
         guard let leader = found?.leader else {
             throw CommandError(context.healthSummary(of: view))
         }

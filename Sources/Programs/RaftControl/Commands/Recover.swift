@@ -54,7 +54,7 @@ extension Command {
             guard .now < limit else { throw CommandError("nothing was changed: \(blocker)") }
             Poll.sleep(for: .milliseconds(50))
         }
-        let (agreedLeader, view) = try client.leader(until: context.deadline)
+        let (agreedLeader, view) = try client.waitForLeader(until: context.deadline)
         guard let agreedLeader else {
             throw CommandError(
                 "the recovery has begun, and needs all remaining peers; type it again when they "
@@ -89,7 +89,7 @@ extension CommandContext {
     fileprivate func tryToStartRecovery(
         _ remaining: [NodeID], without gone: [NodeID], _ client: ClusterClient
     ) throws -> String? {
-        let view = try client.view(until: .now + .milliseconds(400))
+        let view = try client.fetchClusterView(until: .now + .milliseconds(400))
         if let agreedLeader = view.agreement.agreedLeader { return "\(agreedLeader)" }
         if let id = gone.first(where: { view.report(of: $0) != nil }) {
             return "peer \(id) answers"

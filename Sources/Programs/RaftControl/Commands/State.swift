@@ -43,7 +43,7 @@ extension CommandContext {
         let client = try makeClient()
         var view =
             isJSON
-            ? try client.view(asking: .lease, until: deadline)
+            ? try client.fetchClusterView(asking: .lease, until: deadline)
             : try client.pollClusterHealth(until: deadline) { $0.pathFindings.isEmpty }.view
         try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
         return addingDiagnosticDetails(to: view)

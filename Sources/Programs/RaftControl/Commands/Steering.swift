@@ -44,7 +44,7 @@ extension CommandContext {
         guard let index = client.index(of: id) else {
             preconditionFailure("peer \(id) is in the file")
         }
-        let replies = try client.replies(to: query, ofPeersAt: [index], until: deadline)
+        let replies = try client.fetchReplies(to: query, ofPeersAt: [index], until: deadline)
         if let last = replies[index].replies.last, let report = extract(last.reply) {
             return report
         }

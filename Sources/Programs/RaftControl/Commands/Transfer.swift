@@ -35,7 +35,7 @@ extension Command {
         let context = context.extendingDefaultTimeout(
             forElectionTimeouts: 1, of: client.configuration.timing)
         let target = try context.peerID(from: .transferTarget, client)
-        let (found, view) = try client.leader(until: context.deadline)
+        let (found, view) = try client.waitForLeader(until: context.deadline)
         guard let old = found else {
             throw CommandError(
                 "there is no leader to hand over: \(context.healthSummary(of: view))")
@@ -67,7 +67,8 @@ extension CommandContext {
         let file = client.configuration
         guard !isJSON, file.isPreempting, let priority = file.peer(leader)?.priority,
             file.peers.contains(where: { $0.priority > priority }),
-            let view = try? client.view(until: .now + .milliseconds(500), isEnough: \.isComplete),
+            let view = try? client.fetchClusterView(
+                until: .now + .milliseconds(500), isEnough: \.isComplete),
             let warning = view.preemptionWarning(for: leader, formerLeader: former)
         else { return }
         console.printNotice(warning)

@@ -64,7 +64,7 @@ extension Command {
         context.configurationPath = installation.paths.clusterFile
         let client = try context.makeClient()
         try client.followLocalRedirects()
-        let view = try client.view(
+        let view = try client.fetchClusterView(
             until: context.withDefaultTimeout(.seconds(1)).withFreshDeadline.deadline)
 
         let changingFlags = ClusterFileEditor.flags + [.without] + ServiceOptions.flags

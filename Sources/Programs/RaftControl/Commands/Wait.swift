@@ -74,7 +74,9 @@ extension Command {
                 let waited = waitLimit.extendedTimeout.inWords
                 throw CommandError("\(problem) \(waited): \(view.verdict)")
             }
-            if isHere, try !client.hasLease(agreedLeader.leader, until: waitLimit.deadline) {
+            if isHere,
+                try !client.askWhetherPeerHasLease(agreedLeader.leader, until: waitLimit.deadline)
+            {
                 continue
             }
             try context.write(agreedLeader, client)

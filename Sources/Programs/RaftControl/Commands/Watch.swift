@@ -57,10 +57,11 @@ struct ClusterWatch {
     /// when the reader of standard output closes its pipe.
     mutating func pollAndPrintLeaderChange(interruptedBy signals: CInt) throws {
         let limit = detector.deadline ?? .now + RetryPolicy.slowPolling.longestDelay
-        try client.advance(
+        try client.advanceQuery(
             &query, until: limit, or: [signals], hangUpOf: StandardStream.output.descriptor)
         let now = Instant.now
-        let view = query.view(of: client.configuration, at: now, notOlderThan: context.timeout)
+        let view = query.makeClusterView(
+            of: client.configuration, at: now, notOlderThan: context.timeout)
         let change = detector.detectChange(in: view, at: now)
         try printChange(change, view)
         query.adjustPollingRate(isLeaderLost: detector.hasLostLeader, at: now)
@@ -77,7 +78,7 @@ struct ClusterWatch {
     private mutating func timestamp(for change: LeaderChangeNotice) throws -> String {
         var electionTime: Instant?
         if let leader = change.leader, let index = client.index(of: leader) {
-            let targets = try client.replies(
+            let targets = try client.fetchReplies(
                 to: .leaderChanges(after: 0), ofPeersAt: [index], until: .now + context.timeout)
             electionTime =
                 client.configuration.timeline(of: targets)?.tenures

@@ -133,7 +133,9 @@ struct CommandContext {
         }
         if matches.isEmpty { try client.followLocalRedirects() }
         // Querying the peers makes the client learn of members that the cluster file omits.
-        if matches.isEmpty { _ = try? client.view(until: min(deadline, .now + .milliseconds(500))) }
+        if matches.isEmpty {
+            _ = try? client.fetchClusterView(until: min(deadline, .now + .milliseconds(500)))
+        }
         guard matches.count < 2 else {
             throw arguments.usageError(
                 "\(matches.asPeers) are on \(argument.printable): name one by its id")

@@ -115,7 +115,7 @@ struct DevelopmentCluster {
         let isReloaded = { (view: ClusterView) in
             view.reports.contains { $0.configuration?.isSameFile(as: digest) == true }
         }
-        let view = try? ClusterClient(applied).view(
+        let view = try? ClusterClient(applied).fetchClusterView(
             until: .now + Self.queryTimeout, isEnough: isReloaded)
         return view.map(isReloaded) ?? false
     }

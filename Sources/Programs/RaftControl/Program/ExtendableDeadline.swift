@@ -93,7 +93,7 @@ struct ExtendableDeadline {
         throws -> (leadership: LeaderAndTerm?, view: ClusterView)
     {
         while true {
-            let found = try client.leader(until: deadline) { leadership, view in
+            let found = try client.waitForLeader(until: deadline) { leadership, view in
                 if isWanted(leadership, view) { return true }
                 extendIfNeeded(for: view)
                 return false

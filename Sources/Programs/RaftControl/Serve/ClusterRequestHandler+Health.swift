@@ -79,7 +79,7 @@ extension ClusterRequestHandler {
     private func localReports(
         _ query: PeerQuery, at now: Instant, notOlderThan limit: Duration? = nil
     ) -> [StateReport] {
-        let view = query.view(of: configuration, at: now, notOlderThan: limit)
+        let view = query.makeClusterView(of: configuration, at: now, notOlderThan: limit)
         return localPeerIndices.compactMap { view.peers[$0].report }
     }
 

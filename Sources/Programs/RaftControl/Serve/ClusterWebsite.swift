@@ -122,7 +122,7 @@ final class ClusterWebsite {
     {
         let activeKinds = scheduler.activeKinds
         var queries = activeKinds.compactMap { scheduler.queriesByKind[$0]?.query }
-        try client.advance(&queries, until: limit, or: descriptors)
+        try client.advanceQueries(&queries, until: limit, or: descriptors)
         for (kind, query) in zip(activeKinds, queries) { scheduler.updateQuery(kind, query) }
     }
 
@@ -193,7 +193,8 @@ final class ClusterWebsite {
     }
 
     private func viewFromLocalPeers(at now: Instant) -> ClusterView? {
-        scheduler.queriesByKind[.localState]?.query.view(of: client.configuration, at: now)
+        scheduler.queriesByKind[.localState]?.query.makeClusterView(
+            of: client.configuration, at: now)
     }
 
     /// Reloads the cluster file and the keys, and restarts the queries if either has changed.
@@ -305,7 +306,7 @@ final class ClusterWebsite {
     private func answerStateRequests(at now: Instant) -> ClusterView? {
         guard let round = scheduler.queriesByKind[.state] else { return nil }
         guard round.isRepeated else {
-            var view = round.query.view(of: client.configuration, at: now)
+            var view = round.query.makeClusterView(of: client.configuration, at: now)
             let isKnown =
                 view.isComplete && view.ids(unreachableBecause: .unsigned).isEmpty
                 && view.pathFindings.isEmpty
@@ -317,7 +318,7 @@ final class ClusterWebsite {
             _ = handler.answerStateRequests(view: view, at: now)
             return view
         }
-        let view = round.query.view(
+        let view = round.query.makeClusterView(
             of: client.configuration, at: now, notOlderThan: scheduler.timeout)
         guard view.isComplete || now >= round.deadline else { return nil }
         scheduler.markResultDelivered(.state)

@@ -45,7 +45,9 @@ extension CommandContext {
         var report: StateReport?
         while start == .pending, .now < context.deadline {
             Poll.sleep(for: .milliseconds(100))
-            let view = try client.view(until: .now + .seconds(1)) { $0.report(of: id) != nil }
+            let view = try client.fetchClusterView(until: .now + .seconds(1)) {
+                $0.report(of: id) != nil
+            }
             report = view.report(of: id)
             start = report.map(FirstStartStatus.init) ?? .pending
             try interruptions?.throwIfInterrupted()

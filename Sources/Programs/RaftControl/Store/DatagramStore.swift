@@ -85,7 +85,9 @@ final class DatagramStore: StoreAccess {
     ///
     /// The error's message begins with `prefix`.
     private func diagnoseTimeout(_ prefix: String) throws -> StoreProblem {
-        var view = try store.client.view(until: .now + .milliseconds(500)) { $0.isComplete }
+        var view = try store.client.fetchClusterView(until: .now + .milliseconds(500)) {
+            $0.isComplete
+        }
         view.replyTimeout = store.timeout
         guard let agreedLeader = view.agreement.agreedLeader else {
             return StoreProblem(
@@ -115,7 +117,7 @@ extension ClusterClient {
     ///
     /// Returns `nil` if no such problem is known.
     func diagnoseStalledStore() -> String? {
-        (try? view(until: .now + .milliseconds(500)) { $0.isComplete })?.verdict
+        (try? fetchClusterView(until: .now + .milliseconds(500)) { $0.isComplete })?.verdict
             .storeStallExplanation
     }
 }
