@@ -123,7 +123,8 @@ extension ConfigurationValue {
             let field = ConfigurationValue(
                 file: file, keyPath: path(to: member.key), value: member.value)
             guard keys.contains(member.key) else {
-                let hint = member.key.suggestion(from: keys) ?? "; begin the key of a note with _"
+                let hint =
+                    member.key.didYouMeanHint(from: keys) ?? "; begin the key of a note with _"
                 throw field.invalidValueError(
                     expecting: "one of the keys " + keys.joined(separator: ", "),
                     found: "an unknown key" + hint)

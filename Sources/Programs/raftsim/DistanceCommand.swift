@@ -110,7 +110,8 @@ extension ParsedArguments {
     /// The result is zero if the flag is absent.
     fileprivate func microseconds(_ flag: Flag, upTo limit: Duration) throws(UsageError) -> Int64 {
         Int64(
-            try (duration(flag, in: .zero...limit, unit: .milliseconds) ?? .zero) / .microseconds(1)
+            try (durationValue(flag, in: .zero...limit, unit: .milliseconds) ?? .zero)
+                / .microseconds(1)
         )
     }
 }

@@ -44,7 +44,7 @@ struct Options {
         checksVerdict = arguments.has(.verdict)
         hasHiccups = arguments.has(.hiccups)
         hasDefects = arguments.has(.defects)
-        timeout = try arguments.duration(
+        timeout = try arguments.durationValue(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         changes = try arguments.count(.changes, in: 1...100)
         showsTrace = arguments.has(.trace)
@@ -75,7 +75,7 @@ extension ParsedArguments {
     /// The result is `nil` if the flag is absent.
     func seconds(_ flag: Flag) throws(UsageError) -> Double? {
         let allowed = Duration.microseconds(1)...Duration.seconds(1_000_000)
-        return try duration(flag, in: allowed, unit: .seconds).map { $0 / .seconds(1) }
+        return try durationValue(flag, in: allowed, unit: .seconds).map { $0 / .seconds(1) }
     }
 
     /// Returns the cluster sizes that `--peers` selects, which are 1 to 7 for `all` and otherwise a

@@ -55,7 +55,7 @@ struct Options {
         megabytes = try arguments.integerValue(of: .megabytes, in: 0...4_096, default: 10)
         bytes = try arguments.integerValue(of: .bytes, in: 0...65_536, default: 100)
         busyProcesses = try arguments.integerValue(of: .busy, in: 1...1_024, default: 0)
-        let timeout = try arguments.duration(
+        let timeout = try arguments.durationValue(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         timing = timeout.map(Timing.init(shortestTimeout:)) ?? Timing()
     }

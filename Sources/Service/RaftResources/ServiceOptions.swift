@@ -153,7 +153,7 @@ extension ParsedArguments {
     fileprivate func parseDuration(
         _ flag: Flag, atLeast least: Duration = .zero
     ) throws(UsageError) -> Duration? {
-        try duration(flag, in: least ... .seconds(86_400), unit: .seconds)
+        try durationValue(flag, in: least ... .seconds(86_400), unit: .seconds)
     }
 
     /// Returns the flag's value as a shell command, or `nil` if the flag is absent or empty.

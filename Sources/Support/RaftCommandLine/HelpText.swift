@@ -7,7 +7,7 @@ extension ProgramSyntax {
     ///
     /// A line that is too long is wrapped.
     package func usage(_ name: String? = nil) -> String {
-        let command = command(name)
+        let command = command(named: name)
         let words = command.map(usageWords(of:)) ?? usageWords
         let names = [self.name, command?.name].compactMap(\.self)
         let start = "usage: " + names.joined(separator: " ")

@@ -68,7 +68,7 @@ package struct ParsedArguments: Hashable, Sendable {
     ) throws(UsageError) {
         let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = parts[0] == "-h" ? Flag.help.name : String(parts[0])
-        let own = syntax.flags(of: syntax.command(command))
+        let own = syntax.flags(of: syntax.command(named: command))
         guard let flag = (own + syntax.allFlags).first(where: { $0.name == name }) else {
             let mayBeNegativeNumber = Double(argument) != nil && syntax.trailingArguments == nil
             let hint =
@@ -83,11 +83,11 @@ package struct ParsedArguments: Hashable, Sendable {
         let isValueLeftOut = attached == nil && isFollowedByFlag
         var following = isValueLeftOut ? [] : remaining
         values[flag.name, default: []].append(
-            try parseValue(of: flag, attached: attached, from: &following))
+            try parseFlagValue(of: flag, attached: attached, from: &following))
         if !isValueLeftOut { remaining = following }
     }
 
-    private func parseValue(
+    private func parseFlagValue(
         of flag: Flag, attached: String?, from remaining: inout ArraySlice<String>
     ) throws(UsageError) -> String {
         switch flag.value {
@@ -220,7 +220,7 @@ extension String {
         if let space = firstIndex(of: " "), known.contains(String(self[..<space])) {
             return "; \(self[..<space]) and its value must be two words"
         }
-        return "--\(drop(while: \.isDash))".suggestion(from: known) ?? ""
+        return "--\(drop(while: \.isDash))".didYouMeanHint(from: known) ?? ""
     }
 }
 

@@ -30,11 +30,11 @@ extension ProgramSyntax {
         if let shell = try parsed.choice(.completions, of: Shell.self) {
             return completions(shell)
         }
-        if parsed.command == "help" { return try help(parsed.operands.first) }
-        return parsed.has(.help) ? try help(parsed.command) : nil
+        if parsed.command == "help" { return try helpText(forCommandNamed: parsed.operands.first) }
+        return parsed.has(.help) ? try helpText(forCommandNamed: parsed.command) : nil
     }
 
-    private func help(_ name: String?) throws(UsageError) -> String {
+    private func helpText(forCommandNamed name: String?) throws(UsageError) -> String {
         try resolveCommand(name).map(helpText(_:)) ?? helpText
     }
 
@@ -84,7 +84,7 @@ extension ProgramSyntax {
     ///
     /// If the argument looks like the value of a particular flag, the message suggests that flag.
     private func unexpectedArgumentError(_ word: String, command: String?) -> UsageError {
-        let idFlags = self.command(command)?.flags.filter {
+        let idFlags = self.command(named: command)?.flags.filter {
             $0.valueName?.contains(text: "ID") == true
         }
         let flag =
@@ -117,9 +117,9 @@ extension ProgramSyntax {
     /// An unknown name is a usage error.
     private func resolveCommand(_ name: String?) throws(UsageError) -> CommandSyntax? {
         guard let name else { return nil }
-        if let command = command(name) { return command }
+        if let command = command(named: name) { return command }
         let meant = suggestedCommands[name] ?? name
-        let hint = meant.suggestion(from: commands.map(\.name)) ?? "; \(commandList)"
+        let hint = meant.didYouMeanHint(from: commands.map(\.name)) ?? "; \(commandList)"
         throw UsageError("there is no command \(name.printable)\(hint)")
     }
 

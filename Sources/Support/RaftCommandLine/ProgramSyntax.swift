@@ -94,7 +94,7 @@ package struct ProgramSyntax: Sendable {
     /// It is the version of the next release, and matches the first line of `.packaging/changelog`.
     package static let version = "0.5.0"
 
-    func command(_ name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
+    func command(named name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
 
     /// Returns the flags that a subcommand accepts.
     ///
@@ -128,7 +128,7 @@ package struct ProgramSyntax: Sendable {
     /// Returns whether the arguments after `--` form a command to run, as opposed to being
     /// operands.
     func acceptsTrailingArguments(in command: String?) -> Bool {
-        (trailingArguments ?? self.command(command)?.trailingArguments) != nil
+        (trailingArguments ?? self.command(named: command)?.trailingArguments) != nil
     }
 
     /// Returns whether an argument is one of the program's flags, or the `--` that ends the flags.

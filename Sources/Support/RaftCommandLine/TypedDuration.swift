@@ -84,7 +84,7 @@ extension ParsedArguments {
     ///
     /// A number without a suffix is interpreted in `unit`. Any value other than a duration in the
     /// range is a usage error.
-    package func duration(
+    package func durationValue(
         _ flag: Flag, in range: ClosedRange<Duration>, unit: TimeUnit
     ) throws(UsageError) -> Duration? {
         guard let text = value(flag) else { return nil }

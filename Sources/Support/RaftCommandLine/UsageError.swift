@@ -26,7 +26,7 @@ extension String {
     ///
     /// The most similar of `words` is suggested, and the result is `nil` if none is similar enough.
     /// Case is ignored, and a prefix of a word counts as similar to that word.
-    package func suggestion(from words: [String]) -> String? {
+    package func didYouMeanHint(from words: [String]) -> String? {
         let typed = lowercased()
         let distances = words.map { word in
             let other = word.lowercased()

@@ -11,7 +11,7 @@ struct TypedValueTests {
     private func time(_ text: String, _ unit: TimeUnit) throws -> Duration? {
         guard case .run(let arguments) = try Self.syntax.parse(["--time", text]) else { return nil }
         let range = Duration.milliseconds(1)...Duration.seconds(86_400)
-        return try arguments.duration(Self.flag, in: range, unit: unit)
+        return try arguments.durationValue(Self.flag, in: range, unit: unit)
     }
 
     @Test(

@@ -38,7 +38,7 @@ struct CommandContext {
         self.console = console
         configurationPath = try arguments.configurationPath()
         timeout =
-            try arguments.duration(
+            try arguments.durationValue(
                 .timeout, in: .milliseconds(1) ... .seconds(86_400), unit: .milliseconds)
             ?? .milliseconds(500)
         deadline = .now + timeout

@@ -81,7 +81,7 @@ struct ClusterFileEditor {
     /// election-timeout` also restores the recommended timeout.
     private mutating func setTiming(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Timing().heartbeatInterval * 2...Timing.longestMinimumTimeout
-        let given = try arguments.duration(.electionTimeout, in: range, unit: .milliseconds)
+        let given = try arguments.durationValue(.electionTimeout, in: range, unit: .milliseconds)
         let isNew =
             given.map { $0.milliseconds != timeout } ?? arguments.removesSetting(.electionTimeout)
         guard isNew || peers.isEmpty else { return }

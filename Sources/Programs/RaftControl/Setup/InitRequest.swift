@@ -41,7 +41,7 @@ struct InitRequest {
     /// missing unit: `--timeout 120` means 120 ms, although `--grace 120` means 120 s.
     private func rejectTooShortTimeout(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Duration.milliseconds(1)...Duration.seconds(86_400)
-        guard let timeout = try arguments.duration(.timeout, in: range, unit: .milliseconds)
+        guard let timeout = try arguments.durationValue(.timeout, in: range, unit: .milliseconds)
         else { return }
         let runTime =
             service.raftdArguments.isEmpty ? Duration.zero : FirstStartStatus.minimumRunTime
