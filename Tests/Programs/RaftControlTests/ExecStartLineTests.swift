@@ -42,7 +42,7 @@ struct ExecStartLineTests {
     )
     func shellWords() throws {
         for word in ["it's", "a'\u{301} b", "\u{600}' b", "'\u{200d}$HOME'\u{200d}"] {
-            #expect(try Array(shell("printf %s \(word.shellQuoted)").utf8) == Array(word.utf8))
+            #expect(try Array(runInShell("printf %s \(word.shellQuoted)").utf8) == Array(word.utf8))
         }
     }
 

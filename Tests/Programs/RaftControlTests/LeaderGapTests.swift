@@ -34,7 +34,7 @@ struct LeaderGapTests {
 
     /// Returns the cells of the history table's last row, starting with the column LED FOR.
     private func cells(_ histories: ReportedLeaderChanges...) -> [String] {
-        let line = LeaderTimeline(histories).lines(
+        let line = LeaderTimeline(histories).historyTableLines(
             TextPainter(isOn: false), machines, at: instant(9_000)
         ) { _ in
             "x"
@@ -51,7 +51,9 @@ struct LeaderGapTests {
         let follower = history(of: 2, end: 1_000, "silent", next: 1_200)
         let woken = history(of: 1, end: 5_000, "higherTerm", next: 5_000)
         #expect(cells(follower, woken) == ["7.8 s", "at most 200 ms", "at most 350 ms"])
-        let json = LeaderTimeline([follower]).json(of: try cluster(of: 2), at: instant(9_000)) {
+        let json = LeaderTimeline([follower]).historyJSON(
+            of: try cluster(of: 2), at: instant(9_000)
+        ) {
             _ in ""
         }
         #expect(json.contains(#""nobodyBeforeIs":"atMost""#))

@@ -26,7 +26,9 @@ struct LeaderTimelineTests {
     }
 
     private func tableText(_ histories: [ReportedLeaderChanges], at now: UInt64) -> String {
-        LeaderTimeline(histories).lines(TextPainter(isOn: false), machines, at: instant(now)) {
+        LeaderTimeline(histories).historyTableLines(
+            TextPainter(isOn: false), machines, at: instant(now)
+        ) {
             "\($0.microseconds / 1_000)"
         }.joined(separator: "\n")
     }
@@ -130,7 +132,9 @@ struct LeaderTimelineTests {
     )
     func growingGap() {
         func last(_ timeline: LeaderTimeline) -> String? {
-            timeline.lines(TextPainter(isOn: false), machines, at: instant(5_000)) { _ in "x" }.last
+            timeline.historyTableLines(TextPainter(isOn: false), machines, at: instant(5_000)) {
+                _ in "x"
+            }.last
         }
         let led = last(timelineOfOwnTenures([(1, 100, 1_000, 200), (2, 1_050, nil, nil)]))
         #expect(led?.contains("2    3.9 s       50 ms        4.0 s") == true, "\(led ?? "")")
@@ -157,7 +161,9 @@ struct LeaderTimelineTests {
     )
     func serviceColumn() {
         #expect(
-            services().lines(TextPainter(isOn: false), machines, at: instant(2_000)) { _ in "x" }
+            services().historyTableLines(TextPainter(isOn: false), machines, at: instant(2_000)) {
+                _ in "x"
+            }
                 == [
                     "SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY",
                     "x         1       1   400 ms           -            -  the leader's process died",
@@ -191,12 +197,14 @@ struct LeaderTimelineTests {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (500, 1, nil)]), newcomer])
         #expect(timeline.tenures.map(\.beganEarlier) == [false, true])
         #expect(timeline.tenures.map(\.gap) == [nil, nil], "nobody knows how long the gap was")
-        let line = timeline.lines(TextPainter(isOn: false), machines, at: instant(1_900)) { _ in "x"
+        let line = timeline.historyTableLines(
+            TextPainter(isOn: false), machines, at: instant(1_900)
+        ) { _ in "x"
         }
         .last
         #expect(
             line == "x         2       2  at least 1.0 s           -  the leader's process died")
-        let json = timeline.json(of: try cluster(of: 3), at: instant(1_900)) { _ in "x" }
+        let json = timeline.historyJSON(of: try cluster(of: 3), at: instant(1_900)) { _ in "x" }
         #expect(
             json.split(separator: "\n").map { $0.contains(#""beganEarlier":true"#) } == [
                 false, false, true, false,
@@ -288,7 +296,7 @@ struct LeaderTimelineTests {
             history(of: 1, [(100, 1, 1), (200, 1, nil)]),
             history(of: 2, [(100, 1, 1), (250, 2, 2)]),
         ])
-        let json = timeline.json(of: try cluster(of: 2), at: instant(300)) {
+        let json = timeline.historyJSON(of: try cluster(of: 2), at: instant(300)) {
             "\($0.microseconds)"
         }
         #expect(
@@ -305,9 +313,10 @@ struct LeaderTimelineTests {
     func empty() throws {
         let timeline = LeaderTimeline([history(of: 1, [])])
         #expect(
-            timeline.lines(TextPainter(isOn: false), machines, at: instant(1)) { _ in "" }
+            timeline.historyTableLines(TextPainter(isOn: false), machines, at: instant(1)) { _ in ""
+            }
                 == ["the peers remember no leader"])
-        #expect(timeline.json(of: try cluster(of: 1), at: instant(1)) { _ in "" } == "[]\n")
+        #expect(timeline.historyJSON(of: try cluster(of: 1), at: instant(1)) { _ in "" } == "[]\n")
     }
 
     @Test(

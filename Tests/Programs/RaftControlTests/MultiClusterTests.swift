@@ -39,7 +39,7 @@ struct MultiClusterTests {
         let named = Dictionary(uniqueKeysWithValues: files.enumerated().map { ("\($0).json", $1) })
         return try withDirectory(named) { path in
             PlacementCheck(
-                try ClusterDirectory(in: path).clusters.map { PlacementCheck.Cluster($0) }
+                try ClusterDirectory(in: path).clusters.map { PlacementCheck.ClusterPlacement($0) }
             ).findings.map {
                 "\($0.mark.rawValue) \($0.text.replacing("\(path)/", with: "").prefix { $0 != ";" })"
             }

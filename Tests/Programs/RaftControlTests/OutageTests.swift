@@ -34,13 +34,15 @@ struct OutageTests {
     }
 
     private func rows(_ timeline: LeaderTimeline) -> [String] {
-        timeline.lines(TextPainter(isOn: false), MachineNames(configuration), at: instant(20_000)) {
+        timeline.historyTableLines(
+            TextPainter(isOn: false), MachineNames(configuration), at: instant(20_000)
+        ) {
             "\($0.microseconds / 1_000)"
         }.dropFirst(2).map { $0.split(separator: " ").joined(separator: " ") }
     }
 
     private func json(_ timeline: LeaderTimeline) -> String {
-        timeline.json(of: configuration, at: instant(20_000)) { _ in "x" }
+        timeline.historyJSON(of: configuration, at: instant(20_000)) { _ in "x" }
     }
 
     @Test(

@@ -75,7 +75,7 @@ struct PrometheusExpositionTests {
     @Test("the raft_peer_reachable metric is 1 for a reachable peer and 0 for an unreachable peer")
     func reachable() {
         var exposition = PrometheusExposition()
-        exposition.add(reachable: [(NodeID(0), true), (NodeID(3), false)], of: "demo")
+        exposition.addReachabilityGauge(for: [(NodeID(0), true), (NodeID(3), false)], of: "demo")
         #expect(
             exposition.text == """
                 # HELP raft_peer_reachable Whether the peer answered raftctl.

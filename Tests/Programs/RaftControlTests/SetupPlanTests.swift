@@ -84,7 +84,7 @@ struct SetupPlanTests {
         "raftctl init saves its undo commands first, and makes the unit require the lease before it starts raftd"
     )
     func initializing() throws {
-        let plan = SetupPlan.initializing(initRequest, try setup(), on: plainMachine)
+        let plan = SetupPlan.initializingCluster(initRequest, try setup(), on: plainMachine)
         guard case .writeNote(let note) = plan.steps[0] else { throw UsageError("no note") }
         #expect(note.unfinishedCommand == .founding)
         #expect(note.undoCommands?.contains("ln -sfn /lib/app.service \(bootLink)") == true)
@@ -174,7 +174,7 @@ struct SetupPlanTests {
             let outcome = SetupOutcome(installing: new, over: try setup().files, on: facts, nil)
             #expect(outcome.isChanged == isChanged, "\(options)")
             #expect(outcome.needsRestart == needsRestart, "\(options)")
-            let preview = SetupPlan.updating(to: new, on: facts).preview(paths)
+            let preview = SetupPlan.updating(to: new, on: facts).dryRunLines(paths)
             #expect(preview.contains("Would write \(paths.defaultKeyFile)"))
             #expect(!preview.joined().contains("secret"))
         }

@@ -30,7 +30,7 @@ struct UpdateTests {
         for line in lines.dropFirst() {
             let given = try arguments("update web \(line)")
             files.clusterFileText =
-                try ClusterFileEditor(files.clusterFileText).text(applying: given)
+                try ClusterFileEditor(files.clusterFileText).editedText(applying: given)
                 ?? files.clusterFileText
             files.service = try files.service.applying(given)
         }
@@ -65,7 +65,8 @@ struct UpdateTests {
         let record = MembershipRecord(
             clusterID: 1, version: .init(Term(1), 1),
             members: [.init(NodeID(7), disk: 1, address: "db7:7001", priority: 1)])
-        let text = try layout.text(applying: arguments("update web 10.0.1.12 db4 db7"), record)
+        let text = try layout.editedText(
+            applying: arguments("update web 10.0.1.12 db4 db7"), record)
         #expect(try peers(text) == "2=10.0.1.12 8=db4 7=db7")
     }
 
@@ -100,11 +101,11 @@ struct UpdateTests {
             }
 
             """
-        let preferring = try ClusterFileEditor(text).text(
+        let preferring = try ClusterFileEditor(text).editedText(
             applying: arguments("update web db1 db2 --prefer db2"))
         #expect(try file(preferring).peers.map(\.priority) == [99, 100])
         #expect(
-            try ClusterFileEditor(preferring ?? "").text(
+            try ClusterFileEditor(preferring ?? "").editedText(
                 applying: arguments("update web --without prefer"))
                 == text)
     }

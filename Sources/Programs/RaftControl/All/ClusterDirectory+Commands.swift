@@ -13,19 +13,19 @@ extension ClusterDirectory {
     /// The command must be one that accepts `--all`.
     func run(_ context: CommandContext) throws -> ExitStatus {
         switch context.arguments.command {
-        case "state": try runState(context)
-        case "check": try runCheck(context)
+        case "state": try runStateCommand(context)
+        case "check": try runCheckCommand(context)
         case "drain":
             try drainOrUndrainLocalPeers(context) { try Drain($1, $0, $2).vacateMachine() }
         case "undrain": try drainOrUndrainLocalPeers(context) { try $0.undrain($1, $2) }
-        case "metrics": try runMetrics(context)
+        case "metrics": try runMetricsCommand(context)
         case "serve": try Command.serveAllClusters(self, context)
         default: preconditionFailure("every command with --all has a case")
         }
     }
 
     /// Runs `state --all`, which prints a grid of all clusters and machines.
-    private func runState(_ context: CommandContext) throws -> ExitStatus {
+    private func runStateCommand(_ context: CommandContext) throws -> ExitStatus {
         let outcomes = try runConcurrently(context) { try $0.fetchClusterView() }
         let overview = MultiClusterOverview(
             rows: outcomes.compactMap { outcome in
@@ -40,7 +40,7 @@ extension ClusterDirectory {
 
     /// Runs `check --all`, which prints each cluster's problems and summary, followed by any
     /// conflicts between the clusters.
-    private func runCheck(_ context: CommandContext) throws -> ExitStatus {
+    private func runCheckCommand(_ context: CommandContext) throws -> ExitStatus {
         guard !context.isJSON else {
             throw context.arguments.usageError("check --json is about one cluster: use --cluster")
         }
@@ -57,7 +57,9 @@ extension ClusterDirectory {
             if let own = outcome.value?.0 { checklist.add(summaryOf: own, outcome.cluster.name) }
         }
         let placement = PlacementCheck(
-            outcomes.map { PlacementCheck.Cluster($0.cluster, resolved: $0.value?.1 ?? []) })
+            outcomes.map {
+                PlacementCheck.ClusterPlacement($0.cluster, resolved: $0.value?.1 ?? [])
+            })
         for (mark, text) in placement.findings { checklist.addLine(mark, text) }
         try context.console.write(lines: checklist.lines.wrapped(to: context.console.width))
         return checklist.hasPassed ? .done : .no
@@ -66,7 +68,7 @@ extension ClusterDirectory {
     /// Runs `metrics --all`, which merges the metrics of all clusters into one text.
     ///
     /// With `--here`, clusters that have no peer on this machine are skipped.
-    private func runMetrics(_ context: CommandContext) throws -> ExitStatus {
+    private func runMetricsCommand(_ context: CommandContext) throws -> ExitStatus {
         let outcomes = try runConcurrently(context) { context in
             let isSkipped =
                 try context.arguments.value(.metricsHere) == ""

@@ -106,7 +106,7 @@ extension ClusterDirectory {
     ) throws -> [PerClusterResult<Value>] {
         let workers = try clusters.map { service in
             let worker = try WorkerThread<LoadedCluster, PerClusterResult<Value>> {
-                context.run(action, for: $0)
+                context.runCapturingOutput(action, for: $0)
             }
             try worker.submit(service)
             return worker
@@ -135,7 +135,7 @@ extension ClusterDirectory {
 extension CommandContext {
     /// Runs an action with a copy of this context that points at one cluster, and captures its
     /// standard output.
-    fileprivate func run<Value: Sendable>(
+    fileprivate func runCapturingOutput<Value: Sendable>(
         _ action: (CommandContext) throws -> Value, for cluster: ClusterDirectory.LoadedCluster
     ) -> ClusterDirectory.PerClusterResult<Value> {
         let printed = Locked<[UInt8]>([])

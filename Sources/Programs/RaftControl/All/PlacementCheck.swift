@@ -13,7 +13,7 @@ internal import RaftVerdict
 /// longer reported.
 struct PlacementCheck {
     /// A cluster, with the machine that each of its peers runs on.
-    struct Cluster {
+    struct ClusterPlacement {
         let entry: ClusterDirectory.LoadedCluster
         fileprivate let placedPeers: [PlacedPeer]
 
@@ -67,7 +67,7 @@ struct PlacementCheck {
     /// One line of the checklist, with the mark that shows how serious it is.
     typealias Line = (mark: Checklist.Mark, text: String)
 
-    private let clusters: [Cluster]
+    private let clusters: [ClusterPlacement]
 
     /// The check fails if at least this many services would pile up on one machine.
     ///
@@ -77,7 +77,7 @@ struct PlacementCheck {
     private static let priorityAdvice =
         "give each service its own order of priorities, such as 3, 2, 1"
 
-    init(_ clusters: [Cluster]) { self.clusters = clusters }
+    init(_ clusters: [ClusterPlacement]) { self.clusters = clusters }
 
     /// One checklist line per problem, or a single line saying that no problem was found.
     var findings: [Line] {
@@ -92,7 +92,7 @@ struct PlacementCheck {
         }
     }
 
-    private func conflicts(between one: Cluster, and other: Cluster) -> [Line] {
+    private func conflicts(between one: ClusterPlacement, and other: ClusterPlacement) -> [Line] {
         let files = "\(one.entry.path) and \(other.entry.path)"
         let name = one.entry.configuration.cluster
         var found: [Line] = []

@@ -59,9 +59,9 @@ struct StoreImport {
                 "the key \("\(element.key)".quoted) has another value; replace it with --overwrite, "
                     + "or leave it out", key: element.key, revision: element.revision)
         }
-        func growth(_ line: BackupLine) -> Int { line.cost - (existing[line.key]?.cost ?? 0) }
-        try Self.checkStoreHasRoom(for: differing.map(growth).reduce(0, +), existing: present)
-        return differing.filter { growth($0) < 0 } + differing.filter { growth($0) >= 0 }
+        func bytesAdded(_ line: BackupLine) -> Int { line.cost - (existing[line.key]?.cost ?? 0) }
+        try Self.checkStoreHasRoom(for: differing.map(bytesAdded).reduce(0, +), existing: present)
+        return differing.filter { bytesAdded($0) < 0 } + differing.filter { bytesAdded($0) >= 0 }
     }
 
     /// Throws if the store cannot grow by `bytes` in addition to the keys that it already has.

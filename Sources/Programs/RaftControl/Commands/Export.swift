@@ -29,7 +29,7 @@ extension Command {
         let text = elements.map {
             $0.key.jsonLine(value: $0.value ?? [], $0.revision, exportedKeyCount: count)
         }
-        try context.write(Array(text.joined().utf8), to: path ?? "-")
+        try context.writeExport(Array(text.joined().utf8), to: path ?? "-")
         if count == 0 { context.console.printNotice("exported 0 keys: the store is empty") }
         return .done
     }
@@ -38,7 +38,7 @@ extension Command {
 extension CommandContext {
     /// Replaces the file at `path` atomically, or writes to standard output if the path is a
     /// hyphen.
-    fileprivate func write(_ bytes: [UInt8], to path: String) throws {
+    fileprivate func writeExport(_ bytes: [UInt8], to path: String) throws {
         guard path != "-" else { return try console.write(bytes) }
         do throws(SystemError) {
             try FileUtilities.replace(path, with: bytes)

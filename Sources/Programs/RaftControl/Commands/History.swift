@@ -37,8 +37,8 @@ extension Command {
         let now = Instant.now
         let clock = { WallClock.timestamp(of: $0, at: now) }
         try context.write(
-            json: timeline.json(of: client.configuration, at: now, clock: clock),
-            lines: timeline.lines(
+            json: timeline.historyJSON(of: client.configuration, at: now, clock: clock),
+            lines: timeline.historyTableLines(
                 context.console.paint, MachineNames(client.configuration), at: now,
                 width: context.console.width, clock: clock))
         return .done

@@ -115,7 +115,7 @@ extension Command {
             }
         }
         let facts = try installation.readMachineFacts(for: setup)
-        let plan = SetupPlan.initializing(request, setup, on: facts)
+        let plan = SetupPlan.initializingCluster(request, setup, on: facts)
         try executor.run(plan)
         if context.isDryRun { return try context.reportDryRun(plan, installation.paths) }
         for gate in facts.obsoleteGateDropInPaths(after: setup) {
@@ -147,7 +147,7 @@ extension InitRequest {
         let files = SharedClusterFiles(
             clusterFileText: clusterFileText, keyFileText: KeyFile.randomKeyLine(), service: service
         )
-        return try installation.validate(files, file, as: id, running: service)
+        return try installation.validateSetup(files, file, as: id, running: service)
     }
 }
 

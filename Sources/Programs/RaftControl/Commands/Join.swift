@@ -48,7 +48,7 @@ extension Command {
         let view = try? context.makeClient().fetchClusterView(until: .now + .milliseconds(300))
         let (outcome, plan) = try context.install(invitation, view)
         if context.isDryRun {
-            let lines = plan.preview(outcome.paths) + outcome.dryRunLines.map(\.printable)
+            let lines = plan.dryRunLines(outcome.paths) + outcome.dryRunLines.map(\.printable)
             return try context.printSetupResult(outcome, lines + [CommandContext.endOfDryRun])
         }
         let outcomeLines = outcome.summaryLines.map(\.printable)
@@ -73,7 +73,7 @@ extension CommandContext {
         if let blocker = installation.installedState.reasonToReject(invitation) {
             throw CommandError(blocker)
         }
-        let setup = try installation.validate(invitation.files)
+        let setup = try installation.validateSetup(invitation.files)
         try verifyNewHealthCheck(of: setup, on: installation, view)
         let facts = try installation.readMachineFacts(for: setup)
         var outcome = SetupOutcome(

@@ -46,7 +46,7 @@ extension Command {
             guard let agreedLeader = view.agreement.agreedLeader else {
                 throw CommandError(context.healthSummary(of: view))
             }
-            try context.write(agreedLeader, client)
+            try context.printLeader(agreedLeader, client)
             return .done
         }
         if let id = try context.peerID(from: .here, client) { client.designateLocalPeer(id) }

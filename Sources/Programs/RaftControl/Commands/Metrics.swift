@@ -79,7 +79,7 @@ extension ClusterConfiguration {
     ) -> String {
         let texts = indices.map { (peers[$0].id, targets[$0].metrics) }
         var exposition = PrometheusExposition()
-        exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
+        exposition.addReachabilityGauge(for: texts.map { ($0, $1 != nil) }, of: cluster)
         if let view { exposition.add(view.verdict, of: cluster) }
         exposition.add(peerOutages: (view ?? partial)?.outagesKnownToSinglePeers ?? [], of: cluster)
         for (_, text) in texts { exposition.addMetrics(text ?? "") }

@@ -60,7 +60,7 @@ extension Command {
                 "the recovery has begun, and needs all remaining peers; type it again when they "
                     + "answer: \(context.healthSummary(of: view))")
         }
-        try context.write(
+        try context.printLeader(
             agreedLeader, client,
             as: "the members are \(remaining.sorted().commaSeparated); \(agreedLeader)")
         return .done

@@ -24,12 +24,12 @@ extension CommandContext {
     func sendControlRequest(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
         -> ControlReply
     {
-        try send(query, to: id, client) { $0.controlReply }
+        try sendQuery(query, to: id, client) { $0.controlReply }
     }
 
     /// Queries one peer for its state, and throws if it does not reply.
     func fetchState(of id: NodeID, _ client: ClusterClient) throws -> StateReport {
-        try send(.state, to: id, client) { reply in
+        try sendQuery(.state, to: id, client) { reply in
             if case .state(let report) = reply { report } else { nil }
         }
     }
@@ -37,7 +37,7 @@ extension CommandContext {
     /// Sends a query to one peer, and returns the result of applying `extract` to the reply.
     ///
     /// If there is no usable reply, the error explains the most likely cause.
-    private func send<Answer>(
+    private func sendQuery<Answer>(
         _ query: Query, to id: NodeID, _ client: ClusterClient,
         extracting extract: (Reply) -> Answer?
     ) throws -> Answer {

@@ -41,7 +41,7 @@ extension Command {
                 "there is no leader to hand over: \(context.healthSummary(of: view))")
         }
         guard old.leader != target else {
-            try context.write(old, client, as: "\(old) already")
+            try context.printLeader(old, client, as: "\(old) already")
             context.warnIfLeaderWillBePreempted(old.leader, formerLeader: old.leader, client)
             return .done
         }
@@ -53,7 +53,7 @@ extension Command {
         let duration = (.now - start).inWords
         let leader = view.machines.describe(new)
         let former = view.machines.names([old.leader])
-        try context.write(new, client, as: "\(leader); \(former) handed over in \(duration)")
+        try context.printLeader(new, client, as: "\(leader); \(former) handed over in \(duration)")
         context.warnIfLeaderWillBePreempted(new.leader, formerLeader: old.leader, client)
         return .done
     }

@@ -109,7 +109,7 @@ extension CommandContext {
         }
         var outcome = SetupOutcome(of: id, in: file, on: facts, view)
         outcome.isChanged = !outdated.isEmpty
-        let preview = isDryRun ? plan.preview(facts.paths) + [Self.endOfDryRun] : []
+        let preview = isDryRun ? plan.dryRunLines(facts.paths) + [Self.endOfDryRun] : []
         return try printSetupResult(outcome, [settingsLine] + preview)
     }
 
@@ -166,10 +166,10 @@ extension CommandContext {
     ) throws -> ExitStatus {
         let installedState = installation.installedState
         let oldConfiguration = try loadConfiguration()
-        let files = try applyingOptions(to: old, installedState)
+        let files = try filesWithOptionsApplied(to: old, installedState)
 
         // Check that this machine and the cluster can use the new files.
-        let setup = try installation.validate(files)
+        let setup = try installation.validateSetup(files)
         let facts = try installation.readMachineFacts(for: setup)
         let formerID = try installation.ownID(in: oldConfiguration, owner: installedState.owner)
         // An earlier update may still be waiting for a restart of the peer.
@@ -202,7 +202,7 @@ extension CommandContext {
         let differences = outcome.isChanged ? outcome.differences : ["Nothing differs."]
         let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
         var lines = (differences + healthCheckLines + warnings).map(\.printable)
-        if isDryRun { lines += plan.preview(installation.paths) }
+        if isDryRun { lines += plan.dryRunLines(installation.paths) }
         lines += remainingWorkLines(after: outcome, rollout)
         if isDryRun { lines.append(Self.endOfDryRun) }
         return try printSetupResult(outcome, lines)
@@ -210,7 +210,7 @@ extension CommandContext {
 
     /// Returns a copy of the files with the options of `raftctl update` applied, without writing
     /// anything.
-    private func applyingOptions(
+    private func filesWithOptionsApplied(
         to old: SharedClusterFiles, _ installedState: InstalledClusterState
     )
         throws -> SharedClusterFiles
@@ -219,7 +219,7 @@ extension CommandContext {
         var editor = ClusterFileEditor(old.clusterFileText)
         editor.isSameMachine = { !$0.comparableAddresses.isDisjoint(with: $1.comparableAddresses) }
         files.clusterFileText =
-            try editor.text(applying: arguments, installedState.record) ?? old.clusterFileText
+            try editor.editedText(applying: arguments, installedState.record) ?? old.clusterFileText
         files.service = try old.service.applying(arguments)
         return files
     }

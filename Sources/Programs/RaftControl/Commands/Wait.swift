@@ -79,7 +79,7 @@ extension Command {
             {
                 continue
             }
-            try context.write(agreedLeader, client)
+            try context.printLeader(agreedLeader, client)
             return .done
         }
     }
@@ -96,7 +96,7 @@ extension CommandContext {
         let client = try makeClient()
         var waitLimit = ExtendableDeadline(self)
         var deadline: Instant { waitLimit.deadline }
-        func examine(until limit: Instant) throws -> ClusterView {
+        func pollUntilReady(until limit: Instant) throws -> ClusterView {
             try client.pollClusterHealth(until: limit, settlingTime: timeout) {
                 waitLimit.extendIfNeeded(for: $0)
                 return $0.verdict.isReady
@@ -106,11 +106,11 @@ extension CommandContext {
         // A view that looked ready during an examination can be out of date by the time the
         // examination returns, so try again until the deadline.
         repeat {
-            view = try examine(until: deadline)
+            view = try pollUntilReady(until: deadline)
             guard view.verdict.isReady else { continue }
             // Examine the cluster a second time, because the leader learns the round-trip time to a
             // new follower only from the follower's first reply.
-            view = try examine(until: max(deadline, .now + .milliseconds(500)))
+            view = try pollUntilReady(until: max(deadline, .now + .milliseconds(500)))
         } while !view.verdict.isReady && Instant.now < deadline
         guard view.verdict.isReady, let agreedLeader = view.agreement.agreedLeader else {
             try client.fetchMembershipChangeBlocker(into: &view, until: .now + .milliseconds(500))
@@ -119,7 +119,7 @@ extension CommandContext {
             throw CommandError(
                 "not ready after \(waitLimit.extendedTimeout.inWords): \(missing[0])")
         }
-        try write(agreedLeader, client)
+        try printLeader(agreedLeader, client)
         if !isJSON {
             console.printNotice("\(view.cluster) is ready: \(view.verdict.summaryWithCause)")
         }

@@ -39,12 +39,12 @@ extension [LeaderlessInterval] {
     func bestMeasurement(from old: LeaderAndTerm, to new: LeaderTimeline.Tenure)
         -> LeaderlessInterval?
     {
-        func rank(_ gap: LeaderlessInterval) -> (Int, Int, Duration) {
+        func accuracyRank(_ gap: LeaderlessInterval) -> (Int, Int, Duration) {
             (gap.bound == nil ? 1 : 0, gap.peer == new.leadership.leader ? 0 : 1, gap.length)
         }
         let usable = filter {
             $0.oldLeadership == old && $0.until - new.since <= LeaderlessInterval.longestDelay
         }
-        return usable.max { rank($0) < rank($1) }
+        return usable.max { accuracyRank($0) < accuracyRank($1) }
     }
 }

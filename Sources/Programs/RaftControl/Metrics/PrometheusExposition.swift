@@ -60,7 +60,9 @@ struct PrometheusExposition {
 
     /// Adds the gauge `raft_peer_reachable`, which says whether each peer of a cluster has
     /// answered.
-    mutating func add(reachable: [(peer: NodeID, isReachable: Bool)], of cluster: String) {
+    mutating func addReachabilityGauge(
+        for reachable: [(peer: NodeID, isReachable: Bool)], of cluster: String
+    ) {
         let name = "raft_peer_reachable"
         let samples = reachable.map {
             "\(name){cluster=\"\(cluster)\",peer=\"\($0.peer)\"} \($0.isReachable ? 1 : 0)\n"

@@ -221,7 +221,9 @@ struct CommandContext {
     /// Prints the leader's id and address, or `sentence` instead if it is given.
     ///
     /// With `--json`, the output is an object with the leader's id, address and term.
-    func write(_ leadership: LeaderAndTerm, _ client: ClusterClient, as sentence: String? = nil)
+    func printLeader(
+        _ leadership: LeaderAndTerm, _ client: ClusterClient, as sentence: String? = nil
+    )
         throws
     {
         let address = client.configuration.peer(leadership.leader).map { "\($0.address)" } ?? "-"

@@ -39,7 +39,7 @@ extension Response {
     ///
     /// "An origin server sends 421 to reject a target URI that does not match an origin for which
     /// the server has been configured" (RFC 9110, §15.5.20).
-    static func misdirectedRequest(forHost host: String) -> Response {
+    static func unknownHostResponse(forHost host: String) -> Response {
         Response(
             .misdirectedRequest, .text,
             """

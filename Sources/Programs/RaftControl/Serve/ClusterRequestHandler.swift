@@ -118,7 +118,7 @@ struct ClusterRequestHandler {
     mutating func answerRequestsThatNeedNoQuery(at now: Instant) -> Bool {
         for (number, request) in server.waitingRequests {
             guard let host = request.host, !hosts.allows(host) else { continue }
-            server.respond(.misdirectedRequest(forHost: host), to: number, at: now)
+            server.respond(.unknownHostResponse(forHost: host), to: number, at: now)
         }
         var hasNewWatcher = false
         for (number, path) in waitingRequests where queryKind(for: path) == nil {

@@ -263,7 +263,8 @@ final class ClusterWebsite {
             handler.headlineBuilder.reportedOutageStart =
                 timeline?.serviceEnd ?? timeline?.leaderlessSince
             let clock = { WallClock.timestamp(of: $0, at: now) }
-            if let changes = timeline?.json(of: client.configuration, at: now, clock: clock) {
+            if let changes = timeline?.historyJSON(of: client.configuration, at: now, clock: clock)
+            {
                 let outages = JSONWriter.multilineArray(timeline?.outages ?? []) { outage, json in
                     outage.write(to: &json, at: now, clock: clock)
                     json.write(StatusTone.bad.rawValue, "tone")

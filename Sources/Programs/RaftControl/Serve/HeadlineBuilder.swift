@@ -45,17 +45,19 @@ struct HeadlineBuilder {
             ?? headlineWithoutLeader(verdict, at: now)
         if isInNormalFailover(verdict, at: now) { headline.tone = .unknown }
         // A normal failover is not an alarm, so nothing below the headline is red either.
-        func tone(_ colour: Colour) -> StatusTone { colour == .bad ? headline.tone : colour.tone }
+        func displayedTone(_ colour: Colour) -> StatusTone {
+            colour == .bad ? headline.tone : colour.tone
+        }
         headline.findings = verdict.findings.map { finding in
             let (cause, remedy) = verdict.sentence(for: finding)
-            return .init(cause: cause, remedy: remedy, tone: tone(finding.severity.colour))
+            return .init(cause: cause, remedy: remedy, tone: displayedTone(finding.severity.colour))
         }
         headline.machineStatuses = view.peers.map { peer in
             let cell = verdict.statusCell(of: peer)
             let address = peer.report?.command?.heldAddresses.map { " at \($0)" } ?? ""
             return .init(
                 machine: machines.name(of: peer.id), text: cell.text + address,
-                tone: tone(cell.colour))
+                tone: displayedTone(cell.colour))
         }
         return headline
     }

@@ -59,7 +59,7 @@ extension Command {
         var server = try WebServer(
             client, listener, hosts: hosts, timeout: context.timeout,
             context: context)
-        return try run(&server, at: address, context)
+        return try serveUntilSignalled(&server, at: address, context)
     }
 
     /// Runs `raftctl serve --all`, which serves every cluster on this machine.
@@ -93,7 +93,7 @@ extension Command {
         let address = listener.localAddress
         let page = StartPage(served, problems: directory.problems + problems)
         var server = try WebServer(sites, startPage: page, listener, hosts: hosts)
-        return try run(&server, at: address, context)
+        return try serveUntilSignalled(&server, at: address, context)
     }
 
     /// Determines which peer runs on this machine, and stores the answer in `client`.
@@ -112,7 +112,7 @@ extension Command {
 
     /// Prints the server's URL, tells systemd that the server is ready, and serves until SIGTERM or
     /// SIGINT arrives.
-    private static func run(
+    private static func serveUntilSignalled(
         _ server: inout WebServer, at address: SocketAddress, _ context: CommandContext
     ) throws -> ExitStatus {
         let url = "http://\(address)/"

@@ -56,7 +56,7 @@ struct ClusterFileEditor {
     /// The result is `nil` if the arguments change nothing. `record` is the cluster membership that
     /// this machine has saved. The peer ids in `record` are taken, so a new machine never gets one
     /// of them.
-    func text(applying arguments: ParsedArguments, _ record: MembershipRecord? = nil)
+    func editedText(applying arguments: ParsedArguments, _ record: MembershipRecord? = nil)
         throws(UsageError) -> String?
     {
         var new = self

@@ -54,7 +54,7 @@ extension CommandContext {
             // systemd has its own timeouts for stopping and starting a unit. While it has a job for
             // one of the units, the default timeout starts over.
             for unit in units where !arguments.has(.timeout) && context.elapsed > .seconds(10) {
-                if try systemctl("show", "--value", "--property=Job", "\(unit)") != "\n" {
+                if try runSystemctl("show", "--value", "--property=Job", "\(unit)") != "\n" {
                     context = context.withFreshDeadline
                 }
             }
@@ -63,7 +63,7 @@ extension CommandContext {
             // Once the service has ended, the output of its health check is only in the journal.
             let log =
                 "journalctl --sync; journalctl -o cat -u \(installation.paths.peerUnit) -S @\(startSeconds)"
-            let line = try? shell("\(log) | tac | grep -om 1 'the check of .* in a row.*'")
+            let line = try? runInShell("\(log) | tac | grep -om 1 'the check of .* in a row.*'")
             throw CommandError(line ?? "the service \(reason); see journalctl -e")
         }
         guard start == .pending else { return }

@@ -19,14 +19,15 @@ struct CompletedProcess {
     init(_ program: String, _ arguments: [String]) throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
-        var child = try Self.launch(program, arguments, writingOutputTo: pipe.takeWriter())
+        var child = try Self.startChildProcess(
+            program, arguments, writingOutputTo: pipe.takeWriter())
         var bytes: [UInt8] = []
         while let more = try reader.readNextChunk() { bytes += more }
         output = String(systemBytes: bytes)
         hasSucceeded = try child.wait() == .status(0)
     }
 
-    private static func launch(
+    private static func startChildProcess(
         _ program: String, _ arguments: [String],
         writingOutputTo writer: consuming FileDescriptor
     ) throws -> ChildProcess {
@@ -56,7 +57,7 @@ struct CompletedProcess {
 
 /// Runs `systemctl` and returns its output, or throws an error if it fails.
 @discardableResult
-func systemctl(_ arguments: String...) throws -> String {
+func runSystemctl(_ arguments: String...) throws -> String {
     let run = try CompletedProcess("systemctl", arguments)
     guard run.hasSucceeded else {
         throw CommandError("systemctl \(arguments.joined(separator: " ")): \(run.singleLineOutput)")
@@ -66,7 +67,7 @@ func systemctl(_ arguments: String...) throws -> String {
 
 /// Runs a shell command and returns its output as a single line, or throws an error if it fails.
 @discardableResult
-func shell(_ command: String) throws -> String {
+func runInShell(_ command: String) throws -> String {
     let run = try CompletedProcess("sh", ["-c", command])
     guard run.hasSucceeded else { throw CommandError("\(command): \(run.singleLineOutput)") }
     return run.singleLineOutput

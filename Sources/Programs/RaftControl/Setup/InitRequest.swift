@@ -29,7 +29,7 @@ struct InitRequest {
         let empty = """
             { "cluster": "\(name)", "keyFile": "\(name).key", "bootstrap": false }
             """
-        clusterFileText = try ClusterFileEditor(empty).text(applying: arguments) ?? empty
+        clusterFileText = try ClusterFileEditor(empty).editedText(applying: arguments) ?? empty
         file = try ClusterConfiguration(
             json: Array(clusterFileText.utf8), fileName: SetupPaths(name: name).clusterFile)
         try rejectTooShortTimeout(arguments)

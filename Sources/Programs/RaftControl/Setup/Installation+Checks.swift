@@ -9,7 +9,7 @@ internal import RaftResources
 extension Installation {
     /// Finds this machine's peer in the given cluster file, and verifies that the machine can run
     /// that peer and its service.
-    func validate(_ files: SharedClusterFiles) throws -> ValidatedSetup {
+    func validateSetup(_ files: SharedClusterFiles) throws -> ValidatedSetup {
         let state = installedState
         let file = try ClusterConfiguration(
             json: files.clusterFileText.systemBytes, fileName: paths.clusterFile)
@@ -17,13 +17,13 @@ extension Installation {
         // A peer that the cluster file no longer lists may still be the leader, so it keeps its
         // recorded priority until it has left.
         let priority = file.peer(id)?.priority ?? state.record?[id]?.priority ?? 0
-        return try validate(
+        return try validateSetup(
             files, file, as: id, running: files.service.forPeer(withPriority: priority))
     }
 
     /// Verifies that this machine can run the peer `id` with the given files and service, and
     /// returns what has to be installed.
-    func validate(
+    func validateSetup(
         _ files: SharedClusterFiles, _ configuration: ClusterConfiguration, as id: NodeID,
         running service: ServiceDefinition
     ) throws -> ValidatedSetup {
@@ -91,7 +91,7 @@ extension Installation {
     {
         let directory =
             isDryRun
-            ? try shell("mktemp -d \(Self.scratchDirectory).XXXXXX") : Self.scratchDirectory
+            ? try runInShell("mktemp -d \(Self.scratchDirectory).XXXXXX") : Self.scratchDirectory
         let file = "\(directory)/\(paths.name).json"
         let keys = "\(directory)/keys"
         defer {

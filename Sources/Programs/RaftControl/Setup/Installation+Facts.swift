@@ -77,7 +77,7 @@ extension Installation {
         else { return nil }
         return MachineFacts.FileSnapshot(
             text: String(systemBytes: content.bytes), permissions: content.permissions,
-            owner: try shell("stat -L -c %u:%g \(path.shellQuoted)"))
+            owner: try runInShell("stat -L -c %u:%g \(path.shellQuoted)"))
     }
 
     /// Finds out whether and how `systemctl` can enable and disable a unit.
@@ -122,7 +122,7 @@ extension Installation {
         var all = units
         var index = 0
         while index < all.count {
-            let shown = try shell(
+            let shown = try runInShell(
                 "systemctl show --value -p RequiredBy,BoundBy,ConsistsOf -- \(all[index].shellQuoted) | xargs"
             )
             all += shown.split(separator: " ").map(String.init).filter { !all.contains($0) }
@@ -138,7 +138,7 @@ extension Installation {
     /// The result is `nil` if there is no such drop-in.
     private func overridingDropIn() throws -> String? {
         let ownFileName = paths.dropIn.split(separator: "/").last ?? ""
-        return try systemctl("cat", paths.peerUnit).split(separator: "\n")
+        return try runSystemctl("cat", paths.peerUnit).split(separator: "\n")
             .filter { line in
                 let namesDropIn = line.hasPrefix("# /") && line.hasSuffix(".conf")
                 let fileName = line.split(separator: "/").last ?? ""

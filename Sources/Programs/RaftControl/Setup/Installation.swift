@@ -109,7 +109,7 @@ final class Installation {
     ///
     /// If `unit` is `nil`, the property is read from the peer's unit.
     func unitProperty(_ name: String, of unit: String? = nil) throws -> String {
-        let shown = try systemctl(
+        let shown = try runSystemctl(
             "show", "--value", "--property=\(name)", "--", unit ?? paths.peerUnit)
         return String(shown.split(separator: "\n").last ?? "")
     }
@@ -149,11 +149,11 @@ final class Installation {
     // MARK: Writing
 
     func write(_ note: SetupProgressNote) throws {
-        try write(note.text, to: paths.note, permissions: 0o600)
+        try writeFile(note.text, to: paths.note, permissions: 0o600)
     }
 
     /// Writes a file, and creates its directory if necessary.
-    func write(
+    func writeFile(
         _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil
     ) throws {
         try FileUtilities.makeReadableDirectory(path.parentDirectory)

@@ -202,7 +202,7 @@ extension UnitName {
         let name = description.replacing(text: #"\E"#, with: #"\E\\E\Q"#)
         let line = #"^Alias=(.* )?\Q\#(name)\E( |$)"#.shellQuoted
         let files = "/etc/systemd/system/*.service /lib/systemd/system/*.service"
-        return try? UnitName(shell("grep -lsP \(line) \(files) | sed 's,.*/,,' | sort -u"))
+        return try? UnitName(runInShell("grep -lsP \(line) \(files) | sed 's,.*/,,' | sort -u"))
     }
 }
 

@@ -97,7 +97,7 @@ struct SetupExecutor {
     private func perform(_ step: SetupStep) throws {
         switch step {
         case .write(let path, let text, let permissions, let group):
-            try installation.write(text, to: path, permissions: permissions, group: group)
+            try installation.writeFile(text, to: path, permissions: permissions, group: group)
         case .remove(let path): try FileUtilities.remove(path)
         case .restore(let path, let file): try restore(file, at: path)
         case .removeDropIn(let path):
@@ -109,21 +109,21 @@ struct SetupExecutor {
             try installation.write(
                 SetupProgressNote(
                     clusterIDs: installation.installedState.clusterIDs, serviceArguments: service))
-        case .enablePeer: try systemctl("enable", "--no-reload", paths.peerUnit)
+        case .enablePeer: try runSystemctl("enable", "--no-reload", paths.peerUnit)
         case .disablePeer:
-            try systemctl("disable", "--now", paths.peerUnit)
-            _ = try? systemctl("reset-failed", paths.peerUnit)
-        case .stopPeer: try systemctl("stop", paths.peerUnit)
+            try runSystemctl("disable", "--now", paths.peerUnit)
+            _ = try? runSystemctl("reset-failed", paths.peerUnit)
+        case .stopPeer: try runSystemctl("stop", paths.peerUnit)
         case .restartPeer: try restartPeer()
         // Errors are ignored. If the peer has just exited, systemd restarts it with the new files.
         // If `systemctl show` fails, however, the peer keeps running without a reload.
         case .reloadPeer: _ = try? installation.peerProcessID()?.send(.hangUp)
-        case .reloadSystemd: try systemctl("daemon-reload")
-        case .stop(let unit): try systemctl("stop", unit)
+        case .reloadSystemd: try runSystemctl("daemon-reload")
+        case .stop(let unit): try runSystemctl("stop", unit)
         case .start(let unit): try runShellCommand(SetupPlan.startCommand(for: unit))
-        case .enable(let unit): try systemctl("enable", unit)
-        case .disable(let unit): try systemctl("disable", unit)
-        case .link(let path): _ = try? systemctl("link", path)
+        case .enable(let unit): try runSystemctl("enable", unit)
+        case .disable(let unit): try runSystemctl("disable", unit)
+        case .link(let path): _ = try? runSystemctl("link", path)
         case .announceStop(let units):
             console.printNotice("waiting for \(units.joinedAsList(with: "and")) to stop")
         case .runUndoCommand(let command): try runShellCommand(command)
@@ -132,7 +132,7 @@ struct SetupExecutor {
         case .setDataAside: try moveDataToBackupDirectory()
         case .deleteData(let kept):
             for path in installation.dataPaths where !kept.contains(path) {
-                try shell("rm -rf \(path.shellQuoted)")
+                try runInShell("rm -rf \(path.shellQuoted)")
             }
         case .releasePort:
             reservation?.release()
@@ -155,8 +155,8 @@ struct SetupExecutor {
     private func restore(_ file: MachineFacts.FileSnapshot?, at path: String) throws {
         guard try installation.readFile(at: path) != file else { return }
         guard let file else { return try FileUtilities.remove(path) }
-        try installation.write(file.text, to: path, permissions: file.permissions)
-        try shell("chown \(file.owner) \(path.shellQuoted)")
+        try installation.writeFile(file.text, to: path, permissions: file.permissions)
+        try runInShell("chown \(file.owner) \(path.shellQuoted)")
     }
 
     /// Runs a shell command, and throws its output as an error if it fails.
@@ -182,7 +182,7 @@ struct SetupExecutor {
     private func bootstrap(with configuration: String, as id: NodeID, by raftd: String) throws {
         let file = "\(Installation.scratchDirectory)/founder"
         defer { try? FileUtilities.remove(file) }
-        try installation.write(configuration, to: file)
+        try installation.writeFile(configuration, to: file)
         try FileUtilities.makeReadableDirectory(paths.dataDirectory.parentDirectory)
         let arguments =
             ["--config", file, "--data-dir", paths.dataDirectory, "--id", "\(id)"]
@@ -205,7 +205,7 @@ struct SetupExecutor {
     private func moveDataToBackupDirectory() throws {
         guard FileUtilities.exists(paths.dataDirectory) else { return }
         let target = "\(paths.dataDirectory).undone/\(WallClock.millisecondsSince1970)"
-        try shell(
+        try runInShell(
             "mkdir -p -m 700 \(target) && find \(paths.dataDirectory)/ -mindepth 1 -maxdepth 1 -exec mv -t \(target) {} +"
         )
         FileUtilities.removeIfEmpty(paths.dataDirectory)
@@ -234,7 +234,7 @@ extension CommandContext {
 
     /// Prints the steps that a plan would perform, followed by the notice that nothing has changed.
     func reportDryRun(_ plan: SetupPlan, _ paths: SetupPaths) throws -> ExitStatus {
-        try console.write(lines: plan.preview(paths) + [Self.endOfDryRun])
+        try console.write(lines: plan.dryRunLines(paths) + [Self.endOfDryRun])
         return .done
     }
 }

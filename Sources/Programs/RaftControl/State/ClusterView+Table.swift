@@ -16,11 +16,13 @@ extension ClusterView {
         // The last column shows the election causes, and is only needed if they differ between
         // peers.
         let verdict = verdict
-        let columns = StateColumn.allColumns(verdict).dropLast(electionCauses.count > 1 ? 0 : 1)
-            .filter {
-                column in
-                column.hasValue.map { reports.contains(where: $0) } ?? true
-            }
+        let columns = StateTableColumn.allColumns(verdict).dropLast(
+            electionCauses.count > 1 ? 0 : 1
+        )
+        .filter {
+            column in
+            column.hasValue.map { reports.contains(where: $0) } ?? true
+        }
         let table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
             rows: peers.map { $0.stateTableRow(columns, verdict) })
@@ -57,7 +59,7 @@ extension ClusterView {
 }
 
 /// A column in the table of `raftctl state`.
-private struct StateColumn: Sendable {
+private struct StateTableColumn: Sendable {
     let title: String
     var isNumber = false
     /// A closure that tests whether a peer's report has a value for this column.
@@ -105,7 +107,9 @@ private struct StateColumn: Sendable {
 }
 
 extension PeerView {
-    fileprivate func stateTableRow(_ columns: [StateColumn], _ verdict: Verdict) -> [Table.Cell] {
+    fileprivate func stateTableRow(_ columns: [StateTableColumn], _ verdict: Verdict) -> [Table
+        .Cell]
+    {
         let name: [Table.Cell] = ["\(id)", "\(peer.address)"]
         return switch status {
         case .answered(let report): name + columns.map { $0.cell(report) }

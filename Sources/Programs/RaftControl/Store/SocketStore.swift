@@ -28,7 +28,8 @@ struct SocketStore: StoreAccess {
         switch request {
         case .value(let key, let revision):
             let known = revision.map { "?after=\($0)&wait=0" } ?? ""
-            let response = try sendWithRetries(.get, "/store/\(key.bytes.percentEncoded)\(known)")
+            let response = try sendRequestWithRetries(
+                .get, "/store/\(key.bytes.percentEncoded)\(known)")
             switch response.status {
             case 200: return .value(Store.Entry(value: response.body, revision: response.revision))
             case 304: return .unchanged
@@ -38,7 +39,7 @@ struct SocketStore: StoreAccess {
         case .keys(let prefix, let hasValues):
             let values = hasValues ? "&values=1" : ""
             let target = "/store?prefix=\(prefix.bytes.percentEncoded)\(values)"
-            let response = try sendWithRetries(.get, target)
+            let response = try sendRequestWithRetries(.get, target)
             guard response.status == 200, let listing = StoreListing(json: response.body) else {
                 throw response.problem
             }
@@ -50,7 +51,7 @@ struct SocketStore: StoreAccess {
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
         let request = StoreTransaction(term: nil, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
-        let response = try sendWithRetries(.post, "/store", request.json)
+        let response = try sendRequestWithRetries(.post, "/store", request.json)
         guard response.status == 200, let object = try? JSONParser.parseValue(response.body),
             let number = object["revision"]?.number
         else { throw response.problem }
@@ -63,7 +64,9 @@ struct SocketStore: StoreAccess {
     /// limit.
     func waitForLease() throws -> Term {
         let closed = StoreProblem(.fenced, "raftd has closed its socket, so this run cannot lead")
-        guard let response = try? sendOnce(.post, "/lead", [], until: nil) else { throw closed }
+        guard let response = try? sendRequestOnce(.post, "/lead", [], until: nil) else {
+            throw closed
+        }
         guard response.status == 200, let object = try? JSONParser.parseValue(response.body),
             let term = object["term"]?.number
         else { throw StoreProblem(.fenced, response.problem.message) }
@@ -74,12 +77,12 @@ struct SocketStore: StoreAccess {
     ///
     /// The retries stop shortly before the deadline. A last-moment write could time out, and the
     /// user would not know whether it took effect.
-    private func sendWithRetries(
+    private func sendRequestWithRetries(
         _ method: Request.Method, _ target: String, _ body: [UInt8] = []
     ) throws -> ReceivedResponse {
         let deadline = Instant.now + timeout
         while true {
-            let response = try sendOnce(method, target, body, until: deadline)
+            let response = try sendRequestOnce(method, target, body, until: deadline)
             guard response.status == 503, .now + retryDelay * 2 < deadline else { return response }
             Poll.sleep(for: retryDelay)
         }
@@ -88,7 +91,7 @@ struct SocketStore: StoreAccess {
     /// Sends one HTTP request on a new connection, and waits for the response.
     ///
     /// If `deadline` is `nil`, the wait has no time limit.
-    private func sendOnce(
+    private func sendRequestOnce(
         _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant?
     ) throws -> ReceivedResponse {
         let connection = try connect()

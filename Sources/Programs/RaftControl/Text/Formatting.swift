@@ -11,7 +11,7 @@ extension LeaderTimeline {
     ///
     /// There is a row for each leader's tenure and for each restart of the service, and a final row
     /// if there is no leader now. `clock` formats an instant as a timestamp.
-    func lines(
+    func historyTableLines(
         _ paint: TextPainter, _ machines: MachineNames, at now: Instant, width: Int? = nil,
         clock: (Instant) -> String
     ) -> [String] {
@@ -39,7 +39,7 @@ extension LeaderTimeline {
 
     /// Returns the output of `raftctl history --json`, which is an array with an object for each
     /// leader's tenure.
-    func json(
+    func historyJSON(
         of configuration: ClusterConfiguration, at now: Instant, clock: (Instant) -> String
     ) -> String {
         JSONWriter.multilineArray(tenures) { tenure, json in

@@ -34,11 +34,11 @@ struct Table {
         var widths = columns.indices.map { column in
             all.compactMap { $0.cellWidth(inColumn: column, columnCount: columns.count) }.max() ?? 0
         }
-        func end(of column: Int) -> Int { widths[...column].reduce(0, +) + 2 * column }
+        func rightEdge(of column: Int) -> Int { widths[...column].reduce(0, +) + 2 * column }
         guard let width,
-            let edge = columns.indices.dropFirst().first(where: { end(of: $0) > width })
+            let edge = columns.indices.dropFirst().first(where: { rightEdge(of: $0) > width })
         else { return all.map { renderRow($0, widths, paint) } }
-        let room = width - end(of: edge - 1) - 2
+        let room = width - rightEdge(of: edge - 1) - 2
         let wrapsEdge = edge == 1 || room >= Self.narrowestWrappedColumn
         let count = wrapsEdge ? edge + 1 : edge
         if wrapsEdge { widths[edge] = room }

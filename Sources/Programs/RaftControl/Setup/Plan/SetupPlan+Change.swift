@@ -64,7 +64,7 @@ extension SetupPlan {
         if let peer = facts.peer, let running = peer.service,
             running.needsRoot != setup.service.needsRoot
         {
-            steps.append(stepToKeepUnitUserUntilRestart(peer.user, facts.paths))
+            steps.append(stepToKeepOldUserUntilRestart(peer.user, facts.paths))
         }
         steps += writeFileSteps(for: setup, on: facts)
         // A new peer has no earlier files to go back to. Once its unit is enabled it can start, and
@@ -92,7 +92,7 @@ extension SetupPlan {
     /// The step therefore writes a temporary drop-in with the old user. The drop-in removes itself
     /// after the stop. Until then it makes every start fail, so the new service never starts as the
     /// old user.
-    private static func stepToKeepUnitUserUntilRestart(_ user: String, _ paths: SetupPaths)
+    private static func stepToKeepOldUserUntilRestart(_ user: String, _ paths: SetupPaths)
         -> SetupStep
     {
         let text = """

@@ -22,7 +22,7 @@ extension SetupPlan {
     ///
     /// The first step saves the undo commands in the `SetupProgressNote`, so that `init` can be
     /// undone even after a power cut.
-    static func initializing(
+    static func initializingCluster(
         _ request: InitRequest, _ setup: ValidatedSetup, on facts: MachineFacts
     )
         -> SetupPlan

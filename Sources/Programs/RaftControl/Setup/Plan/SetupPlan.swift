@@ -60,9 +60,9 @@ struct SetupPlan: Equatable {
     var undo = UndoStrategy.nothing
 
     /// Returns the lines with which `--dry-run` describes the steps, without duplicates.
-    func preview(_ paths: SetupPaths) -> [String] {
+    func dryRunLines(_ paths: SetupPaths) -> [String] {
         var seen: Set<String> = []
-        return steps.compactMap { $0.preview(paths) }.filter { seen.insert($0).inserted }
+        return steps.compactMap { $0.dryRunLine(paths) }.filter { seen.insert($0).inserted }
     }
 }
 

@@ -76,7 +76,7 @@ enum SetupStep: Equatable {
     /// nothing.
     ///
     /// The line never includes the content of a file, because the file could be the key file.
-    func preview(_ paths: SetupPaths) -> String? {
+    func dryRunLine(_ paths: SetupPaths) -> String? {
         let action: String? =
             switch self {
             case .write(let path, _, _, _): "write \(path)"
