@@ -92,7 +92,7 @@ package struct Daemon: ~Copyable {
                 files, listening: options.listenAddress, timeout: .milliseconds(500),
                 unless: { signals.hasStopSignal() })
         else { return 0 }
-        let environment = Environment.forChildProcesses(of: ownPeer, in: configuration)
+        let environment = Environment.childProcessEnvironment(of: ownPeer, in: configuration)
         // The cleanup must come after the bind, because the service of an earlier run may be
         // running until this peer has the port. It must come before the event loop, because this
         // peer must not lead until the cleanup is done.
@@ -155,7 +155,7 @@ package struct Daemon: ~Copyable {
                     configuration: .usable(configuration.withoutAddedPeers),
                     keys: settings.keys.map { .usable($0.ring) }))
         }
-        return try host.run(&loop, using: &generator)
+        return try host.runUntilServerStops(&loop, using: &generator)
     }
 }
 
@@ -189,7 +189,7 @@ extension DaemonOptions {
 extension Environment {
     /// Returns the environment for all commands that the peer starts, with variables that identify
     /// the peer and its cluster.
-    fileprivate static func forChildProcesses(
+    fileprivate static func childProcessEnvironment(
         of peer: ClusterConfiguration.Peer, in configuration: ClusterConfiguration
     ) -> Environment {
         var environment = inherited

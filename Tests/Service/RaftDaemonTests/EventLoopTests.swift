@@ -23,7 +23,7 @@ struct EventLoopTests {
         var generator = SplitMix64(seed: 3)
         loop.add(.started(StartupInfo(at: Fixture.endpoint(1))))
         do {
-            let status = try host.run(&loop, using: &generator)
+            let status = try host.runUntilServerStops(&loop, using: &generator)
             script.trace.append("exits with \(status)")
         } catch {
             script.trace.append("fails with \(error.exitStatus.rawValue)")

@@ -43,7 +43,7 @@ struct GuardTasksTests {
         var inputs: [GuardInput] = []
         let end = Instant.now + .seconds(20)
         while !inputs.contains(.descendantsGone), Instant.now < end {
-            tasks.checkOutput?.read()
+            tasks.checkOutput?.readNewOutput()
             while let input = try tasks.nextExitEvent() {
                 inputs.append(input)
                 if input == .descendantsGone { break }

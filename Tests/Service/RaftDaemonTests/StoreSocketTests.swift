@@ -27,7 +27,10 @@ struct StoreSocketTests {
         _ ticket: UInt64, on socket: StoreSocket, from store: Store
     ) throws -> FinishedKeyListing {
         let answer = ClientResponse(ticket: ticket, outcome: .readable)
-        guard case .list(let request)? = socket.respond(with: [answer], from: store, at: .now).first
+        guard
+            case .list(let request)? = socket.respondToClients(
+                with: [answer], from: store, at: .now
+            ).first
         else {
             throw Unexpected()
         }
@@ -79,7 +82,7 @@ struct StoreSocketTests {
             return #expect(Bool(false), "a read is what was asked for")
         }
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        _ = socket.respond(
+        _ = socket.respondToClients(
             with: [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         #expect(try Self.status(client) == "HTTP/1.1 404 Not Found")
     }
@@ -157,7 +160,8 @@ struct StoreSocketTests {
         }
         let listing = try Self.allow(ticket, on: socket, from: Store())
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        #expect(socket.respond(with: [], listings: [listing], from: Store(), at: .now) == [])
+        #expect(
+            socket.respondToClients(with: [], listings: [listing], from: Store(), at: .now) == [])
         #expect(try Self.status(client) == "HTTP/1.1 200 OK")
     }
 
@@ -180,7 +184,7 @@ struct StoreSocketTests {
                 at: LogPosition(term: Term(3), index: LogIndex(index)))
         }
         let listing = try Self.allow(ticket, on: socket, from: store)
-        _ = socket.respond(with: [], listings: [listing], from: store, at: .now)
+        _ = socket.respondToClients(with: [], listings: [listing], from: store, at: .now)
         let answer = String(decoding: try Self.readToEnd(for: client, from: socket), as: UTF8.self)
         #expect(answer.hasPrefix("HTTP/1.1 200 OK"))
         #expect(answer.hasSuffix("}\n"))
@@ -223,7 +227,7 @@ struct StoreSocketTests {
         }
         _ = try socket.receiveRequests(from: { _ in true }, at: .now)
         #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
-        _ = socket.respond(
+        _ = socket.respondToClients(
             with: [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         let answer = try Self.readToEnd(for: client, from: socket)
         #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))

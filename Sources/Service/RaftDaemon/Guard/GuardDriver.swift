@@ -103,7 +103,7 @@ struct GuardDriver: ~Copyable {
     /// `spared` is a child of `raftd` that is not part of the service, and so must not be killed as
     /// an orphan.
     mutating func send(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServiceInput] {
-        orders.flatMap { handle(.order($0), sparing: spared) }
+        orders.flatMap { handleSupervisorInput(.order($0), sparing: spared) }
     }
 
     /// Reads the reports of the guard process, and handles any deadline that has passed.
@@ -114,7 +114,9 @@ struct GuardDriver: ~Copyable {
         // systemd's descriptor need not be watched, because the supervisor has a deadline every few
         // milliseconds while it waits for systemd.
         let events = resources.units?.receive().map(GuardSupervisor.Input.unit) ?? []
-        return (readReports() + events + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }
+        return (readReports() + events + [.clockAdvanced]).flatMap {
+            handleSupervisorInput($0, sparing: spared)
+        }
     }
 
     private mutating func readReports() -> [GuardSupervisor.Input] {
@@ -133,7 +135,7 @@ struct GuardDriver: ~Copyable {
     /// for the server.
     ///
     /// The results of the actions go back to the supervisor before any other input does.
-    private mutating func handle(
+    private mutating func handleSupervisorInput(
         _ input: GuardSupervisor.Input, sparing spared: ProcessID?
     ) -> [ServiceInput] {
         var serverInputs: [ServiceInput] = []
@@ -242,7 +244,7 @@ struct GuardDriver: ~Copyable {
     ///
     /// - Returns: One input for each process that could not be killed.
     mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {
-        var inputs = handle(.shutDown(leaseUntil: leaseEnd), sparing: nil)
+        var inputs = handleSupervisorInput(.shutDown(leaseUntil: leaseEnd), sparing: nil)
         while !supervisor.hasShutDown {
             waitForReportOrDeadline()
             inputs += advance(sparing: nil)

@@ -165,7 +165,7 @@ package final class GuardProcess {
         for event in resources.units?.receive() ?? [] where handleInput(.unit(event)) {
             return true
         }
-        tasks.checkOutput?.read()
+        tasks.checkOutput?.readNewOutput()
         if try handleExitedChildren() || handleInput(.clockAdvanced) { return true }
         if resources.addresses?.needsRenewal() == true, handleInput(.addressNeedsRenewal) {
             return true

@@ -238,7 +238,7 @@ extension GuardTasks {
         case .lingers(let term, _):
             return .lingers(term, because: describeSurvivingProcess(units: units))
         case .checked(.failing(let count, let failure, _)):
-            checkOutput?.read()
+            checkOutput?.readNewOutput()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
         case .ready, .started, .cleaning, .ended, .cannotEnd, .suspended, .checked(.passing),
             .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed:

@@ -47,7 +47,7 @@ final class ProgramOutput {
     ///
     /// One call reads at most a pipe's capacity, so that a program that prints endlessly cannot
     /// block the guard.
-    func read() {
+    func readNewOutput() {
         guard isOpen else { return }
         switch try? reader.read(maximumBytes: Self.pipeBytes) {
         case .bytes(let bytes):

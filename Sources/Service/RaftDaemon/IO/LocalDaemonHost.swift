@@ -26,7 +26,7 @@ extension DaemonHost where Self: ~Copyable {
     /// failed.
     ///
     /// - Throws: `HostFailure` if the disk or a system call fails permanently.
-    mutating func run(
+    mutating func runUntilServerStops(
         _ loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
     ) throws(HostFailure) -> Int32 {
         do {
@@ -114,7 +114,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
             inputs.insert(change, at: 0)
         }
         if let contents = settingsReader.advance(settingsFiles, at: now) {
-            inputs += reload(contents)
+            inputs += applyReloadedSettings(contents)
         }
         if peerIO.isReady(networkWatch.descriptor) { inputs += networkWatch.checkInterfaces() }
         if let inspection = serviceWatch.advance(at: now) { inputs.append(inspection) }
@@ -138,7 +138,9 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
 
     /// Converts reloaded settings files into inputs for the server, and passes the new cluster file
     /// to the I/O layer.
-    private mutating func reload(_ contents: SettingsFiles.Contents) -> [ServiceInput] {
+    private mutating func applyReloadedSettings(_ contents: SettingsFiles.Contents)
+        -> [ServiceInput]
+    {
         if case .usable(let file)? = contents.configuration { peerIO.updatePeers(from: file) }
         let read = settingsFiles.inputs(for: contents, currentLogLevel: log.level)
         // Until the server applies the new level, use the more verbose one, so that the change

@@ -55,11 +55,14 @@ struct SettingsFiles: Sendable {
             case .invalid(let reason): .keysRefused(reason)
             case nil: nil
             }
-        return [contents.configuration.map { input(for: $0, currentLogLevel: level) }, keys]
-            .compactMap(\.self)
+        return [
+            contents.configuration.map { configurationInput(for: $0, currentLogLevel: level) },
+            keys,
+        ]
+        .compactMap(\.self)
     }
 
-    private func input(
+    private func configurationInput(
         for content: LoadResult<ClusterConfiguration>, currentLogLevel level: LogLevel
     ) -> ServerInput {
         switch content {

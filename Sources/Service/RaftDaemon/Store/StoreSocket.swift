@@ -90,7 +90,7 @@ final class StoreSocket {
         var connectionNumbers = isDue ? handler.server.connectionNumbers : []
         connectionNumbers += try sockets.receive(into: &handler.server, at: now) {
             () throws(SystemError) in
-            try accept(isAdmitted, at: now)
+            try acceptConnection(isAdmitted, at: now)
         }
         handler.advance(to: now)
         let inputs = handler.takeRequests(at: now) {
@@ -106,7 +106,7 @@ final class StoreSocket {
     /// closed at once, the client could not send its request, or would see a reset instead of the
     /// response. The connection is never read, and does not count toward the limit for admitted
     /// clients.
-    private func accept(
+    private func acceptConnection(
         _ isAdmitted: (UnixSocketClient) -> Bool, at now: Instant
     ) throws(SystemError) -> FileDescriptor? {
         guard let stream = try listener.accept() else { return nil }
@@ -125,7 +125,7 @@ final class StoreSocket {
     /// A client that asked for a list of keys has to wait until that list has been built.
     ///
     /// - Returns: Inputs that ask the server to build such lists.
-    func respond(
+    func respondToClients(
         with results: [ClientResponse], listings: [FinishedKeyListing] = [], from store: Store,
         lead: PermissionToLead = .notYet, at now: Instant
     ) -> [ServiceInput] {

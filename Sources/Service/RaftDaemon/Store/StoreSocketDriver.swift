@@ -187,7 +187,7 @@ struct StoreSocketDriver {
         defer { if isRunOver || isDeposed == true { closeSocket() } }
         guard let store = server.peer.stateMachine, let socket else { return [] }
         let now = Instant.now
-        return socket.respond(
+        return socket.respondToClients(
             with: actions.responses, listings: actions.listings, from: store,
             lead: isRunOver ? .fenced : server.permissionToLead(at: now), at: now)
     }
