@@ -44,7 +44,7 @@ private struct PathReplayer {
         let variants = generator.timeAbstraction.copiesWithConcreteTimes(of: state.node)
         for action in candidateActions(for: step.move, in: state) {
             for outcome in generator.outcomes(of: action, in: state, timingVariants: variants)
-            where edge(to: outcome) == step.move.edge {
+            where graphEdge(for: outcome) == step.move.edge {
                 peers[step.peer] = outcome.state
                 sent += outcome.messages
                 return "\(action.summary(forPeer: state.node.id)): \(outcome.summary(of: action))"
@@ -76,7 +76,7 @@ private struct PathReplayer {
     /// equivalence class.
     ///
     /// The result is `nil` if the outcome's state is unknown.
-    private func edge(to outcome: StepOutcome) -> PeerStateGraph.Edge? {
+    private func graphEdge(for outcome: StepOutcome) -> PeerStateGraph.Edge? {
         guard let target = minimization.class(of: outcome.state) else { return nil }
         let messages = Set(outcome.messages.compactMap(minimization.class)).sorted()
         return PeerStateGraph.Edge(

@@ -74,7 +74,7 @@ struct Vote: Hashable {
 /// A message that one peer has sent to another, and that the network may deliver at any time.
 struct InFlightMessage: Hashable {
     /// The payload of a message between two peers.
-    enum Content: Hashable {
+    enum MessagePayload: Hashable {
         /// A Raft request or reply, with the sender's membership header if the sender has one.
         case rpc(Message, MembershipHeader?)
         /// A copy of a membership record that a leader has written.
@@ -83,7 +83,7 @@ struct InFlightMessage: Hashable {
 
     let from: NodeID
     let to: NodeID
-    let content: Content
+    let content: MessagePayload
 
     /// How many disks the sender of the request had lost when it sent the request.
     ///

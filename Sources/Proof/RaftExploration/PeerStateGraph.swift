@@ -51,7 +51,7 @@ struct PeerStateGraph {
     init(_ generator: SuccessorGenerator, while shouldContinue: () -> Bool) {
         self.generator = generator
         inboxes = generator.membership.members.map { _ in [] }
-        for peer in generator.initialPeerStates { _ = number(of: peer) }
+        for peer in generator.initialPeerStates { _ = internState(peer) }
         tryAllActions(while: shouldContinue)
     }
 
@@ -99,24 +99,24 @@ struct PeerStateGraph {
     private mutating func makeEdges(from outcomes: [StepOutcome]) -> [Edge] {
         let edges = outcomes.map { outcome in
             Edge(
-                target: number(of: outcome.state),
-                messages: outcome.messages.map { number(of: $0) }.sorted(),
+                target: internState(outcome.state),
+                messages: outcome.messages.map { internMessage($0) }.sorted(),
                 violations: outcome.violations)
         }
         return Set(edges).sorted()
     }
 
     /// Returns the number of a peer state, and adds an empty row for the state if it is new.
-    private mutating func number(of state: PeerState) -> Int {
-        let number = knownStates.number(of: state)
+    private mutating func internState(_ state: PeerState) -> Int {
+        let number = knownStates.intern(state)
         if number == rows.count { rows.append([]) }
         return number
     }
 
     /// Returns the number of a message, and adds the message to its receiver's inbox if it is new.
-    private mutating func number(of message: InFlightMessage) -> Int {
+    private mutating func internMessage(_ message: InFlightMessage) -> Int {
         let known = messages.count
-        let number = knownMessages.number(of: message)
+        let number = knownMessages.intern(message)
         if number == known { inboxes[message.to.index].append(number) }
         return number
     }
@@ -131,7 +131,7 @@ struct InternTable<Value: Hashable> {
     private(set) var numbers: [Value: Int] = [:]
 
     /// Returns the number of a value, and assigns the next free number if the value is new.
-    mutating func number(of value: Value) -> Int {
+    mutating func intern(_ value: Value) -> Int {
         if let known = numbers[value] { return known }
         numbers[value] = values.count
         values.append(value)

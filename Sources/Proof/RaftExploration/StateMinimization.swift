@@ -32,7 +32,7 @@ struct StateMinimization {
     init(_ graph: PeerStateGraph) {
         self.graph = graph
         var views = InternTable<PeerState.SafetySummary>()
-        classOfState = graph.states.map { views.number(of: $0.safetySummary) }
+        classOfState = graph.states.map { views.intern($0.safetySummary) }
         classOfMessage = graph.messages.map(\.to.index)
         while refinePartition() {}
     }
@@ -70,7 +70,7 @@ struct StateMinimization {
         var rows = InternTable<[PeerStateGraph.Edge]>()
         let columns = graph.rows.indices.map { state in
             graph.rows[state].indices.map {
-                rows.number(of: classEdges(fromState: state, column: $0))
+                rows.intern(classEdges(fromState: state, column: $0))
             }
         }
         let before = (stateClassCount, messageClassCount)
@@ -82,7 +82,7 @@ struct StateMinimization {
     private mutating func splitStateClasses(byTransitions columns: [[Int]]) {
         var classes = InternTable<[Int]>()
         classOfState = classOfState.indices.map {
-            classes.number(of: [classOfState[$0]] + columns[$0])
+            classes.intern([classOfState[$0]] + columns[$0])
         }
         stateClassCount = classes.values.count
     }
@@ -96,7 +96,7 @@ struct StateMinimization {
                 signatures[message].append(column)
             }
         }
-        classOfMessage = signatures.map { classes.number(of: $0) }
+        classOfMessage = signatures.map { classes.intern($0) }
         messageClassCount = classes.values.count
     }
 }

@@ -59,7 +59,7 @@ struct SuccessorGenerator {
         func stepOutcomes(_ input: NodeInput, answering request: InFlightMessage? = nil)
             -> [StepOutcome]
         {
-            variants.compactMap { runStep(state, $0, input, answering: request) }
+            variants.compactMap { runNodeStep(state, $0, input, answering: request) }
         }
         switch action {
         case .clockAdvance: return stepOutcomes(.event(.clockAdvanced))
@@ -113,7 +113,7 @@ struct SuccessorGenerator {
     ///
     /// `timedNode` is a copy of `state.node` with concrete times filled in. The result is `nil` if
     /// the step changes nothing, or if it leads to a term beyond the bounds.
-    private func runStep(
+    private func runNodeStep(
         _ state: PeerState, _ timedNode: RaftNode, _ input: NodeInput,
         answering request: InFlightMessage?
     ) -> StepOutcome? {
