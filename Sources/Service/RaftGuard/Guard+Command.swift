@@ -145,7 +145,8 @@ extension Guard {
     ///
     /// A running health check is killed immediately, because it would only delay the stop.
     mutating func beginGracefulStop(
-        _ run: ServiceRun, _ schedule: HealthCheckSchedule?, because reason: CommandEnd.Reason,
+        _ run: ServiceRun, _ schedule: HealthCheckSchedule?,
+        because reason: CommandEnd.RunEndReason,
         killAt: Instant,
         at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -155,7 +156,7 @@ extension Guard {
         case .units:
             actions += units.stop().map(GuardAction.unit)
             if !run.endCause.isEmpty { actions.append(.report(.deactivating)) }
-        case .nothing: return beginKilling(run, because: reason, at: now, &actions)
+        case .nothing: return beginKillingService(run, because: reason, at: now, &actions)
         }
         if schedule?.isRunning == true { actions.append(.kill(.check)) }
     }
@@ -163,8 +164,8 @@ extension Guard {
     /// Kills all processes of the service.
     ///
     /// The guard then repeats the kill until no process is left.
-    mutating func beginKilling(
-        _ run: ServiceRun, because reason: CommandEnd.Reason, at now: Instant,
+    mutating func beginKillingService(
+        _ run: ServiceRun, because reason: CommandEnd.RunEndReason, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
         let interval = GuardPlan.killIntervals.lowerBound
@@ -182,16 +183,16 @@ extension Guard {
         var run = run
         run.skipsCleanup = true
         recordCleanupOutcome(of: run, failure: .tookTooLong, &actions)
-        beginKilling(run, because: end.reason, at: now, &actions)
+        beginKillingService(run, because: end.reason, at: now, &actions)
     }
 
     /// Kills the service without first asking it to stop, because `raftd` has died.
     mutating func killServiceIfRunning(at now: Instant, _ actions: inout [GuardAction]) {
         switch phase {
         case .starting(let run), .running(let run, _):
-            beginKilling(run, because: .ordered, at: now, &actions)
+            beginKillingService(run, because: .ordered, at: now, &actions)
         case .terminating(let run, let reason, _):
-            beginKilling(run, because: reason, at: now, &actions)
+            beginKillingService(run, because: reason, at: now, &actions)
         case .idle, .killing, .cleaning: break
         }
     }
@@ -205,7 +206,7 @@ extension Guard {
             superviseRunningService(run, schedule, at: now, &actions)
         case .terminating(let run, let reason, let killAt):
             if now >= min(killAt, latestKillTime(of: run)) {
-                beginKilling(run, because: reason, at: now, &actions)
+                beginKillingService(run, because: reason, at: now, &actions)
             }
         case .killing(let run, let reason, let next, let interval) where now >= next:
             let longest = GuardPlan.killIntervals.upperBound
@@ -253,7 +254,7 @@ extension Guard {
         case .start: actions.append(.spawn(.check, run.term))
         case .kill(let result):
             actions.append(.kill(.check))
-            applyCheckResult(result, schedule, of: run, at: now, &actions)
+            applyHealthCheckResult(result, schedule, of: run, at: now, &actions)
         case .nothing: break
         }
     }

@@ -37,7 +37,7 @@ extension Guard {
             actions.append(.report(.cannotStart(run.term, errno: errno)))
         case (.check, .running(let run, var schedule?)):
             let failure = TaskFailure.couldNotStart(errno: errno)
-            applyCheckResult(
+            applyHealthCheckResult(
                 schedule.recordCheckEnd(failure, at: now), schedule, of: run, at: now, &actions)
         case (.cleanup, .cleaning(let run, let end, _)):
             recordCleanupOutcome(of: run, failure: .couldNotStart(errno: errno), &actions)
@@ -54,7 +54,7 @@ extension Guard {
         switch (task, phase) {
         case (.command, _): handleCommandExit(end, at: now, &actions)
         case (.check, .running(let run, var schedule?)):
-            applyCheckResult(
+            applyHealthCheckResult(
                 schedule.recordCheckEnd(TaskFailure(end), at: now), schedule, of: run, at: now,
                 &actions
             )
@@ -77,7 +77,7 @@ extension Guard {
     ) {
         updateRun { $0.exit = end }
         switch phase {
-        case .running(let run, _): beginKilling(run, because: .itself, at: now, &actions)
+        case .running(let run, _): beginKillingService(run, because: .itself, at: now, &actions)
         case .terminating: if plan.stopsMainFirst { actions.append(.terminateAll) }
         case .idle, .starting, .killing, .cleaning: break
         }
@@ -117,7 +117,7 @@ extension Guard {
     /// too many times in a row.
     ///
     /// The result has already been recorded in `schedule`.
-    mutating func applyCheckResult(
+    mutating func applyHealthCheckResult(
         _ result: HealthCheckResult?, _ schedule: HealthCheckSchedule, of run: ServiceRun,
         at now: Instant,
         _ actions: inout [GuardAction]
@@ -136,7 +136,7 @@ extension Guard {
     mutating func handleAllDescendantsExited(at now: Instant, _ actions: inout [GuardAction]) {
         guard units.isIdle else { return }
         let run: ServiceRun
-        let reason: CommandEnd.Reason
+        let reason: CommandEnd.RunEndReason
         switch phase {
         case .killing(let endingRun, let endReason, _, _):
             run = endingRun

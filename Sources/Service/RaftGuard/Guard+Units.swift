@@ -53,7 +53,7 @@ extension Guard {
             )
         case (.gone?, .terminating(var run, let reason, _)):
             run.exit = run.exit ?? .status(0)
-            beginKilling(run, because: reason, at: now, &actions)
+            beginKillingService(run, because: reason, at: now, &actions)
         case (.gone?, _):
             updateRun { $0.exit = $0.exit ?? .signal(9) }
             actions.append(.killAll)

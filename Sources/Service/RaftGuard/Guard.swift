@@ -21,7 +21,7 @@ package import Raft
 /// 2. The check's exit arrives in `handleTaskEnd`, which has the schedule count the failure. If the
 ///    check times out instead, `HealthCheckSchedule.advance(at:)` counts the failure, and
 ///    `superviseRunningService` kills the check.
-/// 3. `applyCheckResult` reports each counted failure to `raftd`. When the limit is reached (by
+/// 3. `applyHealthCheckResult` reports each counted failure to `raftd`. When the limit is reached (by
 ///    default, 3 in a row), it calls `beginGracefulStop`, which asks the service to stop.
 /// 4. If the service is still running after ``GuardPlan/stopGrace``, `enforcePhaseDeadlines` kills
 ///    it.
@@ -81,13 +81,14 @@ package struct Guard: Hashable, Sendable {
         case running(ServiceRun, HealthCheckSchedule?)
         /// The service has been asked to stop, and will be killed if it is still running at
         /// `killAt`.
-        case terminating(ServiceRun, because: CommandEnd.Reason, killAt: Instant)
+        case terminating(ServiceRun, because: CommandEnd.RunEndReason, killAt: Instant)
         /// The guard repeatedly kills all remaining processes, at growing intervals, until none is
         /// left.
         ///
         /// This phase begins when the command has exited, or when the service or its cleanup has to
         /// be killed.
-        case killing(ServiceRun, because: CommandEnd.Reason, nextKill: Instant, interval: Duration)
+        case killing(
+            ServiceRun, because: CommandEnd.RunEndReason, nextKill: Instant, interval: Duration)
         /// All processes of the service have exited, and the cleanup is running.
         case cleaning(ServiceRun, CommandEnd, limit: Instant)
     }

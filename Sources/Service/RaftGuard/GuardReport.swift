@@ -175,7 +175,7 @@ extension WordScanner {
 
     fileprivate mutating func readTermAndCommandEnd() -> (Term, CommandEnd)? {
         guard let term = readUInt64(),
-            let reason = next().flatMap({ CommandEnd.Reason(rawValue: String($0)) }),
+            let reason = next().flatMap({ CommandEnd.RunEndReason(rawValue: String($0)) }),
             let exit = readProcessEnd()
         else { return nil }
         let leavesOthers = peek == "leaving-others"

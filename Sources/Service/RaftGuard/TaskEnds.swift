@@ -38,7 +38,7 @@ package enum ProcessEnd: Hashable, Sendable {
 /// How and why a run of the service ended.
 package struct CommandEnd: Hashable, Sendable {
     /// The reason why a run of the service ended.
-    package enum Reason: String, Hashable, Sendable, CaseIterable {
+    package enum RunEndReason: String, Hashable, Sendable, CaseIterable {
         /// The service ended without having been asked to.
         case itself
         /// The guard stopped the service because its lease was running out.
@@ -60,7 +60,7 @@ package struct CommandEnd: Hashable, Sendable {
     /// to expire.
     package let exit: ProcessEnd?
 
-    package let reason: Reason
+    package let reason: RunEndReason
 
     /// Whether the main process exited successfully but left other processes running, which the
     /// guard then ended.
@@ -73,7 +73,8 @@ package struct CommandEnd: Hashable, Sendable {
     package let cause: String
 
     package init(
-        _ exit: ProcessEnd?, because reason: Reason, leavingOthers: Bool = false, cause: String = ""
+        _ exit: ProcessEnd?, because reason: RunEndReason, leavingOthers: Bool = false,
+        cause: String = ""
     ) {
         self.cause = cause
         self.exit = exit

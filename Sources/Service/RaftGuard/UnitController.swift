@@ -281,9 +281,9 @@ extension UnitController {
             // out of date.
             case .start?, .queryStatus?:
                 return nextRequest == .start
-                    ? nil : handleRunningStatus(units, isShuttingDown, at: now)
+                    ? nil : handleStatusWhileRunning(units, isShuttingDown, at: now)
             case .stop?, .stopIgnoringOrder?, .queryStopProgress?:
-                handleStoppingStatus(of: units, at: now)
+                handleStatusWhileStopping(units, at: now)
             case nil: break
             }
         }
@@ -292,7 +292,7 @@ extension UnitController {
 
     /// Handles the status of units that are being stopped, and moves on to the final kill once all
     /// of them are inactive.
-    private mutating func handleStoppingStatus(of units: [UnitStatus], at now: Instant) {
+    private mutating func handleStatusWhileStopping(_ units: [UnitStatus], at now: Instant) {
         let remaining = units.filter { $0.state != .inactive }
         areOnlySparedUnitsLeft = !remaining.isEmpty && remaining.allSatisfy(\.isSpared)
         let deadlocked = stalledStopDetector.update(with: remaining, at: now)
@@ -310,7 +310,7 @@ extension UnitController {
 
     /// Handles the status of units that should be running, and returns the change in their state,
     /// if any.
-    private mutating func handleRunningStatus(
+    private mutating func handleStatusWhileRunning(
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
     ) -> StateChange? {
         if case .starting = phase {

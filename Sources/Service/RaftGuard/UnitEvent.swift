@@ -78,7 +78,7 @@ package enum UnitEvent: Hashable, Sendable {
 
 /// The state of a unit, as systemd reports it.
 package struct UnitStatus: Hashable, Sendable {
-    package enum State: Hashable, Sendable {
+    package enum UnitRunState: Hashable, Sendable {
         /// The unit is stopped, or has failed.
         case inactive
         /// The unit is starting or stopping.
@@ -97,7 +97,7 @@ package struct UnitStatus: Hashable, Sendable {
     }
 
     package var name: String
-    package var state: State
+    package var state: UnitRunState
 
     /// Whether systemd has a job for the unit, as it does throughout a `systemctl restart`.
     package var hasJob: Bool
@@ -154,7 +154,7 @@ package struct UnitStatus: Hashable, Sendable {
     /// D-Bus signal from systemd.
     package var needsInspection = false
 
-    package init(_ name: String, _ state: State, hasJob: Bool = false) {
+    package init(_ name: String, _ state: UnitRunState, hasJob: Bool = false) {
         self.name = name
         self.state = state
         self.hasJob = hasJob

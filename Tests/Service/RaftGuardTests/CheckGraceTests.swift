@@ -32,7 +32,7 @@ import Testing
     }
 
     /// Makes systemd report this state of the unit.
-    private mutating func showUnit(_ state: UnitStatus.State, process: UInt32 = 0) {
+    private mutating func showUnit(_ state: UnitStatus.UnitRunState, process: UInt32 = 0) {
         var status = UnitStatus("app.service", state, hasJob: state == .changing)
         status.process = process
         if rig.timeline.last?.action != .unit(.sendRequest(.start)) {

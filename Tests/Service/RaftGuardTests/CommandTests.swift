@@ -5,7 +5,7 @@ import Testing
 
 @Suite("How the guard stops its service")
 struct CommandTests {
-    private func end(_ exit: ProcessEnd?, _ reason: CommandEnd.Reason) -> GuardAction {
+    private func end(_ exit: ProcessEnd?, _ reason: CommandEnd.RunEndReason) -> GuardAction {
         .report(.ended(Term(7), CommandEnd(exit, because: reason)))
     }
 
@@ -116,10 +116,10 @@ struct CommandTests {
     )
     func reasons() {
         for (reason, prepare) in [
-            (CommandEnd.Reason.lease, { $0.advance(to: 295) }),
+            (CommandEnd.RunEndReason.lease, { $0.advance(to: 295) }),
             (.ordered, { $0.order(.stop(by: instant(100))) }),
             (.itself, { _ in }),
-        ] as [(CommandEnd.Reason, (inout GuardRig) -> Void)] {
+        ] as [(CommandEnd.RunEndReason, (inout GuardRig) -> Void)] {
             var rig = GuardRig()
             rig.startService(leaseUntil: 300)
             prepare(&rig)

@@ -6,7 +6,7 @@ import Testing
 @Suite("The grace period of a service and its child processes")
 struct GraceTests {
     private func end(
-        _ exit: ProcessEnd, _ reason: CommandEnd.Reason, leavingOthers: Bool = false
+        _ exit: ProcessEnd, _ reason: CommandEnd.RunEndReason, leavingOthers: Bool = false
     ) -> GuardAction {
         .report(.ended(Term(7), CommandEnd(exit, because: reason, leavingOthers: leavingOthers)))
     }
@@ -127,7 +127,7 @@ struct GraceTests {
         rig.startService(leaseUntil: 1_000)
         #expect(rig.handle(.taskEnded(.command, .status(0), leavingOthers: true)) == [.killAll])
         #expect(rig.handle(.descendantsGone) == [end(.status(0), .itself, leavingOthers: true)])
-        let ends = [(CommandEnd.Reason.itself, true), (.ordered, false)]
+        let ends = [(CommandEnd.RunEndReason.itself, true), (.ordered, false)]
         for (reason, isInBackground) in ends {
             let end = CommandEnd(.status(0), because: reason, leavingOthers: true)
             #expect(end.isInBackground == isInBackground)

@@ -40,7 +40,7 @@ struct LineTests {
             .cleanupFailed(.couldNotStart(errno: 12)),
             .cleanupRetryEnded(hasSucceeded: true), .cleanupRetryEnded(hasSucceeded: false),
         ]
-        + CommandEnd.Reason.allCases.map {
+        + CommandEnd.RunEndReason.allCases.map {
             .ended(Term(1), CommandEnd(.status(127), because: $0))
         } + [
             .ended(Term(1), CommandEnd(nil, because: .lease)),

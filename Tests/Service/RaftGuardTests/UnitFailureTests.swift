@@ -107,7 +107,7 @@ import Testing
         reportStatus(active(.empty))
         var restarting = active(.empty)
         restarting.hasJob = true
-        for state in [UnitStatus.State.active, .changing] {
+        for state in [UnitStatus.UnitRunState.active, .changing] {
             wait(1_000)
             restarting.state = state
             reportStatus(restarting)
@@ -182,7 +182,7 @@ import Testing
         #expect(!hasEnded)
     }
 
-    private func spared(_ state: UnitStatus.State, hasJob: Bool = false) -> UnitStatus {
+    private func spared(_ state: UnitStatus.UnitRunState, hasJob: Bool = false) -> UnitStatus {
         var status = UnitStatus("app.service", state, hasJob: hasJob)
         status.isSpared = true
         return status

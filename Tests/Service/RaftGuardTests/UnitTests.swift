@@ -19,7 +19,7 @@ import Testing
     /// Makes systemd signal a change, and reply to the resulting query with this status.
     @discardableResult
     private mutating func reportStatus(
-        _ state: UnitStatus.State, hasJob: Bool = false, restarts: UInt32 = 0,
+        _ state: UnitStatus.UnitRunState, hasJob: Bool = false, restarts: UInt32 = 0,
         isShuttingDown: Bool = false
     ) -> [GuardAction] {
         var status = UnitStatus("app.service", state, hasJob: hasJob)

@@ -43,7 +43,7 @@ struct CommandEndTests {
         "the state report says whether the service's last run was stopped by a failed health check")
     func failedCheck() {
         var rig = Rig.running()
-        for reason in [CommandEnd.Reason.check, .itself] {
+        for reason in [CommandEnd.RunEndReason.check, .itself] {
             rig.take(.commandEnded(0, reason))
             rig.leadOn(for: .milliseconds(300))
             rig.take(.guardReport(.started(Term(5), process: 900)))

@@ -32,8 +32,8 @@ struct InterruptionTests {
 
     @Test(
         "losing leadership during a freeze of the machine counts as an interruption of the service",
-        arguments: [CommandEnd.Reason.lease, .ordered, .itself], [1, 10])
-    func frozen(reason: CommandEnd.Reason, seconds: Int) {
+        arguments: [CommandEnd.RunEndReason.lease, .ordered, .itself], [1, 10])
+    func frozen(reason: CommandEnd.RunEndReason, seconds: Int) {
         var rig = Rig.running()
         rig.pass(.seconds(seconds))
         rig.heartbeat(from: 2, term: 6)

@@ -28,7 +28,7 @@ extension Rig {
 extension ServiceInput {
     /// Returns the guard's report that the service's run in term 5 has ended with this status.
     static func commandEnded(
-        _ status: UInt32 = 0, _ reason: CommandEnd.Reason = .ordered
+        _ status: UInt32 = 0, _ reason: CommandEnd.RunEndReason = .ordered
     ) -> ServiceInput {
         .guardReport(.ended(Term(5), CommandEnd(.status(status), because: reason)))
     }

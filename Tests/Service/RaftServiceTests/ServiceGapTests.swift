@@ -13,7 +13,7 @@ struct ServiceGapTests {
         return page.changes.flatMap(\.downtimes)
     }
 
-    private func restart(_ rig: inout Rig, because reason: CommandEnd.Reason) {
+    private func restart(_ rig: inout Rig, because reason: CommandEnd.RunEndReason) {
         rig.take(.commandEnded(1, reason))
         rig.leadOn(for: .milliseconds(500))
         rig.take(.guardReport(.started(Term(5), process: 813)))

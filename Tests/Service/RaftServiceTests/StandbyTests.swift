@@ -34,7 +34,9 @@ struct StandbyTests {
         return rig
     }
 
-    private func ended(_ status: UInt32, _ reason: CommandEnd.Reason = .itself) -> ServiceInput {
+    private func ended(_ status: UInt32, _ reason: CommandEnd.RunEndReason = .itself)
+        -> ServiceInput
+    {
         .guardReport(.ended(.zero, CommandEnd(.status(status), because: reason)))
     }
 

@@ -81,7 +81,8 @@ private let pinnedStrings: [Strings] = [
     Strings(Explorer.MembershipScenario.self, ["peer", "disk"]),
     Strings(HealthCheckScope.self, ["leader", "all"]),
     Strings(
-        CommandEnd.Reason.self, ["itself", "lease", "ordered", "check", "address", "shutdown"]),
+        CommandEnd.RunEndReason.self,
+        ["itself", "lease", "ordered", "check", "address", "shutdown"]),
     Strings(ExitPolicy.self, ["restart", "resign", "exit"]),
     Strings(ForeignPeer.Kind.self, ["elder", "member", "foreign"]),
     Strings(DockerCommand.Action.self, ["run", "create", "start", "update", "up"]),

@@ -3,7 +3,7 @@ internal import RaftGuard
 
 /// A systemd unit with `Restart=always` on one machine, as systemd and the kernel see it.
 struct SimulatedUnit: Sendable {
-    var state = UnitStatus.State.inactive
+    var state = UnitStatus.UnitRunState.inactive
 
     /// The term in which systemd may start the unit, or `nil` if it may not start the unit now.
     ///
@@ -110,7 +110,7 @@ extension SimulatedCluster {
     /// Changes the unit's state, notifies the guard process and the daemon, and schedules systemd's
     /// next step.
     private mutating func setUnitState(
-        _ state: UnitStatus.State, at index: Int, then step: Action? = nil
+        _ state: UnitStatus.UnitRunState, at index: Int, then step: Action? = nil
     ) {
         peers[index].unit.state = state
         peers[index].unit.job += 1

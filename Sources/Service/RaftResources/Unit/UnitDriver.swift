@@ -301,7 +301,7 @@ extension UnitStatus {
     /// Creates a status from an entry in systemd's reply to `ListUnitsByNames` and from the unit's
     /// properties.
     init(_ unit: UnitName, _ entry: BusValue, property: (String) -> BusValue) {
-        let state: State =
+        let state: UnitRunState =
             switch entry[3].text {
             case "inactive", "failed": .inactive
             case "active", "reloading", "refreshing": .active
