@@ -135,7 +135,7 @@ package struct StoreHTTPHandler: Sendable {
         var bytes = 0
         lastTicket = readTicket
         for number in server.waitingConnections where requests[number]?.isRetry ?? true {
-            guard let request = server.request(of: number) else { continue }
+            guard let request = server.waitingRequest(on: number) else { continue }
             guard bytes == 0 || bytes + request.content.count <= Self.maximumBytesPerIteration
             else { break }
             bytes += request.content.count

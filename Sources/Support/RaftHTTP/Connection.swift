@@ -191,7 +191,7 @@ struct Connection: Sendable {
     /// Sends an error response to an invalid or incomplete request, and closes the connection
     /// afterwards.
     private mutating func refuse(_ status: Status, at now: Instant) {
-        send(
+        queueResponse(
             limits.makeErrorResponse(status, parser.method),
             for: parser.method == .head ? .head : .get,
             of: parser.path, keepsAlive: false)
@@ -237,7 +237,7 @@ struct Connection: Sendable {
         guard let request else { return }
         let mayHaveMoreRequests = !hasInputEnded || parser.hasPartialRequest
         let keepsAlive = request.keepsAlive && mayHaveMoreRequests
-        send(response, for: request.method, of: request.path, keepsAlive: keepsAlive)
+        queueResponse(response, for: request.method, of: request.path, keepsAlive: keepsAlive)
         phase = .sending(closes: !keepsAlive, from: now)
         lastActivityTime = now
     }
@@ -245,7 +245,7 @@ struct Connection: Sendable {
     /// Queues a response for sending.
     ///
     /// A short body is appended to the headers, so that they leave in the same packet.
-    private mutating func send(
+    private mutating func queueResponse(
         _ response: Response, for method: Request.Method, of path: String?, keepsAlive: Bool
     ) {
         let allowed = path.flatMap(limits.allowedMethodsForPath) ?? limits.methods

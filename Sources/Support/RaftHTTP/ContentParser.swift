@@ -51,7 +51,7 @@ struct ContentParser: Sendable {
     /// Consumes as many of the given bytes as belong to the body.
     ///
     /// - Returns: The number of bytes consumed, and whether the body is now complete.
-    mutating func consume(
+    mutating func consumeBodyBytes(
         _ bytes: ArraySlice<UInt8>
     ) throws(Status) -> (count: Int, isComplete: Bool) {
         var rest = bytes

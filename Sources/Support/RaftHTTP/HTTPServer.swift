@@ -86,7 +86,7 @@ package struct HTTPServer: Sendable {
     ///
     /// If the server is full, another connection is evicted, so that a new client is never locked
     /// out.
-    package mutating func open(
+    package mutating func openConnection(
         _ number: Int, from client: ClientIdentity = ClientIdentity(0, 0), at now: Instant
     ) {
         if openConnectionCount >= limits.maximumConnections { evictConnection() }
@@ -195,12 +195,12 @@ package struct HTTPServer: Sendable {
     /// The requests that are waiting for a response, in the order in which their connections were
     /// opened.
     package var waitingRequests: [(number: Int, request: Request)] {
-        waitingConnections.compactMap { number in request(of: number).map { (number, $0) } }
+        waitingConnections.compactMap { number in waitingRequest(on: number).map { (number, $0) } }
     }
 
     /// Returns the request that is waiting for a response on a connection, or `nil` if there is
     /// none.
-    package func request(of number: Int) -> Request? { connections[number]?.request }
+    package func waitingRequest(on number: Int) -> Request? { connections[number]?.request }
 
     /// Queues the response to the request that is waiting on a connection.
     package mutating func respond(_ response: Response, to number: Int, at now: Instant) {

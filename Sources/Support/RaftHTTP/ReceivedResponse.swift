@@ -29,8 +29,10 @@ package struct ReceivedResponse: Hashable, Sendable {
         var length = UInt?(0)
         var line = head.popLine()
         while let field = line, !field.isEmpty {
-            if let value = field.value(of: "content-length:") { length = UInt(value.text) }
-            if let value = field.value(of: "etag:") { tag = value.text.filter { $0 != "\"" } }
+            if let value = field.headerValue(named: "content-length:") { length = UInt(value.text) }
+            if let value = field.headerValue(named: "etag:") {
+                tag = value.text.filter { $0 != "\"" }
+            }
             line = head.popLine()
         }
         guard line != nil || bytes.count >= Self.headBytes else { return nil }
@@ -60,7 +62,7 @@ extension ArraySlice<UInt8> {
     /// name.
     ///
     /// Case is ignored.
-    fileprivate func value(of name: String) -> ArraySlice<UInt8>? {
+    fileprivate func headerValue(named name: String) -> ArraySlice<UInt8>? {
         guard starts(with: name.utf8, by: { $0.lowercased == $1 }) else { return nil }
         return dropFirst(name.utf8.count).trimmed
     }

@@ -5,7 +5,7 @@
 /// whatever the input.
 package struct RequestParser: Sendable {
     /// The result of an attempt to read a request.
-    package enum Outcome: Hashable, Sendable {
+    package enum ParseResult: Hashable, Sendable {
         /// More bytes are needed to complete the request.
         case incomplete
         /// A complete request was parsed.
@@ -87,7 +87,7 @@ package struct RequestParser: Sendable {
     }
 
     /// Parses the next request from the buffered bytes.
-    package mutating func next() -> Outcome {
+    package mutating func next() -> ParseResult {
         if let refusal { return .refused(refusal.status) }
         do throws(Status) {
             if pending != nil { return try parseContent() }
@@ -145,8 +145,10 @@ package struct RequestParser: Sendable {
         pending = (head.request, ContentParser(head.framing, atMost: limits.contentBytes))
     }
 
-    private mutating func parseContent() throws(Status) -> Outcome {
-        guard let taken = try pending?.content.consume(buffer[...]) else { return .incomplete }
+    private mutating func parseContent() throws(Status) -> ParseResult {
+        guard let taken = try pending?.content.consumeBodyBytes(buffer[...]) else {
+            return .incomplete
+        }
         buffer.removeFirst(taken.count)
         guard taken.isComplete, var whole = pending.take() else { return .incomplete }
         whole.request.content = whole.content.content

@@ -115,7 +115,8 @@ package struct HTTPSockets: ~Copyable {
                 let connection = Connection(stream)
                 try ready.add(connection.stream.rawValue, as: lastNumber)
                 connections[lastNumber] = connection
-                server.open(lastNumber, from: ClientIdentity(connection.stream.remoteHost), at: now)
+                server.openConnection(
+                    lastNumber, from: ClientIdentity(connection.stream.remoteHost), at: now)
             } catch {
                 // The system is out of resources. Evict another connection, and try again in the
                 // next iteration of the event loop.

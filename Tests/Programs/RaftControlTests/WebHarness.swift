@@ -26,7 +26,7 @@ struct WebHarness {
         _ path: String, _ method: String = "GET", host: String = "a"
     ) -> Int {
         lastNumber += 1
-        handler.server.open(lastNumber, at: .zero)
+        handler.server.openConnection(lastNumber, at: .zero)
         handler.server.receive(
             Array("\(method) \(path) HTTP/1.1\r\nHost: \(host)\r\n\r\n".utf8),
             from: lastNumber, at: .zero)

@@ -33,7 +33,7 @@ struct StoreHTTPRig {
     /// Sends bytes over a new connection and queues the resulting requests for the leader.
     mutating func send(_ bytes: [UInt8]) -> Int {
         lastConnection += 1
-        service.server.open(lastConnection, at: now)
+        service.server.openConnection(lastConnection, at: now)
         service.server.receive(bytes, from: lastConnection, at: now)
         unanswered += service.takeRequests(at: now) { [isFromCommand] _ in isFromCommand }
         return lastConnection

@@ -32,7 +32,7 @@ struct ContentTests {
             let bytes = Array((text + "GET / HTTP/1.1\r\nHost: a\r\n\r\n").utf8)
             for cut in 0...bytes.count {
                 var parser = RequestParser(Self.limits)
-                var read: [RequestParser.Outcome] = []
+                var read: [RequestParser.ParseResult] = []
                 for piece in [bytes[..<cut], bytes[cut...]] {
                     parser.append(Array(piece))
                     while case .request(let request) = parser.next() {
@@ -65,7 +65,7 @@ struct ContentTests {
     @Test("Expect: 100-continue is answered once with 100 Continue")
     func expectContinue() {
         var server = HTTPServer(Self.limits)
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         let head = "PUT /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"
         server.receive(Array(head.utf8), from: 1, at: .zero)
         #expect(Array(server.output(of: 1)) == Array("HTTP/1.1 100 Continue\r\n\r\n".utf8))

@@ -7,9 +7,9 @@ struct EvictionTests {
     @Test("a thousand idle connections do not lock out a new client")
     func manyIdle() {
         var server = HTTPServer()
-        for number in 0..<1_000 { server.open(number, at: .milliseconds(number)) }
+        for number in 0..<1_000 { server.openConnection(number, at: .milliseconds(number)) }
         let now = Instant.seconds(1)
-        server.open(1_000, at: now)
+        server.openConnection(1_000, at: now)
         server.receive(get, from: 1_000, at: now)
         #expect(server.waitingRequests.map(\.number) == [1_000])
         let open = server.openNumbers
@@ -48,7 +48,9 @@ struct EvictionTests {
     func networks() {
         var server = HTTPServer.limited(to: 6)
         func open(_ numbers: ClosedRange<Int>, _ client: ClientIdentity) {
-            for number in numbers { server.open(number, from: client, at: .milliseconds(number)) }
+            for number in numbers {
+                server.openConnection(number, from: client, at: .milliseconds(number))
+            }
         }
         open(1...1, ClientIdentity(9, 1, sharesNetwork: true))
         open(2...3, ClientIdentity(9, 2, sharesNetwork: true))
@@ -110,7 +112,7 @@ struct EvictionTests {
     func headOfStream() {
         var server = HTTPServer.limited(to: 100, streams: 2)
         server.open(1...2, from: 6, .streamsEvents)
-        server.open(3, from: ClientIdentity(0, 5), at: .zero)
+        server.openConnection(3, from: ClientIdentity(0, 5), at: .zero)
         server.receive(Array("HEAD / HTTP/1.1\r\nHost: a\r\n\r\n".utf8), from: 3, at: .zero)
         let isStreamed = server.beginStream(to: 3, at: .zero)
         #expect(!isStreamed)
@@ -147,7 +149,7 @@ struct EvictionTests {
         let head = Array("PUT /a HTTP/1.1\r\nHost: a\r\nContent-Length: 600000\r\n\r\n".utf8)
         let half = [UInt8](repeating: 1, count: 599_999)
         for number in 1...2 {
-            server.open(number, at: .zero)
+            server.openConnection(number, at: .zero)
             server.receive(head + half, from: number, at: .zero)
         }
         #expect(statusLines(server) == ["", "HTTP/1.1 503 Service Unavailable"])

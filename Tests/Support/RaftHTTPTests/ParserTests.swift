@@ -14,7 +14,7 @@ func expectedRequest(
 }
 
 /// Parses these bytes in one piece.
-func parse(_ text: String, _ limits: Limits = Limits()) -> RequestParser.Outcome {
+func parse(_ text: String, _ limits: Limits = Limits()) -> RequestParser.ParseResult {
     var parser = RequestParser(limits)
     parser.append(Array(text.utf8))
     return parser.next()
@@ -156,7 +156,7 @@ struct ParserTests {
         var limits = Limits()
         limits.headBytes = 100
         limits.maximumHeaderFields = 4
-        let tooLarge = RequestParser.Outcome.refused(.headerFieldsTooLarge)
+        let tooLarge = RequestParser.ParseResult.refused(.headerFieldsTooLarge)
         func head(_ count: Int) -> String {
             "GET / HTTP/1.1\r\nHost: a\r\nB: \(String(repeating: "c", count: count))\r\n\r\n"
         }
@@ -205,7 +205,7 @@ struct ParserTests {
         var generator = SplitMix64(seed: 14)
         let good = Array(
             "GET /leader?a=b HTTP/1.1\r\nHost: localhost:7080\r\nConnection: close\r\n\r\n".utf8)
-        var seen: Set<RequestParser.Outcome> = []
+        var seen: Set<RequestParser.ParseResult> = []
         for _ in 0..<10_000 {
             var bytes = good
             for _ in 0...generator.below(3) { tamper(&bytes, &generator) }
@@ -238,7 +238,7 @@ struct ParserTests {
 
     private func outcomeInParts(
         _ bytes: [UInt8], _ generator: inout SplitMix64
-    ) -> RequestParser.Outcome {
+    ) -> RequestParser.ParseResult {
         var parser = RequestParser()
         var rest = bytes[...]
         while !rest.isEmpty {

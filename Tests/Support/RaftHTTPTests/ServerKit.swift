@@ -49,7 +49,7 @@ extension HTTPServer {
     ) {
         for number in numbers {
             let now = Instant.milliseconds(number)
-            open(number, from: ClientIdentity(0, client), at: now)
+            openConnection(number, from: ClientIdentity(0, client), at: now)
             if behaviour != .sendsNothing { receive(get, from: number, at: now) }
             if behaviour == .ignoresResponse { respond(Response(.ok), to: number, at: now) }
             if behaviour == .streamsEvents { beginStream(to: number, at: now) }

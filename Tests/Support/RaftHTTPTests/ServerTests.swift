@@ -8,7 +8,7 @@ struct ServerTests {
     func answers() {
         var server = HTTPServer()
         server.date = "Thu, 01 Jan 1970 00:00:00 GMT"
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         server.receive(get, from: 1, at: .zero)
         #expect(server.waitingRequests.map(\.request) == [Request(path: "/state", host: "a")])
         server.respond(Response(.ok, .json, "[]\n"), to: 1, at: .zero)
@@ -40,7 +40,7 @@ struct ServerTests {
         var server = HTTPServer()
         let page = Response(.ok, .html, String(repeating: "page\n", count: 50_000))
         let bodies = [1, 2].map { number in
-            server.open(number, at: .zero)
+            server.openConnection(number, at: .zero)
             server.receive(get, from: number, at: .zero)
             server.respond(page, to: number, at: .zero)
             #expect(server.text(number).hasSuffix("same-origin\r\n\r\n"))
@@ -60,7 +60,7 @@ struct ServerTests {
     @Test("a HEAD request gets the same headers as a GET request, without the body")
     func head() {
         var server = HTTPServer()
-        for number in [1, 2] { server.open(number, at: .zero) }
+        for number in [1, 2] { server.openConnection(number, at: .zero) }
         server.receive(get, from: 1, at: .zero)
         server.receive(Array("HEAD /state HTTP/1.1\r\nHost: a\r\n\r\n".utf8), from: 2, at: .zero)
         for number in [1, 2] { server.respond(Response(.ok, .text, "body"), to: number, at: .zero) }
@@ -73,7 +73,7 @@ struct ServerTests {
     func options() {
         var server = HTTPServer()
         for number in [1, 2] {
-            server.open(number, at: .zero)
+            server.openConnection(number, at: .zero)
             server.receive(Array("OPTIONS /leader HTTP/1.0\r\n\r\n".utf8), from: number, at: .zero)
         }
         server.respond(Response(.serviceUnavailable, .text, "body"), to: 1, at: .zero)
@@ -103,7 +103,7 @@ struct ServerTests {
             limits.headBytes = 100
             var server = HTTPServer(limits)
             server.date = "Thu, 01 Jan 1970 00:00:00 GMT"
-            server.open(1, at: .zero)
+            server.openConnection(1, at: .zero)
             server.receive(
                 get + Array(text.replacing("HEAD", with: method).utf8), from: 1, at: .zero)
             server.respond(Response(.ok), to: 1, at: .zero)
@@ -119,7 +119,7 @@ struct ServerTests {
     @Test("pipelined requests are answered in order, each after the previous response was read")
     func pipelining() {
         var server = HTTPServer()
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         server.receive(get + close + get, from: 1, at: .zero)
         server.respond(Response(.ok), to: 1, at: .zero)
         #expect(server.waitingRequests.isEmpty)
@@ -140,7 +140,7 @@ struct ServerTests {
     func lingers() {
         var server = HTTPServer()
         for number in 1...3 {
-            server.open(number, at: .zero)
+            server.openConnection(number, at: .zero)
             server.receive(Array("nonsense\n".utf8), from: number, at: .zero)
             #expect(!server.isLingering(number), "it has not been sent all yet")
             server.drain(number, at: .seconds(1))
@@ -167,7 +167,7 @@ struct ServerTests {
     )
     func excessivePipelining() {
         var server = HTTPServer()
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         let count = Limits().headBytes / get.count + 2
         for _ in 0..<count {
             #expect(server.wantsBytes(from: 1))
@@ -189,7 +189,7 @@ struct ServerTests {
     @Test("a 405 response lists the allowed methods and ends the connection")
     func refuses() {
         var server = HTTPServer()
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         server.receive(Array("POST / HTTP/1.1\r\nHost: a\r\n\r\n".utf8), from: 1, at: .zero)
         #expect(server.statusLine(1) == "HTTP/1.1 405 Method Not Allowed")
         #expect(server.text(1).contains("\r\nAllow: GET, HEAD, OPTIONS\r\n"))
@@ -205,7 +205,7 @@ struct ServerTests {
     func events() {
         var server = HTTPServer()
         for number in 1...3 {
-            server.open(number, at: .zero)
+            server.openConnection(number, at: .zero)
             server.receive(get, from: number, at: .zero)
         }
         let areSent = (1...2).map { server.beginStream(to: $0, at: .zero) }
@@ -230,7 +230,7 @@ struct ServerTests {
     @Test("a client that half-closes its connection still gets all its responses")
     func halfClosed() {
         var server = HTTPServer()
-        for number in 1...2 { server.open(number, at: .zero) }
+        for number in 1...2 { server.openConnection(number, at: .zero) }
         server.receive(get + get, from: 1, at: .zero)
         #expect(server.wantsBytes(from: 1))
         for number in 1...2 { server.receiveEndOfInput(from: number) }

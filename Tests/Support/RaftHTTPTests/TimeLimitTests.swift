@@ -9,7 +9,7 @@ struct TimeLimitTests {
     )
     func slowRequest() {
         var server = HTTPServer()
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         server.receive([UInt8(ascii: "G")], from: 1, at: .seconds(20))
         server.receive([UInt8(ascii: "E")], from: 1, at: .seconds(24))
         #expect(server.deadline == .seconds(25))
@@ -26,7 +26,7 @@ struct TimeLimitTests {
         arguments: [0, 1, 2])
     func idle(answered: Int) {
         var server = HTTPServer()
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         for _ in 0..<answered {
             server.receive(get, from: 1, at: .zero)
             server.respond(Response(.ok), to: 1, at: .zero)
@@ -42,7 +42,7 @@ struct TimeLimitTests {
     @Test("a client that does not read its response is disconnected")
     func slowReader() {
         var server = HTTPServer()
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         server.receive(get, from: 1, at: .zero)
         server.respond(Response(.ok, .text, "much"), to: 1, at: .zero)
         server.didSend(1, to: 1, at: .seconds(9))
@@ -55,7 +55,7 @@ struct TimeLimitTests {
     @Test("a client that reads its response too slowly is disconnected after a minute")
     func trickle() {
         var server = HTTPServer()
-        server.open(1, at: .zero)
+        server.openConnection(1, at: .zero)
         server.receive(get, from: 1, at: .seconds(1))
         server.respond(Response(.ok, .text, "much"), to: 1, at: .seconds(1))
         for second in stride(from: 1, through: 57, by: 8) {
@@ -74,7 +74,7 @@ struct TimeLimitTests {
     func noTrickle() {
         var server = HTTPServer()
         for number in 1...2 {
-            server.open(number, at: .zero)
+            server.openConnection(number, at: .zero)
             server.receive(get, from: number, at: .zero)
         }
         server.beginStream(to: 2, at: .zero)
@@ -95,7 +95,7 @@ struct TimeLimitTests {
     func slowStream() {
         var server = HTTPServer()
         for number in 1...2 {
-            server.open(number, at: .zero)
+            server.openConnection(number, at: .zero)
             server.receive(get, from: number, at: .zero)
             server.beginStream(to: number, at: .zero)
             server.drain(number, at: .zero)

@@ -45,7 +45,7 @@ extension SimulatedCluster {
             }
         }
         let time = clock(index)
-        peers[index].storeService?.server.open(connection, at: time)
+        peers[index].storeService?.server.openConnection(connection, at: time)
         peers[index].storeService?.server.receive(request, from: connection, at: time)
         let inputs = peers[index].storeService?.takeRequests(at: time) ?? []
         peers[index].loop.add(inputs)

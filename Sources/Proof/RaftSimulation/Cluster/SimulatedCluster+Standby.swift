@@ -82,7 +82,7 @@ extension SimulatedCluster {
         lastSerialNumber += 1
         let connection = lastSerialNumber
         let time = clock(index)
-        peers[index].standbySocket?.service.server.open(connection, at: time)
+        peers[index].standbySocket?.service.server.openConnection(connection, at: time)
         peers[index].standbySocket?.service.server.receive(request, from: connection, at: time)
         return connection
     }
