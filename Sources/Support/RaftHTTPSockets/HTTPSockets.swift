@@ -82,7 +82,7 @@ package struct HTTPSockets: ~Copyable {
     /// - Returns: The numbers of the connections that may have output to send, or may need to be
     ///   closed.
     /// - Throws: `SystemError` if the system is out of memory.
-    package mutating func receive(
+    package mutating func acceptAndReceive(
         into server: inout HTTPServer, at now: Instant,
         accepting next: () throws(SystemError) -> FileDescriptor?
     ) throws(SystemError) -> [Int] {
@@ -93,7 +93,7 @@ package struct HTTPSockets: ~Copyable {
         var affected: [Int] = []
         for member in try ready.readyEvents() {
             if member.number == Self.listenerNumber {
-                try accept(next, into: &server, at: now)
+                try acceptConnections(next, into: &server, at: now)
                 // A new connection may have evicted any of the existing connections.
                 affected += server.connectionNumbers
             } else {
@@ -104,7 +104,7 @@ package struct HTTPSockets: ~Copyable {
         return affected
     }
 
-    private mutating func accept(
+    private mutating func acceptConnections(
         _ next: () throws(SystemError) -> FileDescriptor?, into server: inout HTTPServer,
         at now: Instant
     ) throws(SystemError) {
@@ -132,16 +132,16 @@ package struct HTTPSockets: ~Copyable {
         guard let connection = connections[number] else { return }
         // If the socket is not being watched for reading or writing, this event can only mean that
         // the connection has ended.
-        guard !connection.interest.isEmpty else { return close(number, of: &server) }
+        guard !connection.interest.isEmpty else { return closeConnection(number, of: &server) }
         switch try? connection.stream.read(maximumBytes: bytesPerRead) {
         case .bytes(let bytes): server.receive(bytes, from: number, at: now)
         case .wouldBlock: return
         case .ended: server.receiveEndOfInput(from: number)
-        case nil: close(number, of: &server)
+        case nil: closeConnection(number, of: &server)
         }
     }
 
-    private mutating func close(_ number: Int, of server: inout HTTPServer) {
+    private mutating func closeConnection(_ number: Int, of server: inout HTTPServer) {
         connections[number] = nil
         server.removeConnection(number)
     }
@@ -150,7 +150,7 @@ package struct HTTPSockets: ~Copyable {
 
     /// Writes as much output as a client's socket accepts, and closes the connection if it is
     /// finished.
-    package mutating func send(
+    package mutating func sendOutput(
         to number: Int, from server: inout HTTPServer, at now: Instant
     ) throws(SystemError) {
         guard let connection = connections[number] else { return }
@@ -161,10 +161,10 @@ package struct HTTPSockets: ~Copyable {
                 server.didSend(count, to: number, at: now)
                 isFull = count < output.count
             case .wouldBlock: isFull = true
-            case .ended, nil: return close(number, of: &server)
+            case .ended, nil: return closeConnection(number, of: &server)
             }
         }
-        guard !server.isClosed(number) else { return close(number, of: &server) }
+        guard !server.isClosed(number) else { return closeConnection(number, of: &server) }
         if server.isLingering(number) { connection.stream.shutDownWriting() }
         // A socket stays readable forever once its input has ended, so watch for input only if the
         // server wants more.

@@ -66,7 +66,8 @@ private final class Fixture {
     /// activity.
     @discardableResult
     func step() throws -> [Int] {
-        let active = try sockets.receive(into: &server, at: now) { () throws(SystemError) in
+        let active = try sockets.acceptAndReceive(into: &server, at: now) {
+            () throws(SystemError) in
             if isFull { throw SystemError(call: "accept", number: .tooManyOpenFiles) }
             guard case .bytes = try listener.read(maximumBytes: 1) else { return nil }
             return backlog.removeFirst().stream.take()
@@ -75,7 +76,7 @@ private final class Fixture {
         return active
     }
 
-    func send(to number: Int) throws { try sockets.send(to: number, from: &server, at: now) }
+    func send(to number: Int) throws { try sockets.sendOutput(to: number, from: &server, at: now) }
 
     /// Whether an event loop would wake up, at once or within this time.
     func wakes(within duration: Duration = .zero) throws -> Bool {

@@ -62,7 +62,7 @@ struct WebServer: ~Copyable {
             try queryPeers(waiting: !hasUnseenRequests, wakingOn: descriptor)
             if isOver() { return }
             server.date = WallClock.httpDate
-            _ = try sockets.receive(into: &server, at: .now) { () throws(SystemError) in
+            _ = try sockets.acceptAndReceive(into: &server, at: .now) { () throws(SystemError) in
                 try listener.accept()
             }
             let now = Instant.now
@@ -70,7 +70,7 @@ struct WebServer: ~Copyable {
             server.advance(to: now)
             let seen = Set(server.waitingConnections)
             for number in server.connectionNumbers {
-                try sockets.send(to: number, from: &server, at: now)
+                try sockets.sendOutput(to: number, from: &server, at: now)
             }
             // A second request in the same packet becomes visible only after the first one is
             // answered. The next iteration must then handle it without waiting.

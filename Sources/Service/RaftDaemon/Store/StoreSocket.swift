@@ -88,7 +88,7 @@ final class StoreSocket {
         // Any of the connections may have timed out, so all of them are checked at the deadline.
         let isDue = handler.server.deadline.map { $0 <= now } ?? false
         var connectionNumbers = isDue ? handler.server.connectionNumbers : []
-        connectionNumbers += try sockets.receive(into: &handler.server, at: now) {
+        connectionNumbers += try sockets.acceptAndReceive(into: &handler.server, at: now) {
             () throws(SystemError) in
             try acceptConnection(isAdmitted, at: now)
         }
@@ -148,7 +148,7 @@ final class StoreSocket {
 
     private func flushConnections(_ numbers: [Int], at now: Instant) throws(SystemError) {
         for number in numbers {
-            try sockets.send(to: number, from: &handler.server, at: now)
+            try sockets.sendOutput(to: number, from: &handler.server, at: now)
             if handler.server.isClosed(number) { handler.removeConnection(number) }
         }
     }
