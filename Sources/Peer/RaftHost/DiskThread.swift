@@ -116,7 +116,7 @@ struct DiskThread {
     ///
     /// Call this method in every iteration of the event loop. It needs no deadline, because the
     /// server's own timers wake the loop often enough.
-    mutating func advance(to now: Instant) -> [ServerInput] {
+    mutating func pollDiskHealth(at now: Instant) -> [ServerInput] {
         if case .due(let next) = inspection, now >= next, (try? worker.submit(.inspect)) != nil {
             inspection = .underWay(since: now)
         } else if case .underWay(let since) = inspection, now - since >= Timing.longestTimeout {

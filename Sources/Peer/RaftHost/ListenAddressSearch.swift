@@ -8,7 +8,7 @@ internal import RaftConfiguration
 /// so the search also resolves the names of the other peers. The routes to those peers show which
 /// of this machine's addresses they are likely to use.
 struct ListenAddressSearch {
-    struct Outcome {
+    struct SearchResult {
         let listenAddresses: ListenAddresses
         /// Explanations of why some peers cannot reach each other, with one sentence per problem.
         let problems: [String]
@@ -63,7 +63,7 @@ struct ListenAddressSearch {
     ///
     /// - Throws: ``HostFailure/unknownAddress(_:)`` if the name that the peer should listen on
     ///   cannot be resolved.
-    mutating func poll(at now: Instant) throws(HostFailure) -> Outcome? {
+    mutating func poll(at now: Instant) throws(HostFailure) -> SearchResult? {
         for (address, lookup) in lookups {
             guard let answer = lookup.takeResult() else { continue }
             answers[address] = answer
@@ -80,8 +80,8 @@ struct ListenAddressSearch {
                 lookUp: lookUp)
         }
         return addresses.map { addresses in
-            let problems = addresses.problems(of: id, in: configuration, lookUp: lookUp)
-            return Outcome(listenAddresses: addresses, problems: problems)
+            let problems = addresses.connectivityProblems(of: id, in: configuration, lookUp: lookUp)
+            return SearchResult(listenAddresses: addresses, problems: problems)
         }
     }
 
@@ -92,7 +92,7 @@ struct ListenAddressSearch {
     /// Blocks until the search has finished, and returns its result.
     ///
     /// The result is `nil` if the peer is asked to stop first.
-    mutating func wait(unless isStopped: () -> Bool) throws(HostFailure) -> Outcome? {
+    mutating func wait(unless isStopped: () -> Bool) throws(HostFailure) -> SearchResult? {
         while true {
             if let outcome = try poll(at: .now) { return outcome }
             if isStopped() { return nil }

@@ -84,7 +84,7 @@ package struct ListenAddresses: Hashable, Sendable {
     /// addresses.
     ///
     /// Each problem is one sentence that explains why some peers could not reach each other.
-    package func problems(
+    package func connectivityProblems(
         of id: NodeID, in configuration: ClusterConfiguration,
         lookUp: (PeerAddress) -> [SocketAddress]
     ) -> [String] {

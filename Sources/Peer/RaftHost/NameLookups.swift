@@ -15,7 +15,7 @@ struct NameLookups {
     ///
     /// If the result is known immediately, as for a numeric address, it is returned as an input for
     /// the server.
-    mutating func start(_ id: NodeID, at name: String) -> ServerInput? {
+    mutating func startLookup(_ id: NodeID, at name: String) -> ServerInput? {
         guard let address = try? PeerAddress(name) else {
             return .lookupFailed(id, "that is no address")
         }

@@ -112,7 +112,7 @@ package struct PeerFiles: ~Copyable {
         _ directory: String, _ owner: DataDirectoryOwner, _ lockTimeout: Duration
     ) throws(HostFailure) -> Storage {
         do throws(StorageError) {
-            return try retrying(for: lockTimeout) { error in
+            return try retryingWhileResourceIsBusy(for: lockTimeout) { error in
                 if case .locked = error { true } else { false }
             } _: { () throws(StorageError) in
                 try Storage.open(
@@ -144,7 +144,7 @@ package struct BoundSockets: ~Copyable {
     ///   resolved.
     /// - Throws: ``HostFailure`` if the host name cannot be resolved or the address cannot be
     ///   bound.
-    package static func bind(
+    package static func bindSockets(
         _ files: borrowing PeerFiles, listening requestedAddress: PeerAddress? = nil,
         timeout: Duration, unless isStopped: () -> Bool
     ) throws(HostFailure) -> BoundSockets? {
@@ -160,7 +160,7 @@ package struct BoundSockets: ~Copyable {
         // process uses the port on any address.
         let first = found.listenAddresses.displayAddresses[0]
         let socket = try HostFailure.wrappingSystemError { () throws(SystemError) in
-            try retrying(for: timeout) { error in
+            try retryingWhileResourceIsBusy(for: timeout) { error in
                 error.number == .addressInUse
             } _: { () throws(SystemError) in
                 try UDPSocket(boundTo: first)
@@ -177,7 +177,7 @@ package struct BoundSockets: ~Copyable {
 /// Calls `body` repeatedly while it fails because another process holds a lock or an address.
 ///
 /// `isHeld` recognizes such an error. Once `timeout` has expired, the error is thrown.
-private func retrying<Success: ~Copyable, Failure: Error>(
+private func retryingWhileResourceIsBusy<Success: ~Copyable, Failure: Error>(
     for timeout: Duration, while isHeld: (Failure) -> Bool,
     _ body: () throws(Failure) -> Success
 ) throws(Failure) -> Success {

@@ -87,7 +87,7 @@ package struct PeerIO: ~Copyable {
         let now = Instant.now
         let findings = addressWatch?.poll(lastHeard: sockets.lastHeard, at: now) ?? []
         var inputs = findings.compactMap { handle($0) }
-        inputs += lookups.collectResults() + disk.advance(to: now)
+        inputs += lookups.collectResults() + disk.pollDiskHealth(at: now)
         if let input = pendingRecordResult.take() { inputs.append(input) }
         if now >= nextWallClock {
             nextWallClock = now + .seconds(10)
@@ -126,11 +126,11 @@ package struct PeerIO: ~Copyable {
     private mutating func handle(_ finding: ListenAddressWatch.ListenAddressEvent) -> ServerInput? {
         switch finding {
         case .moved(let found):
-            return moveSockets(
+            return rebindSockets(
                 to: found, keepingSourceAddresses: false,
                 logging: .addressChanged(to: found.displayAddresses))
         case .needed(let found):
-            return moveSockets(
+            return rebindSockets(
                 to: found, keepingSourceAddresses: true,
                 logging: .addressAdded(to: found.displayAddresses))
         case .lost(let address): pendingLogLines.append(.addressLost(address))
@@ -142,7 +142,7 @@ package struct PeerIO: ~Copyable {
     /// Starts listening on new addresses, and logs `successLine` if that works.
     ///
     /// A failure is retried later, because the next address search finds the same addresses again.
-    private mutating func moveSockets(
+    private mutating func rebindSockets(
         to newAddresses: ListenAddresses, keepingSourceAddresses: Bool,
         logging successLine: LogLine
     ) -> ServerInput? {
@@ -203,7 +203,9 @@ package struct PeerIO: ~Copyable {
     package mutating func perform(_ actions: ServerActions) -> [ServerInput] {
         var inputs = send(actions.datagrams)
         inputs += actions.snapshotJobs.compactMap { snapshots.start($0) }
-        inputs += actions.lookups.compactMap { lookups.start($0, at: actions.names[$0] ?? "") }
+        inputs += actions.lookups.compactMap {
+            lookups.startLookup($0, at: actions.names[$0] ?? "")
+        }
         do throws(SystemError) {
             if let record = actions.record {
                 try disk.save(record: record, settingLogAside: actions.backsUpLog)

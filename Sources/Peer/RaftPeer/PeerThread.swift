@@ -52,7 +52,7 @@ struct PeerThread: Host, ~Copyable {
         unfinishedCalls pendingCalls: inout PendingCalls
     ) throws {
         guard
-            let binding = try BoundSockets.bind(
+            let binding = try BoundSockets.bindSockets(
                 files, listening: listening, timeout: .zero, unless: { mailbox.hasStopRequest })
         else { return }
         var settings = files.settings

@@ -39,7 +39,7 @@ extension Preflight {
             }
             return
         }
-        for problem in listenAddresses.problems(
+        for problem in listenAddresses.connectivityProblems(
             of: runOptions.id, in: runOptions.configuration, lookUp: lookUp)
         {
             report.add(.bad, problem)

@@ -88,7 +88,7 @@ package struct Daemon: ~Copyable {
         // If an earlier `raftd` was killed, its guard keeps the port until it has told the other
         // peers about that death.
         guard
-            let binding = try BoundSockets.bind(
+            let binding = try BoundSockets.bindSockets(
                 files, listening: options.listenAddress, timeout: .milliseconds(500),
                 unless: { signals.hasStopSignal() })
         else { return 0 }

@@ -100,7 +100,8 @@ struct ListenAddressesTests {
             """
         let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
         let inside = Self.address("127.0.1.1:7")
-        let problems = ListenAddresses([inside]).problems(of: NodeID(1), in: cluster) { address in
+        let problems = ListenAddresses([inside]).connectivityProblems(of: NodeID(1), in: cluster) {
+            address in
             [address.literal ?? inside]
         }
         #expect(
@@ -120,7 +121,9 @@ struct ListenAddressesTests {
             """
         let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
         func problems(at addresses: String...) -> [String] {
-            ListenAddresses(addresses.map(Self.address)).problems(of: NodeID(1), in: cluster) {
+            ListenAddresses(addresses.map(Self.address)).connectivityProblems(
+                of: NodeID(1), in: cluster
+            ) {
                 [Self.address($0.host == "db1" ? "127.0.1.1:7" : "10.0.0.2:7")]
             }
         }

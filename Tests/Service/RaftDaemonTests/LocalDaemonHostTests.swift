@@ -125,7 +125,8 @@ struct LocalDaemonHostTests {
             guard unsafe setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
                 throw Unexpected()
             }
-            guard case .lookupFailed(NodeID(1), _)? = lookups.start(NodeID(1), at: "db1:1") else {
+            guard case .lookupFailed(NodeID(1), _)? = lookups.startLookup(NodeID(1), at: "db1:1")
+            else {
                 throw Unexpected()
             }
         }
@@ -207,7 +208,7 @@ struct LocalDaemonHostTests {
     @Test("a peer's host name is resolved in the background, and the result wakes the event loop")
     func lookup() throws {
         var lookups = NameLookups()
-        #expect(lookups.start(NodeID(4), at: "localhost:7001") == nil)
+        #expect(lookups.startLookup(NodeID(4), at: "localhost:7001") == nil)
         let limit = Instant.now + .seconds(20)
         _ = try Poll.wait(for: lookups.descriptors, until: limit)
         let answers = lookups.collectResults()

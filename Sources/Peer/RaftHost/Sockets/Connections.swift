@@ -95,7 +95,7 @@ struct Connections {
     ///
     /// The result is `nil` if there is no usable connection, in which case the caller sends through
     /// a listener socket.
-    mutating func connection(
+    mutating func findOrOpenConnection(
         to peer: NodeID, at address: SocketAddress, sharingPortWith listeners: Listeners
     ) -> Connection? {
         if let known = all.first(where: { $0.peer == peer }) {
@@ -119,10 +119,10 @@ struct Connections {
         if let failureTime = lastFailureTimes[peer], .now < failureTime + Self.retryInterval {
             return nil
         }
-        return connect(to: peer, at: address, sharingPortWith: listeners)
+        return openConnection(to: peer, at: address, sharingPortWith: listeners)
     }
 
-    private mutating func connect(
+    private mutating func openConnection(
         to peer: NodeID, at address: SocketAddress, sharingPortWith listeners: Listeners
     ) -> Connection? {
         let origin = sourceSelector.sourceAddress(for: address)

@@ -84,7 +84,7 @@ package struct PeerSockets: ~Copyable {
             rest = rest.dropFirst(batch.count)
             disableSegmentationIfLossy(for: batch, to: first.destination)
             if batch.count > 1, let peer = first.envelope?.to,
-                let connection = connections.connection(
+                let connection = connections.findOrOpenConnection(
                     to: peer, at: first.destination, sharingPortWith: listeners)
             {
                 batch = batch.dropFirst(
@@ -124,7 +124,8 @@ package struct PeerSockets: ~Copyable {
         let destination = datagram.destination
         let known =
             datagram.envelope.flatMap { [listeners] in
-                connections.connection(to: $0.to, at: destination, sharingPortWith: listeners)
+                connections.findOrOpenConnection(
+                    to: $0.to, at: destination, sharingPortWith: listeners)
             }
             ?? connections[destination]
         if let connection = known {
