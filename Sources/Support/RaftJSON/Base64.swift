@@ -42,7 +42,7 @@ package enum Base64 {
     static func encode(_ bytes: [UInt8], isPortable: Bool) -> String {
         var text = [UInt8](repeating: 0, count: encodedLength(of: bytes))
         unsafe text.withUnsafeMutableBufferPointer {
-            unsafe write(bytes, into: $0, isPortable: isPortable)
+            unsafe writeEncoded(bytes, into: $0, isPortable: isPortable)
         }
         return String(decoding: text, as: UTF8.self)
     }
@@ -53,7 +53,7 @@ package enum Base64 {
     /// Encodes bytes into a buffer of exactly `encodedLength(of:)` characters.
     ///
     /// If `isPortable` is true, no vector instructions are used.
-    static func write(
+    static func writeEncoded(
         _ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>, isPortable: Bool = false
     ) {
         precondition(encodedLength(of: bytes) == text.count, "the text has room")

@@ -168,7 +168,7 @@ extension JSONDocument {
     }
 
     /// Returns the bytes that a Base64 string encodes, or `nil` if the value is not such a string.
-    package func bytes(at position: ValueIndex) -> [UInt8]? {
+    package func base64DecodedBytes(at position: ValueIndex) -> [UInt8]? {
         let token = tokens[position.index]
         guard token.kind == .plainString else {
             return text(at: position).flatMap(Base64.decode(_:))

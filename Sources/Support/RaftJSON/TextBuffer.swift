@@ -50,7 +50,9 @@ package struct TextBuffer: Sendable {
     }
 
     package mutating func add(base64 bytes: [UInt8]) {
-        unsafe extend(by: Base64.encodedLength(of: bytes)) { unsafe Base64.write(bytes, into: $0) }
+        unsafe extend(by: Base64.encodedLength(of: bytes)) {
+            unsafe Base64.writeEncoded(bytes, into: $0)
+        }
     }
 
     @inline(__always)

@@ -123,7 +123,7 @@ extension FieldReader {
 
     /// Reads a Base64 string, and returns the decoded bytes.
     func bytes(_ field: String) throws(WireError) -> [UInt8] {
-        guard let bytes = self[field].flatMap(document.bytes(at:)) else {
+        guard let bytes = self[field].flatMap(document.base64DecodedBytes(at:)) else {
             throw malformedError(field)
         }
         return bytes
