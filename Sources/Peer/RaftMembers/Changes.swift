@@ -262,10 +262,12 @@ extension MembershipPlanner {
             return $0.priority > 0 && successors.contains($0.id)
         }
         guard hasLeader else { return noSuccessorReason }
-        return new.first(where: isTooNewToVote).map { "peer \($0) has not answered for 2 s yet" }
+        return new.first(where: isInProbationPeriod).map {
+            "peer \($0) has not answered for 2 s yet"
+        }
     }
 
-    private func isTooNewToVote(_ peer: NodeID) -> Bool {
+    private func isInProbationPeriod(_ peer: NodeID) -> Bool {
         guard let contact = policy.contacts[peer] else { return true }
         return now < contact.heardSince + Self.probation
             || now >= contact.lastHeardTime + node.probationSilenceLimit

@@ -43,7 +43,7 @@ package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable 
 
     /// Stores the value for a machine that was just heard, evicting the least recently heard
     /// machine if the table is full.
-    package mutating func store(
+    package mutating func storeValue(
         _ value: Value, for id: NodeID, at source: SocketAddress, _ now: Instant
     ) {
         let since = entry(for: id, at: source, now)?.since ?? now

@@ -52,7 +52,7 @@ extension MembersPolicy {
     /// The term also jumps by at least a million. Even if the lost peers were only cut off and have
     /// gone on electing leaders, the recovered cluster then has the higher terms in practice, and
     /// therefore the higher fencing tokens.
-    package mutating func recover(
+    package mutating func recoverOnOperatorRequest(
         gone: [NodeID]?, request: UInt64, _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
     ) -> RecoveryRequestOutcome {
@@ -63,7 +63,7 @@ extension MembersPolicy {
                     : "its cluster is fixed; see raftctl members")
         }
         guard request != recoveryRequest else { return .alreadyStarted }
-        markLeaderSearchIdleOrActive(of: node, context.file, at: context.now)
+        updateLeaderSearchIdleFlag(of: node, context.file, at: context.now)
         let planner = MembershipPlanner(self, node, context)
         if let reason = planner.manualRecoveryBlocker(gone: gone, of: old) {
             return .refused(reason)

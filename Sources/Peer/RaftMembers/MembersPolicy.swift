@@ -228,7 +228,7 @@ package struct MembersPolicy: Hashable, Sendable {
         defer { deadline = nextDeadline(of: node, context.file, at: context.now) }
         let leads = node.isLeader && node.storage == .writable
         if !leads { blockedChange = nil }
-        markLeaderSearchIdleOrActive(of: node, context.file, at: context.now)
+        updateLeaderSearchIdleFlag(of: node, context.file, at: context.now)
         switch PeerMembershipPhase(of: node) {
         case .empty:
             let waits =
@@ -255,7 +255,7 @@ package struct MembersPolicy: Hashable, Sendable {
     /// A peer listens for other members for a while before it concludes that they are gone. That
     /// period starts again when the probing begins. The members send nothing to a removed peer
     /// unless it probes them, so their earlier silence proves nothing.
-    mutating func markLeaderSearchIdleOrActive(
+    mutating func updateLeaderSearchIdleFlag(
         of node: RaftNode, _ file: ClusterFile, at now: Instant
     ) {
         guard let wasIdle = search?.isIdle else { return }

@@ -40,7 +40,7 @@ extension MembersPolicy {
         var state = known?.value ?? ForeignPeerState()
         state.membershipHeader = header
         if isAnswer { state.confirmedUntil = now + Self.observationLifetime }
-        defer { foreignPeerTable.store(state, for: id, at: source, now) }
+        defer { foreignPeerTable.storeValue(state, for: id, at: source, now) }
         guard let kind = foreignPeerKind(of: id, state, node, at: now), kind != state.reportedKind
         else {
             return nil

@@ -38,7 +38,7 @@ package struct PeerContact: Hashable, Sendable {
     ///
     /// An AppendEntries request carries no record version, so the previously reported version is
     /// kept in that case.
-    fileprivate mutating func update(
+    fileprivate mutating func recordReceivedDatagram(
         _ reported: ConfigurationDigest?, at source: SocketAddress, _ now: Instant, _ gap: Duration
     ) {
         if now >= lastHeardTime + gap { heardSince = now }
@@ -79,7 +79,8 @@ extension MembersPolicy {
         if let index = contacts.index(forKey: peer),
             contacts.values[index].membershipHeader?.disk == digest?.membershipHeader?.disk
         {
-            contacts.values[index].update(digest, at: source, now, node.probationSilenceLimit)
+            contacts.values[index].recordReceivedDatagram(
+                digest, at: source, now, node.probationSilenceLimit)
             return .sameDisk
         }
         if let known = contacts[peer], known.source != source,

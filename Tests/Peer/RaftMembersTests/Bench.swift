@@ -68,7 +68,7 @@ struct Bench {
     }
 
     mutating func recover(gone: [UInt64]) -> RecoveryRequestOutcome {
-        policy.recover(
+        policy.recoverOnOperatorRequest(
             gone: gone.map { NodeID($0) }, request: 9, node, context, using: &generator)
     }
 

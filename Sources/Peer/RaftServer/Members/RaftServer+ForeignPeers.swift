@@ -55,7 +55,7 @@ extension RaftServer {
                 offerRecord(to: from, at: datagram.source, over: &link, &step)
             }
         }
-        recordExchange.foreignPeers.store(link, for: from, at: datagram.source, step.now)
+        recordExchange.foreignPeers.storeValue(link, for: from, at: datagram.source, step.now)
         observeForeignPeer(from, at: datagram.source, header, &step)
     }
 

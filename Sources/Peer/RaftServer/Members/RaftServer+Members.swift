@@ -91,7 +91,7 @@ extension RaftServer {
     ///
     /// Returns the reason if the request is refused, and otherwise `nil`.
     mutating func recover(gone: [NodeID]?, request: UInt64, _ step: inout ServerStep) -> String? {
-        switch membersPolicy.recover(
+        switch membersPolicy.recoverOnOperatorRequest(
             gone: gone, request: request, node, policyContext(at: step.now), using: &step.generator)
         {
         case .started(let record): applyPolicyDecision(.recover(record), &step)
