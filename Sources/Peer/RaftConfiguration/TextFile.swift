@@ -24,7 +24,7 @@ struct TextFile {
     ) throws(ConfigurationError) {
         let content: FileUtilities.BytesAndPermissions
         do {
-            content = try FileUtilities.content(of: path, atMost: maximumBytes + 1)
+            content = try FileUtilities.bytesAndPermissions(of: path, atMost: maximumBytes + 1)
         } catch {
             let found =
                 switch error.number {

@@ -100,9 +100,9 @@ extension Peer {
             let files = try PeerFiles(
                 id, of: file, directory: dataDirectory, keys: ring, lockTimeout: .zero)
             if let keyFile = file.keyFile {
-                try FileUtilities.install(keyLines, at: keyFile, permissions: 0o600)
+                try FileUtilities.installFile(keyLines, at: keyFile, permissions: 0o600)
             }
-            try FileUtilities.install(Array(json.utf8), at: path, permissions: 0o644)
+            try FileUtilities.installFile(Array(json.utf8), at: path, permissions: 0o644)
             return files
         }
     }

@@ -192,7 +192,7 @@ private final class EtcdCluster {
                 --listen-peer-urls \(peer) --initial-advertise-peer-urls \(peer) \
                 --initial-cluster \(cluster) >log\(number) 2>&1
                 """
-            members.append(try AutoKilledProcess(.shell(command)))
+            members.append(try AutoKilledProcess(.forShellCommand(command)))
         }
     }
 

@@ -52,7 +52,7 @@ package struct HTTPSockets: ~Copyable {
     /// accepts at most `acceptsPerIteration` connections.
     package init(listener: CInt, bytesPerRead: Int, acceptsPerIteration: Int) throws(SystemError) {
         let ready = try EpollSet()
-        try ready.add(listener, as: Self.listenerNumber)
+        try ready.addDescriptor(listener, as: Self.listenerNumber)
         self.ready = ready
         self.listener = listener
         self.bytesPerRead = bytesPerRead
@@ -61,7 +61,7 @@ package struct HTTPSockets: ~Copyable {
 
     /// Switches to a new listening socket, after the caller has closed the previous one.
     package mutating func replaceListener(with other: CInt) throws(SystemError) {
-        try ready.add(other, as: Self.listenerNumber)
+        try ready.addDescriptor(other, as: Self.listenerNumber)
         listener = other
         deadline = nil
     }
@@ -88,7 +88,7 @@ package struct HTTPSockets: ~Copyable {
     ) throws(SystemError) -> [Int] {
         if let deadline, now >= deadline {
             self.deadline = nil
-            try ready.change(listener, as: Self.listenerNumber, to: .reading)
+            try ready.changeInterest(listener, as: Self.listenerNumber, to: .reading)
         }
         var affected: [Int] = []
         for member in try ready.readyEvents() {
@@ -113,7 +113,7 @@ package struct HTTPSockets: ~Copyable {
                 guard let stream = try next() else { return }
                 lastNumber += 1
                 let connection = Connection(stream)
-                try ready.add(connection.stream.rawValue, as: lastNumber)
+                try ready.addDescriptor(connection.stream.rawValue, as: lastNumber)
                 connections[lastNumber] = connection
                 server.openConnection(
                     lastNumber, from: ClientIdentity(connection.stream.remoteHost), at: now)
@@ -122,7 +122,7 @@ package struct HTTPSockets: ~Copyable {
                 // next iteration of the event loop.
                 if server.evictConnection() { return }
                 deadline = now + Self.acceptBackoff
-                return try ready.change(listener, as: Self.listenerNumber, to: [])
+                return try ready.changeInterest(listener, as: Self.listenerNumber, to: [])
             }
         }
     }
@@ -172,7 +172,7 @@ package struct HTTPSockets: ~Copyable {
         let interest = isFull ? .writing : inputInterest
         guard interest != connection.interest else { return }
         connection.interest = interest
-        try ready.change(connection.stream.rawValue, as: number, to: interest)
+        try ready.changeInterest(connection.stream.rawValue, as: number, to: interest)
     }
 }
 

@@ -55,7 +55,7 @@ struct BackupTests {
             try files.createSymbolicLink(atPath: "\(folder)/link", withDestinationPath: "file")
             #expect(peers.run("export --output \(folder)/link").status == .done)
             #expect(try text(file) == line)
-            #expect(try FileUtilities.content(of: file, atMost: 1).permissions == 0o640)
+            #expect(try FileUtilities.bytesAndPermissions(of: file, atMost: 1).permissions == 0o640)
             #expect(try files.destinationOfSymbolicLink(atPath: "\(folder)/link") == "file")
         }
     }

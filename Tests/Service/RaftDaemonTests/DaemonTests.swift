@@ -168,7 +168,8 @@ struct DaemonTests {
             let options = DaemonOptions(directory: directory.path)
             let notes = try DaemonDirectory()
             let script = "echo >\(notes.file("locked")); sleep 0.2"
-            var holder = try ChildProcess(.shell("exec flock \(directory.path) -c '\(script)'"))
+            var holder = try ChildProcess(
+                .forShellCommand("exec flock \(directory.path) -c '\(script)'"))
             while notes.read("locked").isEmpty { Poll.sleep(for: .milliseconds(1)) }
             _ = try Daemon(NodeID(1), of: configuration, options)
             #expect(try holder.wait() == .status(0))

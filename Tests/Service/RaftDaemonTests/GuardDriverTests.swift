@@ -155,7 +155,7 @@ struct GuardDriverTests {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
             for isSpared in [false, true] {
-                let child = try LaunchConfiguration.shell("true").start()
+                let child = try LaunchConfiguration.forShellCommand("true").start()
                 while child.state != .ended { Poll.sleep(for: .milliseconds(1)) }
                 stage.driver.reapOrphans(sparing: isSpared ? child : nil)
                 #expect(child.state == (isSpared ? .ended : nil))

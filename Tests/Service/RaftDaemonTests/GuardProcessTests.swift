@@ -145,7 +145,7 @@ struct GuardProcessTests {
             #expect(throws: SystemError.self) {
                 try guardian.runLoop(cleaningUpAfter: Term(7))
             }
-            #expect(try ChildReaper.findEndedChild() == ChildReaper.Outcome.none)
+            #expect(try ChildReaper.findEndedChild() == ChildReaper.ChildSearchResult.none)
         }
     }
 
@@ -179,7 +179,7 @@ struct GuardProcessTests {
             // SIGALRM ends the test if the guard would wait forever.
             alarm(20)
             try guardian.runLoop(cleaningUpAfter: nil)
-            #expect(try ChildReaper.findEndedChild() == ChildReaper.Outcome.none)
+            #expect(try ChildReaper.findEndedChild() == ChildReaper.ChildSearchResult.none)
         }
     }
 
@@ -191,7 +191,7 @@ struct GuardProcessTests {
             let directory = try DaemonDirectory()
             let changeDirectory = "cd \(directory.path);"
             var starter = try ChildProcess(
-                .shell("\(changeDirectory) sleep 1000 & echo $! >daemon"))
+                .forShellCommand("\(changeDirectory) sleep 1000 & echo $! >daemon"))
             guard try starter.wait() == .status(0),
                 let daemon = CInt(directory.read("daemon").dropLast()).flatMap(ProcessID.init)
             else { throw Unexpected() }
@@ -214,7 +214,7 @@ struct GuardProcessTests {
                 socket: FileDescriptor(owning: dup(socket.descriptor)),
                 daemon: ProcessExitMonitor(daemon))
             try guardian.runLoop(cleaningUpAfter: nil)
-            #expect(try ChildReaper.findEndedChild() == ChildReaper.Outcome.none)
+            #expect(try ChildReaper.findEndedChild() == ChildReaper.ChildSearchResult.none)
             #expect(try peer.receive(maximumBytes: 9)?.bytes == [7])
         }
     }

@@ -307,7 +307,7 @@ struct GuardTasksTests {
     func orphans() async {
         await #expect(processExitsWith: .success) {
             try ThisProcess.adoptOrphans()
-            let shell = { LaunchConfiguration.shell($0, environment: .inherited) }
+            let shell = { LaunchConfiguration.forShellCommand($0, environment: .inherited) }
             var starter = try ChildProcess(shell("sleep 1000 & setsid sleep 1000 & exit 0"))
             _ = try starter.wait()
             let hook = try shell("sleep 1000; true").start()

@@ -29,11 +29,11 @@ struct LocalFileSystemTests {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let path = directory + "/key"
         for name in [path, directory + "/.key.new"] { try FileUtilities.write("old", to: name) }
-        try FileUtilities.install([1, 2], at: path, permissions: 0o660)
+        try FileUtilities.installFile([1, 2], at: path, permissions: 0o660)
         #expect(throws: SystemError.self) {
-            try FileUtilities.install([3], at: path, permissions: 0o600, group: "no such group")
+            try FileUtilities.installFile([3], at: path, permissions: 0o600, group: "no such group")
         }
-        let content = try FileUtilities.content(of: path, atMost: 9)
+        let content = try FileUtilities.bytesAndPermissions(of: path, atMost: 9)
         #expect(content.bytes == [1, 2])
         #expect(content.permissions == 0o660)
         try FileUtilities.remove(path)

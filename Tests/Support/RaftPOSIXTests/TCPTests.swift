@@ -99,7 +99,7 @@ struct TCPTests {
         let client = try connect(to: listener.localAddress)
         let server = try accept(from: listener)
         let set = try EpollSet()
-        try set.add(server.rawValue, as: 7, for: .writing)
+        try set.addDescriptor(server.rawValue, as: 7, for: .writing)
         let block = ArraySlice(repeating: UInt8(1), count: 1 << 16)
         while case .written = try server.write(block) {}
         #expect(try set.readyEvents() == [])
@@ -112,17 +112,17 @@ struct TCPTests {
     func epollSet() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let set = try EpollSet()
-        try set.add(listener.descriptor, as: 0)
+        try set.addDescriptor(listener.descriptor, as: 0)
         let one = try connect(to: listener.localAddress)
         #expect(try waitUntilReadable(set.descriptor))
         #expect(try set.readyEvents() == [EpollSet.Event(number: 0, canRead: true)])
         let server = try accept(from: listener)
-        try set.add(server.rawValue, as: 5)
+        try set.addDescriptor(server.rawValue, as: 5)
         #expect(try set.readyEvents() == [])
         #expect(try one.write([9]) == .written(1))
         #expect(try waitUntilReadable(set.descriptor))
         #expect(try set.readyEvents().map(\.number) == [5])
-        try set.change(server.rawValue, as: 5, to: [])
+        try set.changeInterest(server.rawValue, as: 5, to: [])
         #expect(try set.readyEvents() == [])
     }
 }

@@ -27,13 +27,15 @@ struct UDPSocketTests {
         _ = other.prepareForBatches()
         let lengths = Array(repeating: 90, count: 70) + [40, 90, 0, 100, 101, 101, 1]
         let sent = lengths.enumerated().map { [UInt8](repeating: UInt8($0), count: $1) }
-        #expect(one.send(sent, to: other.localAddress, usesSegmentation: hasSegments) == sent.count)
+        #expect(
+            one.sendBatch(sent, to: other.localAddress, usesSegmentation: hasSegments) == sent.count
+        )
         let buffer = ReceiveBuffer()
         var received: [Datagram] = []
         while received.count < sent.count {
             let states = try Poll.wait(for: [other.descriptor], until: .now + .seconds(20))
             try #require(!states[0].isEmpty)
-            received += try other.receive(through: buffer, maximumBytes: 100).datagrams
+            received += try other.receiveBatch(through: buffer, maximumBytes: 100).datagrams
         }
         #expect(received.map(\.bytes) == sent.map { Array($0.prefix(100)) })
         #expect(received.map(\.isTruncated) == lengths.map { $0 > 100 })

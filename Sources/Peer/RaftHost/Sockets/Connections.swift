@@ -172,7 +172,7 @@ struct Connections {
         if connection.bufferedDatagrams.isEmpty, ready.isReady(connection.descriptor) {
             if let failure = connection.socket.nextFailure(&ready) { return failure }
             guard
-                let (datagrams, hasMore) = try? connection.socket.receive(
+                let (datagrams, hasMore) = try? connection.socket.receiveBatch(
                     through: buffer, maximumBytes: Limits.datagramBytes)
             else {
                 close(connection)

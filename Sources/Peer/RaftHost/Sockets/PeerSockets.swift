@@ -88,7 +88,7 @@ package struct PeerSockets: ~Copyable {
                     to: peer, at: first.destination, sharingPortWith: listeners)
             {
                 batch = batch.dropFirst(
-                    connection.socket.send(
+                    connection.socket.sendBatch(
                         batch.map { $0.bytes }, to: first.destination,
                         usesSegmentation: connection.usesSegmentation))
             }

@@ -100,9 +100,10 @@ extension Installation {
         }
         var arguments = ["--check", "--before-setup", "--json"]
         arguments += ["--config", file, "--data-dir", paths.dataDirectory]
-        try FileUtilities.install(files.clusterFileText.systemBytes, at: file, permissions: 0o600)
+        try FileUtilities.installFile(
+            files.clusterFileText.systemBytes, at: file, permissions: 0o600)
         if let text = files.keyFileText {
-            try FileUtilities.install(text.systemBytes, at: keys, permissions: 0o600)
+            try FileUtilities.installFile(text.systemBytes, at: keys, permissions: 0o600)
             arguments += ["--key-file", keys]
         }
         let check = try CompletedProcess(raftd, arguments + service.raftdArguments)

@@ -73,7 +73,9 @@ extension Installation {
     ///
     /// The result is `nil` if the file does not exist or cannot be read.
     func readFile(at path: String) throws -> MachineFacts.FileSnapshot? {
-        guard let content = try? FileUtilities.content(of: path, atMost: Invitation.maximumSize)
+        guard
+            let content = try? FileUtilities.bytesAndPermissions(
+                of: path, atMost: Invitation.maximumSize)
         else { return nil }
         return MachineFacts.FileSnapshot(
             text: String(systemBytes: content.bytes), permissions: content.permissions,

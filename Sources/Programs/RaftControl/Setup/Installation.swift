@@ -157,7 +157,7 @@ final class Installation {
         _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil
     ) throws {
         try FileUtilities.makeReadableDirectory(path.parentDirectory)
-        try FileUtilities.install(
+        try FileUtilities.installFile(
             text.systemBytes, at: path, permissions: permissions, group: group)
     }
 }

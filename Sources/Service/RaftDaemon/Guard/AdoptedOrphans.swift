@@ -21,7 +21,7 @@ struct AdoptedOrphans {
     func killAll() -> [GuardSupervisor.Input] {
         reap()
         // Without children, no search is needed.
-        if (try? ChildReaper.findEndedChild()) == ChildReaper.Outcome.none {
+        if (try? ChildReaper.findEndedChild()) == ChildReaper.ChildSearchResult.none {
             return [.leftoversGone]
         }
         let remaining = ProcessID.current.descendants(except: spared)

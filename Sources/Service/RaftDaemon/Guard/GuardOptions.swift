@@ -136,7 +136,7 @@ extension GuardOptions {
         do throws(SystemError) {
             var child = try ChildProcess(
                 droppingNetworkRights(
-                    .shell(cleanup, environment: environment, adoptingOrphans: true)))
+                    .forShellCommand(cleanup, environment: environment, adoptingOrphans: true)))
             while Instant.now < deadline, !signals.hasStopSignal() {
                 if let exit = try child.reap() {
                     return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")

@@ -98,8 +98,8 @@ struct GuardTasks {
             options.command.first.map {
                 LaunchConfiguration($0, Array(options.command.dropFirst()), diesWithParent: true)
             }
-        case .check: options.check.map { .shell($0, adoptingOrphans: true) }
-        case .cleanup: options.cleanup.map { .shell($0, adoptingOrphans: true) }
+        case .check: options.check.map { .forShellCommand($0, adoptingOrphans: true) }
+        case .cleanup: options.cleanup.map { .forShellCommand($0, adoptingOrphans: true) }
         }
     }
 
@@ -156,7 +156,7 @@ extension GuardTasks {
     mutating func terminateAll() {
         let groups = mainProcesses
         for group in groups {
-            group.sendToGroup(number: stopSignalNumber)
+            group.sendToGroup(signalNumber: stopSignalNumber)
             // A stopped process handles the signal only after it is resumed.
             group.sendToGroup(.resume)
         }
@@ -174,7 +174,7 @@ extension GuardTasks {
     private var stopSignalNumber: CInt { CInt(options.stopSignal.number) }
 
     private func sendStopSignal(to process: ProcessID) {
-        try? process.send(number: stopSignalNumber)
+        try? process.send(signalNumber: stopSignalNumber)
         try? process.send(.resume)
     }
 

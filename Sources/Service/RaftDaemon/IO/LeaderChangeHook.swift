@@ -25,7 +25,7 @@ struct LeaderChangeHook: ~Copyable {
         guard let command else { return .hookEnded }
         var environment = environment
         for variable in event.environmentVariables { environment[variable.name] = variable.value }
-        var launch = LaunchConfiguration.shell(command, environment: environment)
+        var launch = LaunchConfiguration.forShellCommand(command, environment: environment)
         launch.dropsNetworkRights = dropsNetworkRights
         do throws(SystemError) {
             running = try ChildProcess(launch)

@@ -137,7 +137,7 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
             throw ResourceError("no interface has a network that contains \(host)")
         }
         let found = try ResourceError.wrappingSystemErrors(for: host) { () throws(SystemError) in
-            try routing.interface(
+            try routing.lookUpInterface(
                 named: interface, index: interface == nil ? nearest?.interface ?? 0 : 0)
         }
         guard let found else {

@@ -41,7 +41,7 @@ extension FileUtilities {
     /// removed. Two processes must therefore not install the same path at the same time.
     ///
     /// - Throws: ``SystemError``, if the file cannot be written or the group does not exist.
-    package static func install(
+    package static func installFile(
         _ bytes: [UInt8], at path: String, permissions: UInt32, group: String? = nil
     ) throws(SystemError) {
         var groupID: gid_t?

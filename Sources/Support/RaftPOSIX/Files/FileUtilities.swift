@@ -20,7 +20,7 @@ package enum FileUtilities {
     /// that was read.
     ///
     /// - Throws: ``SystemError``, if the file cannot be read or is a directory.
-    package static func content(of path: String, atMost limit: Int) throws(SystemError)
+    package static func bytesAndPermissions(of path: String, atMost limit: Int) throws(SystemError)
         -> BytesAndPermissions
     {
         let file = try FileDescriptor(reading: path)
@@ -37,7 +37,7 @@ package enum FileUtilities {
 
     /// Reads up to `limit` bytes from the beginning of the file at this path.
     package static func read(_ path: String, atMost limit: Int) throws(SystemError) -> [UInt8] {
-        try content(of: path, atMost: limit).bytes
+        try bytesAndPermissions(of: path, atMost: limit).bytes
     }
 
     /// Reads a whole file as UTF-8 text, for example a file in `/proc`.

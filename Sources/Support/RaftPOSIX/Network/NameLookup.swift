@@ -57,12 +57,12 @@ package func resolve(host: String, port: UInt16) throws(ResolveError) -> [Socket
     let result = unsafe getaddrinfo(host, nil, &hints, &answers)
     guard result == 0 else { throw ResolveError(host, failedWith: result) }
     defer { unsafe freeaddrinfo(answers) }
-    let addresses = unsafe addresses(in: answers, port: port)
+    let addresses = unsafe socketAddresses(in: answers, port: port)
     guard !addresses.isEmpty else { throw ResolveError(host, failedWith: EAI_NONAME) }
     return addresses
 }
 
-private func addresses(
+private func socketAddresses(
     in answers: UnsafeMutablePointer<addrinfo>?, port: UInt16
 ) -> [SocketAddress] {
     var addresses: [SocketAddress] = []

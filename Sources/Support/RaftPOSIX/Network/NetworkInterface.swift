@@ -64,10 +64,15 @@ extension SocketAddress {
     /// Creates an address with port 0 from the bytes of an IP address, and fails unless there are 4
     /// or 16 bytes.
     init?(hostBytes bytes: ArraySlice<UInt8>) {
-        func bits(_ part: ArraySlice<UInt8>) -> UInt64 { part.reduce(0) { $0 << 8 | UInt64($1) } }
+        func bigEndianValue(_ part: ArraySlice<UInt8>) -> UInt64 {
+            part.reduce(0) { $0 << 8 | UInt64($1) }
+        }
         switch bytes.count {
-        case 4: self.init(.ipv4(UInt32(bits(bytes))), port: 0)
-        case 16: self.init(.ipv6(high: bits(bytes.prefix(8)), low: bits(bytes.suffix(8))), port: 0)
+        case 4: self.init(.ipv4(UInt32(bigEndianValue(bytes))), port: 0)
+        case 16:
+            self.init(
+                .ipv6(high: bigEndianValue(bytes.prefix(8)), low: bigEndianValue(bytes.suffix(8))),
+                port: 0)
         case _: return nil
         }
     }

@@ -48,7 +48,7 @@ package final class RoutingSocket {
     package func addresses(_ family: SocketAddress.Family) throws(SystemError) -> [InterfaceAddress]
     {
         let header = [UInt8(family.number), 0, 0, 0, 0, 0, 0, 0]
-        return try request(.getAddress, .all, header).compactMap { body in
+        return try sendNetlinkRequest(.getAddress, .all, header).compactMap { body in
             let attributes = body.dropFirst(header.count)
             let bytes =
                 attributes.attribute(AttributeType.local)
@@ -65,7 +65,7 @@ package final class RoutingSocket {
     /// Looks up an interface by its name, or by its index if `name` is `nil`.
     ///
     /// The result is `nil` if there is no such interface.
-    package func interface(
+    package func lookUpInterface(
         named name: String?, index: UInt32 = 0
     ) throws(SystemError) -> NetworkInterface? {
         let header: [UInt8] = [0, 0, 0, 0] + index.hostOrder + [0, 0, 0, 0, 0, 0, 0, 0]
@@ -73,7 +73,7 @@ package final class RoutingSocket {
             name.map { Self.encodeAttribute(AttributeType.name, $0.systemBytes + [0]) } ?? []
         let body: ArraySlice<UInt8>?
         do {
-            body = try request(.getLink, .single, header + selector).first
+            body = try sendNetlinkRequest(.getLink, .single, header + selector).first
         } catch {
             guard error.number == .noSuchDevice else { throw error }
             return nil
@@ -104,7 +104,7 @@ package final class RoutingSocket {
         let lifetimes = [isIPv6 ? 0 : lifetime, lifetime, 0, 0].flatMap(\.hostOrder)
         let body = Self.addressMessageBody(
             for: address, flags: isIPv6 ? Self.noDuplicateDetection : 0)
-        _ = try request(
+        _ = try sendNetlinkRequest(
             .newAddress, .upsert, body + Self.encodeAttribute(AttributeType.lifetimes, lifetimes))
     }
 
@@ -132,14 +132,15 @@ package final class RoutingSocket {
             family == .ipv4
                 ? (AttributeType.source, bytes) : (AttributeType.expiry, lifetime.hostOrder),
         ]
-        _ = try request(.newRoute, .upsert, header + attributes.flatMap(Self.encodeAttribute))
+        _ = try sendNetlinkRequest(
+            .newRoute, .upsert, header + attributes.flatMap(Self.encodeAttribute))
     }
 
     /// Removes an address from its interface, and does nothing if the address or the interface no
     /// longer exists.
     package func remove(_ address: InterfaceAddress) throws(SystemError) {
         do {
-            _ = try request(
+            _ = try sendNetlinkRequest(
                 .deleteAddress, .single, Self.addressMessageBody(for: address, flags: 0))
         } catch {
             guard [.addressNotAvailable, .noSuchDevice].contains(error.number) else { throw error }
@@ -169,7 +170,7 @@ package final class RoutingSocket {
     }
 
     /// Sends a netlink request, and returns the bodies of the kernel's replies.
-    private func request(
+    private func sendNetlinkRequest(
         _ kind: MessageType, _ mode: RequestFlags, _ body: [UInt8]
     ) throws(SystemError) -> [ArraySlice<UInt8>] {
         sequence &+= 1

@@ -74,7 +74,7 @@ extension UDPSocket {
     ///   - usesSegmentation: Whether to use segmentation offload (`UDP_SEGMENT`), which passes
     ///     datagrams of equal length through the kernel as one message.
     /// - Returns: The number of datagrams that the kernel accepted.
-    package borrowing func send(
+    package borrowing func sendBatch(
         _ datagrams: [[UInt8]], to destination: SocketAddress, usesSegmentation: Bool
     ) -> Int {
         let lengths = datagrams.map { $0.count }
@@ -92,7 +92,7 @@ extension UDPSocket {
     /// The ``Datagram/destination`` of these datagrams is always `nil`.
     ///
     /// - Throws: ``SystemError``, only if the socket itself is no longer usable.
-    package borrowing func receive(
+    package borrowing func receiveBatch(
         through buffer: ReceiveBuffer, maximumBytes: Int
     ) throws(SystemError) -> (datagrams: [Datagram], hasMore: Bool) {
         for _ in 0..<Self.maximumAttempts {

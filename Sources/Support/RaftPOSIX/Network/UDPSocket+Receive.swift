@@ -46,7 +46,7 @@ extension UDPSocket {
         var source: SocketAddress?
         var destination: SocketAddress.Host?
         let bytes = unsafe [UInt8](unsafeUninitializedCapacity: maximumBytes) { buffer, count in
-            unsafe (length, source, destination) = receive(into: buffer)
+            unsafe (length, source, destination) = receiveWithAddresses(into: buffer)
             number = .last
             count = min(max(length, 0), maximumBytes)
         }
@@ -62,7 +62,7 @@ extension UDPSocket {
     /// destination.
     ///
     /// The length is −1 if the call failed.
-    private borrowing func receive(
+    private borrowing func receiveWithAddresses(
         into buffer: UnsafeMutableBufferPointer<UInt8>
     ) -> (Int, SocketAddress?, SocketAddress.Host?) {
         guard !localAddress.isWildcard else { return unsafe receiveWithDestination(into: buffer) }

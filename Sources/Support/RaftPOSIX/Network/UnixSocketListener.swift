@@ -86,7 +86,7 @@ package struct UnixSocketClient: Hashable, Sendable {
     package var isPrivileged: Bool { user == 0 || user == geteuid() }
 
     /// Whether the current process has permission to kill the client.
-    package var isKillable: Bool { (try? process?.send(number: 0)) != nil }
+    package var isKillable: Bool { (try? process?.send(signalNumber: 0)) != nil }
 
     /// Returns whether the client is a descendant of the given process.
     ///

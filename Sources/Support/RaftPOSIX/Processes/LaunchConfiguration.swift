@@ -77,7 +77,7 @@ package struct LaunchConfiguration: Sendable {
     /// Returns a configuration that runs a command with `/bin/sh -c`.
     ///
     /// The shell is killed when the thread that started it ends.
-    package static func shell(
+    package static func forShellCommand(
         _ command: String, environment: Environment = .inherited, adoptingOrphans: Bool = false
     ) -> LaunchConfiguration {
         var launch = LaunchConfiguration(
@@ -98,7 +98,7 @@ package struct LaunchConfiguration: Sendable {
         let result = unsafe withCStringArray([program, name ?? program] + arguments) { strings in
             unsafe withCStringArray(environment.entries) { entries in
                 unsafe inheritedDescriptors.withUnsafeBufferPointer { inheritedDescriptors in
-                    unsafe start(strings, entries, inheritedDescriptors)
+                    unsafe spawnProcess(strings, entries, inheritedDescriptors)
                 }
             }
         }
@@ -109,7 +109,7 @@ package struct LaunchConfiguration: Sendable {
     /// Starts the program from C strings, and returns its process ID, or −1 on failure.
     ///
     /// The first element of `strings` is the program, and the others are its `argv`.
-    private func start(
+    private func spawnProcess(
         _ strings: UnsafePointer<UnsafeMutablePointer<CChar>?>,
         _ entries: UnsafePointer<UnsafeMutablePointer<CChar>?>,
         _ inherited: UnsafeBufferPointer<CInt>

@@ -148,7 +148,7 @@ func directoryEntries(_ path: String) -> [String] {
 /// Finds and reaps child processes that have ended, including adopted orphans.
 package enum ChildReaper {
     /// The result of checking for a child that has ended.
-    package enum Outcome: Hashable, Sendable {
+    package enum ChildSearchResult: Hashable, Sendable {
         /// A child has ended in the given way, and keeps its process ID until it is reaped.
         case ended(ProcessID, ChildExit)
 
@@ -163,7 +163,7 @@ package enum ChildReaper {
     }
 
     /// Checks whether any child has ended, without blocking and without reaping the child.
-    package static func findEndedChild() throws(SystemError) -> Outcome {
+    package static func findEndedChild() throws(SystemError) -> ChildSearchResult {
         var exit = csystem_exit()
         do throws(SystemError) {
             let child = try systemCall("waitid") { unsafe csystem_ended_child(&exit) }

@@ -38,11 +38,13 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
     ///
     /// - Throws: ``SystemError``. Its number is ``ErrorNumber/noSuchProcess`` if the process does
     ///   not exist.
-    package func send(_ signal: Signal) throws(SystemError) { try send(number: signal.rawValue) }
+    package func send(_ signal: Signal) throws(SystemError) {
+        try send(signalNumber: signal.rawValue)
+    }
 
     /// Sends the signal with the given number to the process with this ID, like ``send(_:)``.
-    package func send(number: CInt) throws(SystemError) {
-        try systemCall("kill", "\(self)") { kill(rawValue, number) }
+    package func send(signalNumber: CInt) throws(SystemError) {
+        try systemCall("kill", "\(self)") { kill(rawValue, signalNumber) }
     }
 
     /// Sends a signal to the process group that this process leads, and returns false if there is
@@ -51,12 +53,14 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
     /// Use this only for a child process that has not been reaped yet. The ID of any other process
     /// may have been reused by an unrelated process.
     @discardableResult
-    package func sendToGroup(_ signal: Signal) -> Bool { sendToGroup(number: signal.rawValue) }
+    package func sendToGroup(_ signal: Signal) -> Bool {
+        sendToGroup(signalNumber: signal.rawValue)
+    }
 
     /// Sends the signal with this number to the process group that this process leads, like
     /// ``sendToGroup(_:)``.
     @discardableResult
-    package func sendToGroup(number: CInt) -> Bool { kill(-rawValue, number) == 0 }
+    package func sendToGroup(signalNumber: CInt) -> Bool { kill(-rawValue, signalNumber) == 0 }
 
     /// The ID of the process group to which this process belongs, which is the process ID of the
     /// group's leader.

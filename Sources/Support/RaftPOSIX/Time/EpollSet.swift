@@ -43,20 +43,20 @@ package struct EpollSet: ~Copyable, Sendable {
     /// Adds an open descriptor to the set, with a number that identifies it in events.
     ///
     /// Closing the descriptor removes it from the set.
-    package borrowing func add(
+    package borrowing func addDescriptor(
         _ descriptor: CInt, as number: Int, for interest: Interest = .reading
     ) throws(SystemError) {
-        try register(descriptor, as: number, isNew: true, interest)
+        try addOrModifyDescriptor(descriptor, as: number, isNew: true, interest)
     }
 
     /// Changes the kinds of readiness to watch for on a descriptor that is already in the set.
-    package borrowing func change(
+    package borrowing func changeInterest(
         _ descriptor: CInt, as number: Int, to interest: Interest
     ) throws(SystemError) {
-        try register(descriptor, as: number, isNew: false, interest)
+        try addOrModifyDescriptor(descriptor, as: number, isNew: false, interest)
     }
 
-    private borrowing func register(
+    private borrowing func addOrModifyDescriptor(
         _ descriptor: CInt, as number: Int, isNew: Bool, _ interest: Interest
     ) throws(SystemError) {
         try systemCall("epoll_ctl") {

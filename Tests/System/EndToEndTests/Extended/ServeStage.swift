@@ -25,7 +25,7 @@ final class ServeStage {
             "ulimit -n \(files); exec \(raftctl) serve --config \(cluster.configurationPath) "
             + "--here \(leadership.leader) --listen 127.0.0.1:0 --timeout 20000"
         let directory = cluster.directory
-        server = try ChildProcess(.shell("\(serve) >\(directory.file("served"))"))
+        server = try ChildProcess(.forShellCommand("\(serve) >\(directory.file("served"))"))
         address = try cluster.wait(for: "the server's address", upTo: .seconds(20)) { _ in
             let words = directory.read("served").split(separator: "/")
             return words.count == 3 ? SocketAddress(text: String(words[1])) : nil
