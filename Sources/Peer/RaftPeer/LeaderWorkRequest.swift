@@ -14,7 +14,7 @@ internal import RaftPOSIX
 /// had to cancel the work, the work would now run on two machines. Instead, the watchdog wakes up
 /// at the scheduled time, and cancels the work on peer 1 before peer 2 starts.
 final class LeaderWorkRequest: Sendable {
-    private struct State {
+    private struct CancellationState {
         var cancellationTime = Instant.zero
         var cancel: (@Sendable () -> Void)?
 
@@ -29,7 +29,7 @@ final class LeaderWorkRequest: Sendable {
     /// It is resolved as soon as the peer holds the leader's lease.
     let term = Promise<Term>()
 
-    private let state = Locked(State())
+    private let state = Locked(CancellationState())
     private let wakeup = WakeupCondition()
 
     /// Sets the time at which the watchdog cancels the leader's work, replacing any earlier

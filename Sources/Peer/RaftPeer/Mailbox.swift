@@ -53,24 +53,24 @@ struct ReloadedFiles: Sendable {
 /// The mailbox also tracks whether the peer has started or stopped, and holds the locked data
 /// directory until the peer's thread takes it over.
 final class Mailbox: Sendable {
-    private enum Phase { case prepared, running, stopped }
+    private enum PeerLifecyclePhase { case prepared, running, stopped }
 
-    private struct State {
-        var phase = Phase.prepared
+    private struct MailboxState {
+        var phase = PeerLifecyclePhase.prepared
         var status: PeerStatus
         var requests: [PeerRequest] = []
         var observers: [Int: AsyncStream<PeerStatus>.Continuation] = [:]
         var lastObserver = 0
     }
 
-    private let state: Locked<State>
+    private let state: Locked<MailboxState>
     private let files: Locked<PeerFiles?>
     private let bell: WakeupPipe
 
     init(_ files: consuming PeerFiles) throws {
         let status = PeerStatus(term: files.storage.state.term)
         bell = try WakeupPipe()
-        state = Locked(State(status: status))
+        state = Locked(MailboxState(status: status))
         self.files = Locked(files)
     }
 
@@ -101,7 +101,7 @@ final class Mailbox: Sendable {
         }
     }
 
-    private func post(_ request: PeerRequest, mayWait: Bool) -> Phase {
+    private func post(_ request: PeerRequest, mayWait: Bool) -> PeerLifecyclePhase {
         let (phase, isFirst) = state.withLock { state in
             let waitsForStart = state.phase == .prepared && mayWait
             guard state.phase == .running || waitsForStart else { return (state.phase, false) }

@@ -154,7 +154,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         do {
             try SystemThread.startWithoutSignals { [stateMachineThread, listenAddress, log] in
                 let result = Result {
-                    try PeerThread.run(
+                    try PeerThread.runPeerUntilStopped(
                         mailbox, stateMachineThread, listening: listenAddress, log: log)
                 }
                 stateMachineThread.stop { end.resolve(result) }

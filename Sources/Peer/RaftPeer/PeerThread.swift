@@ -30,7 +30,7 @@ struct PeerThread: Host, ~Copyable {
 
     /// Runs a peer until it is asked to stop, and then frees its port and data directory and closes
     /// the mailbox.
-    static func run(
+    static func runPeerUntilStopped(
         _ mailbox: Mailbox, _ machine: StateMachineThread, listening: PeerAddress?,
         log: Log?
     ) throws {

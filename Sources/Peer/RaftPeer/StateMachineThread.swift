@@ -40,7 +40,7 @@ final class StateMachineThread: Sendable {
         }
     }
 
-    private struct State {
+    private struct JobQueueState {
         /// The worker and its initial state machine, held here until the thread starts.
         ///
         /// If the thread's closure captured the state machine instead, it would keep a copy alive.
@@ -54,7 +54,7 @@ final class StateMachineThread: Sendable {
         var isReleased = false
     }
 
-    private let state: Locked<State>
+    private let state: Locked<JobQueueState>
     private let wakeup = WakeupCondition()
 
     /// Starts the thread, which first restores the state machine from the snapshot, if there is
@@ -64,7 +64,8 @@ final class StateMachineThread: Sendable {
         post: @escaping @Sendable (PeerRequest) -> Void
     ) throws {
         state = Locked(
-            State(worker: Worker(stateMachine: stateMachine, initialSnapshot: snapshot, post: post))
+            JobQueueState(
+                worker: Worker(stateMachine: stateMachine, initialSnapshot: snapshot, post: post))
         )
         try SystemThread.startWithoutSignals { [state, wakeup] in
             guard var worker = state.withLock({ $0.worker.take() }) else { return }
@@ -126,7 +127,8 @@ final class StateMachineThread: Sendable {
         ///
         /// The result is `false` when the thread should exit, because nothing is queued and the
         /// `StateMachineThread` has been deallocated.
-        mutating func runNextJobOrRead(from state: Locked<State>, _ wakeup: WakeupCondition) -> Bool
+        mutating func runNextJobOrRead(from state: Locked<JobQueueState>, _ wakeup: WakeupCondition)
+            -> Bool
         {
             if let snapshot = initialSnapshot.take() {
                 restore(snapshot, from: "in the data directory")
