@@ -22,7 +22,7 @@ extension Preflight {
             }
             checkNameServerDependency(on: floating)
             do {
-                let placement = try floating.findPlacement()
+                let placement = try floating.findInterfaceAndPrefix()
                 let found = "/\(placement.prefix) on \(placement.interface.name.printable)"
                 report.add(
                     placement.problem == nil ? .good : .doubtful,

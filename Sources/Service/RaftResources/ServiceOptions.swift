@@ -72,9 +72,9 @@ package struct ServiceOptions: Hashable, Sendable {
     package init(_ arguments: ParsedArguments) throws(UsageError) {
         let defaults = (plan: GuardPlan(), check: HealthCheckPlan())
         command = arguments.trailingArguments ?? []
-        units = try arguments.distinctValues(
+        units = try arguments.parseDistinctFlagValues(
             .unit, "a service of systemd, such as nginx", UnitName.init)
-        addresses = try arguments.distinctValues(
+        addresses = try arguments.parseDistinctFlagValues(
             .floatingAddress, "ADDRESS[/PREFIX][%INTERFACE], such as 10.0.1.99/24",
             FloatingAddress.init)
         isStandby = arguments.has(.standby)
@@ -98,11 +98,11 @@ package struct ServiceOptions: Hashable, Sendable {
         plannedGrace = usesUnitTimeout ? .seconds(86_400) : grace
         stopSignal = try arguments.stopSignal() ?? defaults.plan.stopSignal
         stopsMainFirst = arguments.has(.stopMainFirst)
-        if let conflict = firstConflict(in: arguments) { throw arguments.usageError(conflict) }
+        if let conflict = firstFlagConflict(in: arguments) { throw arguments.usageError(conflict) }
     }
 
     /// Returns an error message for the first conflict between flags, or `nil` if there is none.
-    private func firstConflict(in arguments: ParsedArguments) -> String? {
+    private func firstFlagConflict(in arguments: ParsedArguments) -> String? {
         if !units.isEmpty {
             guard command.isEmpty else { return "--unit excludes a command: give one of the two" }
             guard !isStandby else { return "--unit excludes --standby, which needs a command" }
@@ -133,7 +133,7 @@ package struct ServiceOptions: Hashable, Sendable {
 
 extension ParsedArguments {
     /// Parses all values of a repeatable flag, and drops duplicates.
-    fileprivate func distinctValues<Value: Equatable>(
+    fileprivate func parseDistinctFlagValues<Value: Equatable>(
         _ flag: Flag, _ expected: String, _ parse: (String) -> Value?
     ) throws(UsageError) -> [Value] {
         var found: [Value] = []

@@ -85,7 +85,7 @@ private let pinnedStrings: [Strings] = [
         ["itself", "lease", "ordered", "check", "address", "shutdown"]),
     Strings(ExitPolicy.self, ["restart", "resign", "exit"]),
     Strings(ForeignPeer.Kind.self, ["elder", "member", "foreign"]),
-    Strings(DockerCommand.Action.self, ["run", "create", "start", "update", "up"]),
+    Strings(DockerCommand.Subcommand.self, ["run", "create", "start", "update", "up"]),
     Strings(
         Counters.LeaderChangeCause.self,
         ["start", "timeout", "silent", "refused", "deposed", "handover", "unknown"]),

@@ -113,7 +113,7 @@ struct GuardDriver: ~Copyable {
     mutating func advance(sparing spared: ProcessID?) -> [ServiceInput] {
         // systemd's descriptor need not be watched, because the supervisor has a deadline every few
         // milliseconds while it waits for systemd.
-        let events = resources.units?.receive().map(GuardSupervisor.Input.unit) ?? []
+        let events = resources.units?.receiveEvents().map(GuardSupervisor.Input.unit) ?? []
         return (readReports() + events + [.clockAdvanced]).flatMap {
             handleSupervisorInput($0, sparing: spared)
         }

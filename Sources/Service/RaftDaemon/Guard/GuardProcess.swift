@@ -162,7 +162,7 @@ package final class GuardProcess {
             inputs.append(.daemonDied)
         }
         for input in inputs where handleInput(input) { return true }
-        for event in resources.units?.receive() ?? [] where handleInput(.unit(event)) {
+        for event in resources.units?.receiveEvents() ?? [] where handleInput(.unit(event)) {
             return true
         }
         tasks.checkOutput?.readNewOutput()

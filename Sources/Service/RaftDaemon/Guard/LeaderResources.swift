@@ -61,7 +61,7 @@ package struct LeaderResources {
             }
             if now < killTime, signals.hasStopSignal() { return }
             var actions = now >= killTime ? controller.kill(at: now) : []
-            for event in events + units.receive() { _ = controller.handle(event, at: now) }
+            for event in events + units.receiveEvents() { _ = controller.handle(event, at: now) }
             actions += controller.advance(at: now)
             events = actions.flatMap(units.perform)
             guard events.isEmpty, !controller.isIdle else { continue }

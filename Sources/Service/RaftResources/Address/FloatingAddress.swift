@@ -22,7 +22,7 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
 
     /// The network interface and prefix length with which a floating address is added on this
     /// machine.
-    package struct Placement: Hashable, Sendable {
+    package struct InterfaceAndPrefix: Hashable, Sendable {
         package let interface: NetworkInterface
         package let prefix: Int
 
@@ -71,14 +71,14 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
     /// Determines the interface and prefix length with which to add the address on this machine.
     ///
     /// - Throws: ``ResourceError`` if this machine lacks the interface or the network.
-    package func findPlacement() throws(ResourceError) -> Placement {
+    package func findInterfaceAndPrefix() throws(ResourceError) -> InterfaceAndPrefix {
         let routing = try ResourceError.wrappingSystemErrors(for: host, RoutingSocket.init)
-        return try findPlacement(among: readLocalAddresses(routing), routing)
+        return try findInterfaceAndPrefix(among: readLocalAddresses(routing), routing)
     }
 
     /// Why this machine currently cannot serve clients at the address, or `nil` if it can.
     package var problem: String? {
-        do { return try findPlacement().problem } catch { return "\(error)" }
+        do { return try findInterfaceAndPrefix().problem } catch { return "\(error)" }
     }
 
     /// Whether the address is assigned to any interface of this machine, no matter which program
@@ -128,9 +128,9 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    func findPlacement(
+    func findInterfaceAndPrefix(
         among present: [InterfaceAddress], _ routing: RoutingSocket
-    ) throws(ResourceError) -> Placement {
+    ) throws(ResourceError) -> InterfaceAndPrefix {
         let networks = present.filter { $0.address != address && $0.networkContains(address) }
         let nearest = networks.max { $0.prefix < $1.prefix }
         guard interface != nil || nearest != nil else {
@@ -147,7 +147,8 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         // network's prefix, it could become the primary address. It would then be the source of
         // outgoing traffic, and removing it would also remove the machine's own address.
         let hasNetwork = networks.contains { $0.interface == found.index }
-        return Placement(interface: found, prefix: hasNetwork ? bitWidth : prefix ?? bitWidth)
+        return InterfaceAndPrefix(
+            interface: found, prefix: hasNetwork ? bitWidth : prefix ?? bitWidth)
     }
 }
 

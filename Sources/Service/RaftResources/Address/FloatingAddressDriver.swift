@@ -20,7 +20,7 @@ package final class FloatingAddressDriver {
     private var held: [AddedAddress] = []
 
     private typealias AddedAddress = (
-        address: InterfaceAddress, placement: FloatingAddress.Placement
+        address: InterfaceAddress, placement: FloatingAddress.InterfaceAndPrefix
     )
 
     /// Opens the sockets that are needed to manage the given addresses.
@@ -59,7 +59,7 @@ package final class FloatingAddressDriver {
         return zip(addresses, held).contains { floating, held in
             let present = (try? floating.readLocalAddresses(routing)) ?? []
             return !present.contains(held.address)
-                || (try? floating.findPlacement(among: present, routing)) != held.placement
+                || (try? floating.findInterfaceAndPrefix(among: present, routing)) != held.placement
         }
     }
 
@@ -71,7 +71,7 @@ package final class FloatingAddressDriver {
         do throws(ResourceError) {
             for floating in addresses {
                 let present = try floating.readLocalAddresses(routing)
-                let placement = try floating.findPlacement(among: present, routing)
+                let placement = try floating.findInterfaceAndPrefix(among: present, routing)
                 let index = placement.interface.index
                 // An existing address keeps its prefix length. With another length, the kernel
                 // would add an IPv4 address a second time.
@@ -84,7 +84,7 @@ package final class FloatingAddressDriver {
                 let prefix = known?.prefix ?? max(placement.prefix, last?.address.prefix ?? 0)
                 let address = InterfaceAddress(
                     floating.address, prefix: prefix, on: index, isPermanent: false)
-                try add(address, to: placement.interface)
+                try addAddress(address, to: placement.interface)
                 if placement.prefix < prefix {
                     // This fails while the interface is down, which `raftd` reports separately.
                     try? routing.addRoute(
@@ -103,7 +103,7 @@ package final class FloatingAddressDriver {
         return .addressHeld(isNew: isNew)
     }
 
-    private func add(
+    private func addAddress(
         _ address: InterfaceAddress, to interface: NetworkInterface
     ) throws(ResourceError) {
         do {
@@ -141,7 +141,8 @@ package final class FloatingAddressDriver {
             for found in present where found.address == floating.address {
                 let isOwn =
                     !found.isPermanent
-                    || (try? floating.findPlacement(among: present, routing))?.interface.index
+                    || (try? floating.findInterfaceAndPrefix(among: present, routing))?.interface
+                        .index
                         == found.interface
                 if isOwn { try? routing.remove(found) }
             }

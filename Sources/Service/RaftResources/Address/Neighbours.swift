@@ -96,7 +96,7 @@ extension FloatingAddress {
     package func probeForAddressConflict(
         within timeout: Duration = .milliseconds(600)
     ) throws(ResourceError) -> String? {
-        let placement = try findPlacement()
+        let placement = try findInterfaceAndPrefix()
         if let problem = placement.problem { throw ResourceError(problem) }
         guard let own = placement.interface.hardwareAddress else { return nil }
         let frames = AddressResolutionFrames(about: address, from: own)

@@ -40,7 +40,7 @@ package struct InstalledUnit: Hashable, Sendable {
         let replies = try ResourceError.wrappingSystemErrors(for: "systemd does not answer") {
             () throws(SystemError) in
             let calls: [BusCall] = [
-                .listUnits([given]), .property("ControlGroup"), .properties(of: given),
+                .listUnits([given]), .getProperty("ControlGroup"), .getProperties(of: given),
             ]
             let limit = Instant.now + SystemdConnection.timeout
             return try SystemdConnection().sendAndWait(calls, until: limit).map { $0.body[0] }

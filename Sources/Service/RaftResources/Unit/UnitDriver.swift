@@ -161,7 +161,7 @@ extension UnitDriver {
         calls = calls(for: request)
         replies = []
         connection.queue(calls)
-        return receive()
+        return receiveEvents()
     }
 
     private func disconnect() {
@@ -171,30 +171,32 @@ extension UnitDriver {
     }
 
     private func calls(for request: UnitRequest) -> [BusCall] {
-        func properties(_ names: [String]) -> [BusCall] {
-            units.flatMap { unit in names.map { .property($0, of: unit) } }
+        func callsToReadProperties(_ names: [String]) -> [BusCall] {
+            units.flatMap { unit in names.map { .getProperty($0, of: unit) } }
         }
         // systemd counts a kill as a failure, and a few quick starts would hit the unit's start
         // limit.
-        let reset = units.map { BusCall.managerMethod("ResetFailedUnit", "\($0)") }
+        let reset = units.map { BusCall.managerMethodCall("ResetFailedUnit", "\($0)") }
         switch request {
         case .start:
-            return reset + units.map { .managerMethod("StartUnit", "\($0)", "replace") }
+            return reset + units.map { .managerMethodCall("StartUnit", "\($0)", "replace") }
                 + calls(for: .queryStatus)
         case .queryStatus:
             // The calls are in this order so that a restart between two of them is not counted
             // twice.
-            return properties(["NRestarts"]) + [.listUnits(units), .property("SystemState")]
-                + properties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
-                + properties(["ControlGroup", "Restart", "RestartUSec"])
-                + properties(["RestartForceExitStatus", "RuntimeMaxUSec"])
-                + properties(UnitObservation.properties)
+            return callsToReadProperties(["NRestarts"]) + [
+                .listUnits(units), .getProperty("SystemState"),
+            ]
+                + callsToReadProperties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
+                + callsToReadProperties(["ControlGroup", "Restart", "RestartUSec"])
+                + callsToReadProperties(["RestartForceExitStatus", "RuntimeMaxUSec"])
+                + callsToReadProperties(UnitObservation.properties)
         case .stop(let resets):
-            return units.map { .managerMethod("StopUnit", "\($0)", "replace") }
-                + properties(["ControlGroup"])
+            return units.map { .managerMethodCall("StopUnit", "\($0)", "replace") }
+                + callsToReadProperties(["ControlGroup"])
                 + calls(for: .queryStopProgress(resets: resets))
         case .stopIgnoringOrder(let names, let resets):
-            return names.map { .managerMethod("StopUnit", $0, "ignore-dependencies") }
+            return names.map { .managerMethodCall("StopUnit", $0, "ignore-dependencies") }
                 + calls(for: .queryStopProgress(resets: resets))
         case .queryStopProgress(let resets):
             return [.listUnits(units), .listJobs, .ownUnitName]
@@ -204,7 +206,7 @@ extension UnitDriver {
     }
 
     /// Reads the replies and signals that systemd has sent, and returns the resulting events.
-    package func receive() -> [UnitEvent] {
+    package func receiveEvents() -> [UnitEvent] {
         guard let connection else { return [] }
         guard let messages = try? connection.sendAndReceive() else {
             disconnect()
@@ -256,17 +258,19 @@ extension UnitDriver {
             return [.disconnected]
         }
         for (index, unit) in units.enumerated() {
-            let group = replyValue(.property("ControlGroup", of: unit)).text
+            let group = replyValue(.getProperty("ControlGroup", of: unit)).text
             if !group.isEmpty {
                 groups[index] = ControlGroup(path: InstalledUnit.cgroupMountPoint + group)
             }
         }
         let states = entries.map { SystemdUnitState($0) }
-        let isWatching = exchanges.contains { call, _ in call == .property("SystemState") }
+        let isWatching = exchanges.contains { call, _ in call == .getProperty("SystemState") }
         observations = []
         for index in gates.indices where isWatching {
             let unit = gates[index].unit
-            var observation = UnitObservation(states[index]) { replyValue(.property($0, of: unit)) }
+            var observation = UnitObservation(states[index]) {
+                replyValue(.getProperty($0, of: unit))
+            }
             observation.contents = observation.inspect(groups[index])
             observations.append(observation)
         }
@@ -278,7 +282,7 @@ extension UnitDriver {
         let queue = SystemdJobQueue(jobs, ownUnit: replyValue(.ownUnitName).text)
         let statuses = gates.enumerated().map { index, gate in
             var status = UnitStatus(gate.unit, entries[index]) {
-                replyValue(.property($0, of: gate.unit))
+                replyValue(.getProperty($0, of: gate.unit))
             }
             status.isSpared = FileUtilities.exists(gate.doNotKillMarkerPath)
             status.isStopDeadlocked = queue.isStopJobDeadlocked(for: status.name)
@@ -289,7 +293,7 @@ extension UnitDriver {
             }
             return status
         }
-        let isShuttingDown = replyValue(.property("SystemState")).text == "stopping"
+        let isShuttingDown = replyValue(.getProperty("SystemState")).text == "stopping"
         let refusal = exchanges.first { $0.member == "StartUnit" && $1.kind == .error }
         let refused = isShuttingDown ? nil : refusal?.1.body[0].text
         return (refused.map { [.refused($0.printable)] } ?? [])

@@ -41,7 +41,7 @@ package struct GatedUnit: Hashable, Sendable {
     package var isLoaded: Bool { settings["LoadState"].text == "loaded" }
 
     /// The text of the systemd drop-in that installs the gate for this unit.
-    package var dropIn: String { gate.dropIn(asRoot: reasonForRoot != nil) }
+    package var dropIn: String { gate.dropInText(asRoot: reasonForRoot != nil) }
 
     /// Whether the installed gate has the wrong privileges, and should be replaced with ``dropIn``.
     ///
@@ -128,16 +128,16 @@ extension GatedUnit {
             let reply = try systemd.sendAndWait([call], until: limit)[0]
             return reply.kind == .reply ? reply.body[0] : .list([])
         }
-        let settings = UnitSettings(gate.unit, try result(of: .properties(of: gate.unit)))
+        let settings = UnitSettings(gate.unit, try result(of: .getProperties(of: gate.unit)))
         var unit = GatedUnit(gate: gate, settings: settings)
         unit.automounts = .ofThisMachine
 
         // systemd leaves this deprecated setting out of the list of all properties.
-        let startOnly = try result(of: .property("PermissionsStartOnly", of: gate.unit))
+        let startOnly = try result(of: .getProperty("PermissionsStartOnly", of: gate.unit))
         unit.runsConditionsAsRoot = startOnly.number != 0
 
         if let peer = gate.peerUnit,
-            case .number(let mode) = try result(of: .property("RuntimeDirectoryMode", of: peer))
+            case .number(let mode) = try result(of: .getProperty("RuntimeDirectoryMode", of: peer))
         {
             unit.isGateDirectoryPrivate = mode & 0o001 == 0
         }

@@ -91,7 +91,7 @@ package struct UnitGate: Hashable, Sendable {
     /// - The first `ExecCondition=` runs `test`. Earlier releases recognize the gate by this
     ///   command.
     /// - The second `ExecCondition=` also works for a unit that treats exit status 1 as a success.
-    func dropIn(asRoot: Bool) -> String {
+    func dropInText(asRoot: Bool) -> String {
         let prefix = asRoot ? "+" : ""
         return """
             [Unit]

@@ -86,7 +86,7 @@ extension BusCall {
     private static let prefix = "org.freedesktop.systemd1"
 
     /// Returns a call of a method of systemd's `Manager` interface, with string arguments.
-    static func managerMethod(_ member: String, _ texts: String...) -> BusCall {
+    static func managerMethodCall(_ member: String, _ texts: String...) -> BusCall {
         BusCall(
             path: root, interface: "\(prefix).Manager", member: member,
             arguments: texts.map(BusValue.text))
@@ -100,30 +100,30 @@ extension BusCall {
             arguments: [.list(units.map { .text("\($0)") })])
     }
 
-    static var listJobs: BusCall { managerMethod("ListJobs") }
+    static var listJobs: BusCall { managerMethodCall("ListJobs") }
 
     /// The call that reads the name of the unit in which this process runs.
-    static var ownUnitName: BusCall { unitProperty("Id", at: "self".unitObjectPath) }
+    static var ownUnitName: BusCall { getUnitProperty("Id", at: "self".unitObjectPath) }
 
     /// Returns a D-Bus call that lists the units ordered after the given unit.
     ///
     /// systemd stops those units first.
     static func listUnitsOrdered(after unit: UnitName) -> BusCall {
-        unitProperty("Before", at: unit.objectPath)
+        getUnitProperty("Before", at: unit.objectPath)
     }
 
-    private static func unitProperty(_ name: String, at path: String) -> BusCall {
+    private static func getUnitProperty(_ name: String, at path: String) -> BusCall {
         BusCall(
             path: path, interface: "org.freedesktop.DBus.Properties", member: "Get",
             arguments: [.text("\(prefix).Unit"), .text(name)])
     }
 
     /// Returns the call that reads all properties of a service.
-    static func properties(of unit: UnitName) -> BusCall { properties(ofAnyUnit: "\(unit)") }
+    static func getProperties(of unit: UnitName) -> BusCall { getProperties(ofAnyUnit: "\(unit)") }
 
     /// Returns the call that reads all properties of a unit of any type, such as a mount or a
     /// target.
-    static func properties(ofAnyUnit unit: String) -> BusCall {
+    static func getProperties(ofAnyUnit unit: String) -> BusCall {
         BusCall(
             path: unit.unitObjectPath, interface: "org.freedesktop.DBus.Properties",
             member: "GetAll",
@@ -132,7 +132,7 @@ extension BusCall {
 
     /// Returns the call that reads one property of a service, or of systemd itself if `unit` is
     /// `nil`.
-    static func property(_ name: String, of unit: UnitName? = nil) -> BusCall {
+    static func getProperty(_ name: String, of unit: UnitName? = nil) -> BusCall {
         BusCall(
             path: unit?.objectPath ?? root, interface: "org.freedesktop.DBus.Properties",
             member: "Get",

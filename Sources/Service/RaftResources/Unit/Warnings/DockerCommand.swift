@@ -1,8 +1,8 @@
 /// A Docker command line that creates, starts or updates containers.
 struct DockerCommand {
-    enum Action: String { case run, create, start, update, up }
+    enum Subcommand: String { case run, create, start, update, up }
 
-    let action: Action
+    let action: Subcommand
 
     /// The Compose project that the command acts on, or `nil` if it is not a Compose command.
     let project: ComposeProject?
@@ -22,7 +22,7 @@ struct DockerCommand {
         if ["compose", "container"].contains(global.operands.first) {
             global = DockerArguments(global.operands.dropFirst())
         }
-        guard let action = global.operands.first.flatMap(Action.init) else { return nil }
+        guard let action = global.operands.first.flatMap(Subcommand.init) else { return nil }
         self.action = action
         isWrapped = command.isWrapped
         // `-a` has a value after `run`, but not after `start`.

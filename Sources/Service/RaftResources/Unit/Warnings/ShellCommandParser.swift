@@ -163,7 +163,7 @@ struct ShellCommandParser {
             if let word { commands[commands.count - 1].append(word) }
             word = nil
         }
-        func append(upTo end: Character) {
+        func appendToWord(upTo end: Character) {
             let text = rest.prefix { $0 != end }
             word = (word ?? "") + text
             rest = rest.dropFirst(text.count + 1)
@@ -174,8 +174,8 @@ struct ShellCommandParser {
                 if let next = rest.popFirst(), !next.isNewline {
                     word = (word ?? "") + String(next)
                 }
-            case "'", "\"", "`": append(upTo: character)
-            case "(" where word?.last == "$": append(upTo: ")")
+            case "'", "\"", "`": appendToWord(upTo: character)
+            case "(" where word?.last == "$": appendToWord(upTo: ")")
             case "#" where word == nil: rest = rest.drop { !$0.isNewline }
             case " ", "\t": endWord()
             case "\n", ";", "&", "|", "(", ")":

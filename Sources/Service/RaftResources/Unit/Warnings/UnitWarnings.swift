@@ -42,8 +42,8 @@ package struct UnitWarnings {
         let hasCleanup = words.contains("docker") && stopsSomething
         return [
             containers.restartPolicyWarning, hasCleanup ? nil : containers.crashWarning,
-            workOutsideControlGroupWarning(
-                about: unit, hasContainer: containers.startCommand != nil),
+            warningForWorkOutsideCgroup(
+                of: unit, hasContainer: containers.startCommand != nil),
             helperUnitWarning(about: unit), mountWarning(about: unit),
             missingStartTimeoutWarning(about: unit),
         ]
@@ -51,7 +51,7 @@ package struct UnitWarnings {
 
     // MARK: Work that raftd cannot kill
 
-    private func workOutsideControlGroupWarning(about unit: UnitSettings, hasContainer: Bool)
+    private func warningForWorkOutsideCgroup(of unit: UnitSettings, hasContainer: Bool)
         -> String?
     {
         guard unit.remainsAfterExit, !unit.doesNothing,
@@ -192,7 +192,7 @@ extension UnitWarnings {
     }
 
     private static func readProperties(of unit: String) -> BusValue {
-        let call = BusCall.properties(ofAnyUnit: unit)
+        let call = BusCall.getProperties(ofAnyUnit: unit)
         let replies = try? SystemdConnection().sendAndWait(
             [call], until: .now + SystemdConnection.timeout)
         return replies?.first?.body[0] ?? .list([])
