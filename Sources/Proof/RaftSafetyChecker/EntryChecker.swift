@@ -97,7 +97,7 @@ package struct EntryChecker: Sendable {
     ///
     /// `node` is the peer's state after it applied the entries. If the peer restored a snapshot
     /// first, `base` is the position of the snapshot's last entry.
-    package mutating func checkApplied(
+    package mutating func checkAppliedEntries(
         _ entries: [LogEntry], by peerIndex: Int, _ node: RaftNode, after base: LogPosition? = nil
     ) -> [String] {
         if let base {
@@ -108,7 +108,7 @@ package struct EntryChecker: Sendable {
             }
             lastApplied[peerIndex] = base.index
         }
-        var broken = entries.flatMap { checkApplied($0, by: peerIndex, in: node.durable.term) }
+        var broken = entries.flatMap { checkAppliedEntry($0, by: peerIndex, in: node.durable.term) }
         let last = lastApplied[peerIndex] ?? .zero
         if last != node.commitIndex {
             broken.append(
@@ -122,7 +122,7 @@ package struct EntryChecker: Sendable {
     ///
     /// The entry must directly follow the peer's previous entry, and must match the committed entry
     /// at its index.
-    private mutating func checkApplied(_ entry: LogEntry, by peerIndex: Int, in term: Term)
+    private mutating func checkAppliedEntry(_ entry: LogEntry, by peerIndex: Int, in term: Term)
         -> [String]
     {
         let last = lastApplied.updateValue(entry.index, forKey: peerIndex) ?? .zero

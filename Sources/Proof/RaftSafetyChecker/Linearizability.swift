@@ -30,7 +30,7 @@ package enum Linearizability {
 
     private static func isLinearizable(_ operations: [KeyOperation]) -> Bool {
         var search = LinearizationSearch(operations)
-        return search.findsValidOrder()
+        return search.searchForValidOrder()
     }
 
     /// Returns the shortest prefix of the history that is not linearizable, using binary search.

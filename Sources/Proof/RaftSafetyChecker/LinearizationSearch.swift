@@ -89,7 +89,7 @@ struct LinearizationSearch {
     private var states: Set<State> = [State(value: missingValue)]
 
     init(_ observed: [KeyOperation]) {
-        var numbers = Self.numberObservedValues(in: observed)
+        var numbers = Self.assignNumbersToObservedValues(in: observed)
         numbers[nil] = Self.missingValue
         let order = observed.indices.flatMap { index in
             let operation = observed[index]
@@ -113,7 +113,7 @@ struct LinearizationSearch {
     }
 
     /// Runs the search, and returns whether some order of the operations explains all responses.
-    mutating func findsValidOrder() -> Bool {
+    mutating func searchForValidOrder() -> Bool {
         for (now, moment) in events.enumerated() {
             switch moment {
             case .request(let index): processRequest(index)
@@ -280,7 +280,8 @@ struct LinearizationSearch {
     /// A response can also depend on a value indirectly. Suppose that a read returns `b`, and that
     /// a conditional write from `a` to `b` got no response. The read then depends on both `a` and
     /// `b`.
-    private static func numberObservedValues(in observed: [KeyOperation]) -> [String?: Int] {
+    private static func assignNumbersToObservedValues(in observed: [KeyOperation]) -> [String?: Int]
+    {
         var numbers: [String?: Int] = [:]
         var open: [String?] = []
         func assignNumberToValue(in condition: KeyOperation.Condition) {

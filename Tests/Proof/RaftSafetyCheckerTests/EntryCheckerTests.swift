@@ -32,7 +32,7 @@ struct EntryCheckerTests {
         var checker = EntryChecker()
         #expect(checker.checkWrite(LogChange(start: LogIndex(1), entries: log), to: Log()) == [])
         let node = node(log, committed: committed, term: term)
-        #expect(checker.checkApplied(Array(log.prefix(Int(committed))), by: 0, node) == [])
+        #expect(checker.checkAppliedEntries(Array(log.prefix(Int(committed))), by: 0, node) == [])
         return checker
     }
 
@@ -94,7 +94,7 @@ struct EntryCheckerTests {
         #expect(checker.committedEntries == entries(1, 2))
         let other = node(entries(1, 3), committed: 2)
         #expect(
-            checker.checkApplied(entries(1, 3), by: 1, other)
+            checker.checkAppliedEntries(entries(1, 3), by: 1, other)
                 == ["entry 2 is committed with two different contents (Figure 3)"])
     }
 
@@ -105,12 +105,14 @@ struct EntryCheckerTests {
         var checker = checker(log, committed: 1)
         let peer = node(log, committed: 3)
         #expect(
-            checker.checkApplied([log[2]], by: 0, peer)
+            checker.checkAppliedEntries([log[2]], by: 0, peer)
                 == ["it applies entry 3 after entry 1 (Figure 2)"])
         let behind = "it has applied entries up to 2, but its commit index is 3"
         #expect(
-            checker.checkApplied(Array(log.prefix(2)), by: 1, peer) == ["\(behind) (Figure 2)"])
-        #expect(checker.checkApplied([log[2]], by: 1, peer) == [])
+            checker.checkAppliedEntries(Array(log.prefix(2)), by: 1, peer) == [
+                "\(behind) (Figure 2)"
+            ])
+        #expect(checker.checkAppliedEntries([log[2]], by: 1, peer) == [])
     }
 
     @Test("the checker lets a restarted peer apply its log again from the first entry")
@@ -118,10 +120,10 @@ struct EntryCheckerTests {
         let log = entries(1, 2)
         var checker = checker(log, committed: 2)
         checker.recordPeerStart(of: 0)
-        #expect(checker.checkApplied(log, by: 0, node(log, committed: 2)) == [])
+        #expect(checker.checkAppliedEntries(log, by: 0, node(log, committed: 2)) == [])
         checker.recordPeerStart(of: 0)
         let other = entries(3)
-        #expect(checker.checkApplied(other, by: 0, node(other, committed: 1)).count == 1)
+        #expect(checker.checkAppliedEntries(other, by: 0, node(other, committed: 1)).count == 1)
     }
 
     @Test(

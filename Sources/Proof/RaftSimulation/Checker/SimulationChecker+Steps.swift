@@ -47,7 +47,7 @@ extension SimulationChecker {
         violations +=
             priorities.checkWitnessOrDrainedPeer(of: node, index, at: instant)
             + step.proposalViolations
-        violations += clusters[clusterIndex(ofMachine: index)].entries.checkApplied(
+        violations += clusters[clusterIndex(ofMachine: index)].entries.checkAppliedEntries(
             promises.committed, by: index, node, after: promises.snapshot?.last)
         return invariants.broken + violations
     }
