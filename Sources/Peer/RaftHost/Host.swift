@@ -92,7 +92,7 @@ extension Host where Self: ~Copyable {
     mutating func performEffects(
         of loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
     ) throws(Failure) -> HostedServer.Actions? {
-        while let effect = loop.next(at: now, using: &generator) {
+        while let effect = loop.nextEffect(at: now, using: &generator) {
             switch consume effect {
             case .step(_, let output):
                 for failure in send(output.immediateDatagrams) { loop.add(failure) }

@@ -108,7 +108,7 @@ struct PeerThread: Host, ~Copyable {
         .Input]
     {
         defer { write(peerIO.drainLogLines()) }
-        var inputs = peerIO.collectBackgroundResults().map(HostedServer.input)
+        var inputs = peerIO.collectBackgroundResults().map(HostedServer.makeInput)
         if now >= nextActivitySampleTime {
             nextActivitySampleTime = now + .milliseconds(50)
             inputs.append(.stateMachineSampled(stateMachineThread.activity))
@@ -148,7 +148,7 @@ struct PeerThread: Host, ~Copyable {
     mutating func perform(
         _ actions: HostedServer.Actions, of server: HostedServer
     ) -> [HostedServer.Input] {
-        let results = peerIO.perform(actions.peer).map(HostedServer.input)
+        let results = peerIO.perform(actions.peer).map(HostedServer.makeInput)
         if let level = actions.peer.logLevel { logLevel = level }
         let node = server.peer.node
         mailbox.publish(

@@ -124,7 +124,7 @@ struct LabPeer: ~Copyable {
         let last = server.node.log.last
         loop.add([.command(command, ticket: 0)])
         // Write the `proposed` line before any other output that the command causes.
-        let step = loop.next(at: .now, using: &generator)
+        let step = loop.nextEffect(at: .now, using: &generator)
         let node = server.node
         let index = totalCommandCount
         writeJSONLine("proposed") {
@@ -179,7 +179,7 @@ struct LabPeer: ~Copyable {
     /// Runs the event loop until it has nothing left to do, and then reports the installed
     /// snapshots and applied commands.
     private mutating func runUntilIdle() throws {
-        while let effect = loop.next(at: .now, using: &generator) { try perform(effect) }
+        while let effect = loop.nextEffect(at: .now, using: &generator) { try perform(effect) }
         for actions in unreportedActions {
             if let snapshot = actions.installed { reportInstalled(snapshot) }
             for applied in actions.applied { reportApplied(applied) }

@@ -51,7 +51,8 @@ struct AddressTests {
             id: NodeID(2), address: "router:7002", endpoint: Rig.endpoint(9))
         var peers = PeerDirectory([earlier], family: .ipv4, at: .zero)
         peers.recordContact(NodeID(2), with: disk, from: Rig.endpoint(9), isMember: true, at: .zero)
-        peers.update(listed: [Rig.peer(1)], Rig.settings().record, without: NodeID(1), at: .zero)
+        peers.rebuildEntries(
+            listed: [Rig.peer(1)], Rig.settings().record, without: NodeID(1), at: .zero)
         #expect(peers.address(of: NodeID(2)) == address)
     }
 
@@ -141,7 +142,7 @@ struct AddressTests {
     )
     func lateAnswer() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
-        peers.update(listed: [Rig.peer(2)], nil, without: NodeID(1), at: .zero)
+        peers.rebuildEntries(listed: [Rig.peer(2)], nil, without: NodeID(1), at: .zero)
         _ = peers.storeLookupResult(NodeID(2), endpoints: [Rig.endpoint(9)], at: .zero)
         #expect(peers.endpoint(of: NodeID(2), at: .zero) == Rig.endpoint(2))
     }

@@ -53,7 +53,7 @@ struct DetachedRig {
 
     /// Passes the inputs to the server, and confirms any resulting disk write immediately.
     mutating func take(_ inputs: Input...) {
-        let output = server.handle(inputs, at: now, using: &generator)
+        let output = server.runStep(inputs, at: now, using: &generator)
         queue += output.actions.jobs
         responses += output.actions.responses
         orders += output.actions.orders

@@ -117,7 +117,9 @@ struct DiskFaultTests {
         func effects(of input: RigInput) -> [EventLoop<RigServer>.Effect] {
             loop.add([input])
             var effects: [EventLoop<RigServer>.Effect] = []
-            while let next = loop.next(at: rig.now, using: &rig.generator) { effects.append(next) }
+            while let next = loop.nextEffect(at: rig.now, using: &rig.generator) {
+                effects.append(next)
+            }
             return effects
         }
         let probe = Datagram.peer(

@@ -53,7 +53,7 @@ private struct FuzzedServer {
 
     /// Feeds an input to the server and returns the datagrams that it sends.
     private mutating func feed(_ input: ServerInput) -> [OutgoingDatagram] {
-        let output = server.handle([.peer(input)], at: now, using: &generator)
+        let output = server.runStep([.peer(input)], at: now, using: &generator)
         let requests = output.immediateDatagrams
         let actions = output.actions
         guard let change = output.durableChange else { return requests + actions.datagrams }

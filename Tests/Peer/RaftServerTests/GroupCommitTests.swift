@@ -13,7 +13,7 @@ struct GroupCommitTests {
         var step = ServerStep(at: .zero, seed: 0)
         if let change { step.save(change) }
         step.output.actions.lookups = [NodeID(number)]
-        return step.end(adding: RigActions())
+        return step.makeOutput(adding: RigActions())
     }
 
     private func vote(in term: UInt64) -> DurableChange {
@@ -158,7 +158,7 @@ struct GroupCommitTests {
             .peer(
                 from: NodeID(2), to: NodeID(1), sequence: 7, .requestVote(request),
                 configuration: rig.advertisedConfiguration(of: 2)))
-        let output = rig.server.handle(
+        let output = rig.server.runStep(
             [.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(2))))],
             at: rig.now + .seconds(1),
             using: &rig.generator)

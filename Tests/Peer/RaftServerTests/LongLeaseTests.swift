@@ -28,7 +28,7 @@ struct LongLeaseTests {
         var step = ServerStep(at: rig.now, seed: 1)
         work.markWorkWaitingForLease()
         #expect(
-            work.update(rig.server.node, isWanted: true, mayStart: true, &step)
+            work.decideNextOrder(rig.server.node, isWanted: true, mayStart: true, &step)
                 == .start(Term(5), cancelAt: rig.now + .milliseconds(2_470)))
     }
 }

@@ -80,7 +80,7 @@ struct Rig {
 
     @discardableResult
     mutating func take(_ inputs: [RigInput]) -> RigActions {
-        let output = server.handle(inputs, at: now, using: &generator)
+        let output = server.runStep(inputs, at: now, using: &generator)
         log += output.log
         if let change = output.durableChange { saved.append(change) }
         actions = output.actions

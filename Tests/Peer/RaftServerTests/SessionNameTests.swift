@@ -30,7 +30,7 @@ struct SessionNameTests {
         let results = [UInt64(100), 200, 100].map { rest in
             var server = keyed.rig.server
             var generator = Counter(rest: rest)
-            _ = server.handle([.peer(input)], at: keyed.rig.now, using: &generator)
+            _ = server.runStep([.peer(input)], at: keyed.rig.now, using: &generator)
             #expect(generator.count > 1, "the shell's generator has advanced")
             return server.peer.authentication.authenticator
         }

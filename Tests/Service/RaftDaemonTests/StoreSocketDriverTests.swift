@@ -23,7 +23,7 @@ struct StoreSocketDriverTests {
             machine: Store(), at: .zero, using: &generator)
         var input = ServerInput.tick
         while !server.node.isLeader {
-            let output = server.handle([.peer(input)], at: server.deadline, using: &generator)
+            let output = server.runStep([.peer(input)], at: server.deadline, using: &generator)
             let change = output.durableChange
             input = change.map { .event(.persisted($0)) } ?? .tick
         }

@@ -317,7 +317,7 @@ struct ShutdownTests {
             .peer(
                 from: NodeID(3), to: NodeID(1), sequence: 1, .requestVote(vote),
                 configuration: rig.advertisedConfiguration(of: 3)))
-        let output = rig.server.handle(
+        let output = rig.server.runStep(
             [.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(3))))], at: rig.now,
             using: &rig.generator)
         var commit = GroupCommit<ServiceActions>()

@@ -27,7 +27,9 @@ extension RaftServer {
     ///
     /// This method also logs which peers the repair is still waiting for.
     mutating func queryPeerLogs(_ step: inout ServerStep) {
-        for query in repair?.beginProbeRound(of: node, at: step.now) ?? [] { send(query, &step) }
+        for query in repair?.beginProbeRound(of: node, at: step.now) ?? [] {
+            sendMessage(query, &step)
+        }
         guard let waits = repair?.waitReasonsToReport(of: node, memoryTracker.memory, at: step.now)
         else { return }
         step.log(.logRepairWaiting(waits, hasRecord: node.hasRecord))

@@ -109,7 +109,7 @@ struct SnapshotSchedule: Hashable, Sendable {
     ///
     /// A regular snapshot is always saved. A trial is saved only if the new log file, which also
     /// holds the entries after the snapshot, fits on the disk and is smaller than the current file.
-    mutating func decideWhetherToSave(
+    mutating func decideWhetherToSaveSnapshot(
         _ snapshot: Snapshot, of cursor: inout ApplyCursor, before log: Log, at now: Instant
     ) -> Bool {
         guard trial == snapshot.last else { return true }
@@ -166,7 +166,7 @@ extension RaftServer {
         if isRefused { step.log(.snapshotEmpty) }
         if applyState?.queue?.endSnapshot(with: snapshot.data) == .fullSnapshot { return }
         if var cursor = applyState?.cursor {
-            let isKept = snapshotSchedule.decideWhetherToSave(
+            let isKept = snapshotSchedule.decideWhetherToSaveSnapshot(
                 snapshot, of: &cursor, before: node.log, at: step.now)
             applyState?.cursor = cursor
             guard isKept else { return }

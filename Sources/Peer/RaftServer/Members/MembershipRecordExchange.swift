@@ -69,7 +69,9 @@ extension RaftServer {
             recordExchange.transfers[peer] = .init()
             stepNode(.diskObserved(peer, disk: peerDigest?.membershipHeader?.disk), &step)
         case .duplicate:
-            if peerDigest?.membershipHeader != nil { offerRecord(to: peer, at: source, &step) }
+            if peerDigest?.membershipHeader != nil {
+                offerMembershipRecord(to: peer, at: source, &step)
+            }
             throw .stranger
         }
         if peerDigest?.membershipHeader != nil { createSingleMemberRecordIfNeeded(&step) }
@@ -115,7 +117,7 @@ extension RaftServer {
         }
         let peerVersion = membershipHeader.version ?? version
         if membershipHeader.clusterID != node.record?.clusterID || peerVersion < version {
-            offerRecord(to: peer, &step)
+            offerMembershipRecord(to: peer, &step)
         } else if peerVersion > version {
             requestRecord(of: peer, &step)
         }
@@ -123,7 +125,7 @@ extension RaftServer {
     }
 
     /// Sends this peer's membership record to another peer, at most once every 20 ms.
-    private mutating func offerRecord(
+    private mutating func offerMembershipRecord(
         to peer: NodeID, at endpoint: SocketAddress? = nil, _ step: inout ServerStep
     ) {
         if tryStartRecordExchange(with: peer, at: step.now) {
@@ -155,7 +157,7 @@ extension RaftServer {
     ) {
         guard let endpoint = endpoint ?? peers.endpoint(of: peer, at: step.now) else { return }
         for plain in encodeRecordAsDatagrams(for: peer) {
-            enqueueImmediate(
+            enqueueImmediateDatagram(
                 authentication.sign(plain, to: peer, at: step.now), to: endpoint, &step)
         }
     }
@@ -211,7 +213,7 @@ extension RaftServer {
     ) {
         switch node.precedence(of: theirs, at: peer) {
         case .adoptTheirs: reconfigure(.adopt(theirs), &step)
-        case .sendOwn: offerRecord(to: peer, &step)
+        case .sendOwn: offerMembershipRecord(to: peer, &step)
         case .rewriteOwn: if let own = node.record { applyPolicyDecision(.write(own), &step) }
         case .neither: break
         case .differentClusters:

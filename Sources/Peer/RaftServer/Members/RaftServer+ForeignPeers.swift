@@ -51,8 +51,8 @@ extension RaftServer {
         }
         if MembersPolicy.hasMissedRecoveryOrRemoval(from, header, by: node) {
             link.credit = min(link.credit + datagram.bytes.count, 1 << 20)
-            if isFresh || verifyFreshness(datagram, over: &link, &step) {
-                offerRecord(to: from, at: datagram.source, over: &link, &step)
+            if isFresh || verifyDatagramIsFresh(datagram, over: &link, &step) {
+                offerMembershipRecord(to: from, at: datagram.source, over: &link, &step)
             }
         }
         recordExchange.foreignPeers.storeValue(link, for: from, at: datagram.source, step.now)
@@ -76,7 +76,7 @@ extension RaftServer {
     /// Returns whether a signed datagram from a foreign peer is fresh.
     ///
     /// If the datagram could be a replay, its sender is sent a challenge.
-    private mutating func verifyFreshness(
+    private mutating func verifyDatagramIsFresh(
         _ datagram: IncomingDatagram, over link: inout MembershipRecordExchange.ForeignPeerLink,
         _ step: inout ServerStep
     ) -> Bool {
@@ -84,7 +84,7 @@ extension RaftServer {
             datagram.bytes, at: step.now - .zero, using: &step.secrets)
         if reception?.result == .challenged, let challenge = reception?.replies.first {
             link.credit -= challenge.count
-            enqueueImmediate(challenge, to: datagram.source, &step)
+            enqueueImmediateDatagram(challenge, to: datagram.source, &step)
         }
         return reception?.result == .accepted
     }
@@ -93,7 +93,7 @@ extension RaftServer {
     ///
     /// The source address may be forged, so this peer never sends more bytes to it than it has
     /// received from it.
-    private mutating func offerRecord(
+    private mutating func offerMembershipRecord(
         to id: NodeID, at source: SocketAddress,
         over link: inout MembershipRecordExchange.ForeignPeerLink,
         _ step: inout ServerStep
@@ -111,7 +111,7 @@ extension RaftServer {
                 isAtOwnAddress
                 ? authentication.sign(piece, to: id, at: step.now)
                 : link.session?.sign(piece, at: step.now - .zero) ?? piece
-            enqueueImmediate(signed, to: source, &step)
+            enqueueImmediateDatagram(signed, to: source, &step)
         }
     }
 }

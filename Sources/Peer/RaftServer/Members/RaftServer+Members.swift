@@ -90,7 +90,9 @@ extension RaftServer {
     /// will not return.
     ///
     /// Returns the reason if the request is refused, and otherwise `nil`.
-    mutating func recover(gone: [NodeID]?, request: UInt64, _ step: inout ServerStep) -> String? {
+    mutating func recoverFromLostMajority(
+        gone: [NodeID]?, request: UInt64, _ step: inout ServerStep
+    ) -> String? {
         switch membersPolicy.recoverOnOperatorRequest(
             gone: gone, request: request, node, policyContext(at: step.now), using: &step.generator)
         {
@@ -136,7 +138,7 @@ extension RaftServer {
         if record.members != old?.members {
             step.log(.newMembershipRecord(record, after: old, at: node.id, disk: node.disk))
         }
-        applyPostponedFile(&step)
+        applyPostponedClusterFile(&step)
         if record.members != old?.members { rebuildPeerDirectory(&step) }
         // A member with a new disk may be on a new machine, so look its name up again. Otherwise
         // the replaced machine, still running at the old address, would itself look like a new
@@ -175,7 +177,7 @@ extension RaftServer {
     /// Rebuilds the peer directory from the cluster file and the membership record, and drops the
     /// state of peers that are in neither.
     mutating func rebuildPeerDirectory(_ step: inout ServerStep) {
-        peers.update(listed: settings.peers, node.record, without: node.id, at: step.now)
+        peers.rebuildEntries(listed: settings.peers, node.record, without: node.id, at: step.now)
         let ids = peers.ids
         membersPolicy.removeContacts(except: ids)
         recordExchange.transfers = recordExchange.transfers.filter { ids.contains($0.key) }

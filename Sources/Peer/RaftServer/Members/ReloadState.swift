@@ -81,7 +81,7 @@ extension RaftServer {
             file == settings.file
             ? [] : membersPolicy.reassignedAddresses(by: file, node, address: address).map(\.owner)
         guard !displaced.isEmpty, !displaced.contains(node.id) else {
-            return applyReloadedFile(file, of: change, &step)
+            return applyReloadedClusterFile(file, of: change, &step)
         }
         // Wait for probes to show whether the displaced members are running. Past traffic does not
         // show that: followers do not talk to each other, and a member that was heard recently may
@@ -99,10 +99,10 @@ extension RaftServer {
             step.now >= pending.until
         else { return }
         reloadState.awaitingProbes = nil
-        applyReloadedFile(file, of: pending.change, &step)
+        applyReloadedClusterFile(file, of: pending.change, &step)
     }
 
-    private mutating func applyReloadedFile(
+    private mutating func applyReloadedClusterFile(
         _ file: ClusterFile, of change: ConfigurationChange, _ step: inout ServerStep
     ) {
         var change = change
@@ -142,7 +142,7 @@ extension RaftServer {
     private mutating func acceptReload(_ change: ConfigurationChange, _ step: inout ServerStep) {
         reloadState.fileRefusal = nil
         reloadState.restartKeys = change.restartKeys
-        step.log(.configurationRead(change))
+        step.log(.configurationReloaded(change))
     }
 
     mutating func refuseReload(because reason: String, _ step: inout ServerStep) {
@@ -155,7 +155,7 @@ extension RaftServer {
     ///
     /// While the file was postponed, its list of peers was reported as needing a restart. That
     /// report is withdrawn, unless the file changes this peer's own address.
-    mutating func applyPostponedFile(_ step: inout ServerStep) {
+    mutating func applyPostponedClusterFile(_ step: inout ServerStep) {
         guard let file = reloadState.postponedFile.take() else { return }
         let own = file.peers.first { $0.id == node.id }?.address
         if own == nil || own == settings.address(of: node.id) {

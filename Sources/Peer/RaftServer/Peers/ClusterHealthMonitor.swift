@@ -51,7 +51,7 @@ struct ClusterHealthMonitor: Hashable, Sendable {
         _ node: RaftNode, _ peers: PeerDirectory, _ step: inout ServerStep
     ) -> Bool {
         let silenceTimeout = max(Self.minimumSilence, node.timing.electionTimeout.upperBound)
-        updateFollowers(of: node, peers, silenceTimeout, &step)
+        updateSilentFollowers(of: node, peers, silenceTimeout, &step)
         let isDue = deadline.map { step.now >= $0 } ?? false
         updateLeaderlessPeriod(node, peers, silenceTimeout, &step)
         if node.durable.term == .last, !hasLoggedLastTerm {
@@ -61,7 +61,7 @@ struct ClusterHealthMonitor: Hashable, Sendable {
         return isDue && leaderlessPeriod != nil
     }
 
-    private mutating func updateFollowers(
+    private mutating func updateSilentFollowers(
         of node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration,
         _ step: inout ServerStep
     ) {

@@ -47,7 +47,7 @@ extension PeerDirectory {
     {
         guard let index = endLookup(of: id, at: now) else { return false }
         let others = entries.indices.filter { $0 != index }
-        let taken = others.filter { entries[$0].areAddressesReserved(at: now) }
+        let taken = others.filter { entries[$0].areAddressesSafeFromReassignment(at: now) }
             .flatMap { entries[$0].endpoints }
         let own = endpoints.filter { !taken.contains($0) }
         guard !own.isEmpty else { return false }
@@ -94,7 +94,7 @@ extension PeerDirectory.Entry {
     /// Returns whether this peer's addresses are protected from being reassigned to another peer.
     ///
     /// They are protected if they are configured as IP addresses, or if the peer was just heard.
-    fileprivate func areAddressesReserved(at now: Instant) -> Bool {
+    fileprivate func areAddressesSafeFromReassignment(at now: Instant) -> Bool {
         guard needsLookup else { return true }
         return lastHeardTime.map { now < $0 + PeerDirectory.silenceTimeout } ?? false
     }

@@ -127,7 +127,7 @@ struct PeerDirectory: Hashable, Sendable {
     ///
     /// A peer's address comes from the cluster file, unless the file omits the peer or the record
     /// says that the peer has moved.
-    mutating func update(
+    mutating func rebuildEntries(
         listed: [ClusterFile.Peer], _ record: MembershipRecord?, without own: NodeID,
         at now: Instant
     ) {

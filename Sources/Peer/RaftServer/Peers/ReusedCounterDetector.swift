@@ -36,7 +36,7 @@ struct ReusedCounterDetector: Hashable, Sendable {
     }
 
     /// Resets the count for a peer, because one of its datagrams was accepted.
-    mutating func reset(_ peer: NodeID) {
+    mutating func resetStreak(of peer: NodeID) {
         if !streaks.isEmpty { streaks[peer] = nil }
     }
 

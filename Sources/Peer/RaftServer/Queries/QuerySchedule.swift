@@ -98,6 +98,6 @@ extension RaftServer {
         let probe = Message.probe(Probe(term: node.durable.term))
         let envelope = Envelope(
             to: peer, sequence: node.sequenceNumber(at: step.now), message: probe)
-        send(envelope, to: endpoint, &step)
+        sendMessage(envelope, to: endpoint, &step)
     }
 }

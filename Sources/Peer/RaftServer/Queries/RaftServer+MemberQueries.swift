@@ -141,7 +141,7 @@ extension RaftServer {
         }
         var session = authentication.authenticator?.makeSession(
             withForeignPeer: target.id.number, using: &step.secrets)
-        enqueueImmediate(
+        enqueueImmediateDatagram(
             session?.sign(bytes, at: step.now - .zero) ?? bytes, to: target.endpoint, &step)
     }
 }

@@ -55,7 +55,7 @@ extension RaftServer {
             bytes = session.sign(bytes)
             query.session = session
         }
-        enqueueImmediate(bytes, to: target.endpoint, &step)
+        enqueueImmediateDatagram(bytes, to: target.endpoint, &step)
         return query
     }
 }

@@ -149,7 +149,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
     ///
     /// This also fills in the cause of the last election, which a restarted peer learns shortly
     /// after it first hears the leader.
-    mutating func updateLeaderContactAndCause(from node: RaftNode) {
+    mutating func updateLeaderContactAndElectionCause(from node: RaftNode) {
         if let contact = node.lastLeaderContact { lastLeaderContact = contact }
         guard let cause = node.cause, let last = changes.indices.last,
             changes[last].change.leader != nil, changes[last].change.cause == nil

@@ -159,20 +159,21 @@ extension LogLine {
             "refused \(count) datagrams within a minute: \(parts.joined(separator: ", "))")
     }
 
-    static func handOverToPeerWithService(to successor: NodeID) -> LogLine {
+    static func handingOverToPeerWithService(to successor: NodeID) -> LogLine {
         LogLine(
             .warning, "commandLacking", [.otherPeer(successor)],
             "hands over to peer \(successor): that peer has a command, and this one has none; give "
                 + "it the same command, or priority 0")
     }
 
-    static func handOverAfterFailure(to successor: NodeID, because reason: String) -> LogLine {
+    static func handingOverAfterFailure(to successor: NodeID, because reason: String) -> LogLine {
         LogLine(
             .warning, "failingHandOver", [.otherPeer(successor), .detail(reason)],
             "hands over to peer \(successor): \(reason) on this machine")
     }
 
-    static func handOverBecauseNotReady(to successor: NodeID, waitingFor part: String) -> LogLine {
+    static func handingOverBecauseNotReady(to successor: NodeID, waitingFor part: String) -> LogLine
+    {
         LogLine(
             .info, "warmingHandOver", [.otherPeer(successor)],
             "hands over to peer \(successor): that peer's \(part) is ready, and this one's is not")

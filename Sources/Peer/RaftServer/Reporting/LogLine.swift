@@ -77,7 +77,7 @@ package struct LogLine: Hashable, Sendable {
 }
 
 extension LogLine {
-    static func listening(
+    static func startedListening(
         _ startup: StartupInfo, _ settings: ServerSettings, saved: DurableState
     ) -> LogLine {
         let savedState =
@@ -158,7 +158,7 @@ extension LogLine {
         Self(.warning, "repaired", [], sentence)
     }
 
-    static func configurationRead(_ change: ConfigurationChange) -> LogLine {
+    static func configurationReloaded(_ change: ConfigurationChange) -> LogLine {
         let keys = change.restartKeys.joined(separator: ", ")
         let sentences = [
             change.logLevel.map { "logs at level \($0.rawValue) from now on" },
@@ -203,7 +203,7 @@ extension LogLine {
 
     static var resumed: LogLine { LogLine(.info, "resumed", [], "is no longer paused") }
 
-    static func handOverToPreferredPeer(_ succession: Succession, at node: RaftNode) -> LogLine {
+    static func handingOverToPreferredPeer(_ succession: Succession, at node: RaftNode) -> LogLine {
         let reason =
             switch succession.reason {
             case .drained: "this peer is drained"

@@ -96,7 +96,7 @@ extension RaftServer {
     ///
     /// Only entries from the known leader of the current term are batched, so batching never delays
     /// a change of term or role.
-    mutating func deliver(
+    mutating func deliverOrBatchMessage(
         _ message: Message, from peer: NodeID, _ membershipHeader: MembershipHeader?,
         sequence: UInt64,
         in datagram: IncomingDatagram,

@@ -60,7 +60,7 @@ struct ApplyState: Hashable, Sendable {
 
     /// Applies entries from the backlog until the current step has applied `limit` bytes, and
     /// returns the applied commands.
-    mutating func apply(
+    mutating func applyBacklogEntries(
         to stateMachine: inout some StateMachine, upTo limit: Int, _ step: inout ServerStep
     )
         -> [AppliedCommand]

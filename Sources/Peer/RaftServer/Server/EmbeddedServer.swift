@@ -66,7 +66,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             return hasStopped ? exit : nil
         }
 
-        package mutating func takeUrgent() -> Actions? {
+        package mutating func takeUrgentActions() -> Actions? {
             guard !orders.isEmpty else { return nil }
             var urgent = Actions()
             swap(&urgent.orders, &orders)
@@ -86,9 +86,9 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         get { peer.deadline.orEarlier(work.nextUpdateTime(for: peer.node)) }
     }
 
-    package static func input(_ input: ServerInput) -> Input { .peer(input) }
+    package static func makeInput(_ input: ServerInput) -> Input { .peer(input) }
 
-    package mutating func handle(
+    package mutating func runStep(
         _ inputs: [Input], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput<Actions> {
         var step = peer.beginStep(at: now, using: &generator)
@@ -113,9 +113,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         peer.planStep(&step)
         let backoffEnd = attempts?.failures.backoffEnd ?? now
         let mayStart = peer.hasAppliedAllAcknowledged && now >= backoffEnd
-        let order = work.update(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
+        let order = work.decideNextOrder(
+            peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
         if case .start(let term, _) = order { peer.recordWorkStarted(in: term, at: now) }
-        attempts?.update(work, peer.node, at: now)
+        attempts?.updateReportedState(work, peer.node, at: now)
         reportWorkStatusToRaftServer(at: now)
         return order
     }
@@ -129,7 +130,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         actions.jobs = step.stateMachineJobs
         actions.responses = step.responses
         actions.hasStopped = peer.isReadyToExit
-        return step.end(adding: actions)
+        return step.makeOutput(adding: actions)
     }
 
     private mutating func reportWorkStatusToRaftServer(at now: Instant) {
@@ -169,10 +170,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .peer(let input):
             if let query = peer.handle(input, &step) { answerQuery(query, &step) }
         case .command(let command, let ticket): peer.propose(command, ticket: ticket, &step)
-        case .read(let ticket): peer.read(ticket: ticket, &step)
+        case .read(let ticket): peer.requestLinearizableRead(ticket: ticket, &step)
         case .stateMachineReached(let progress): peer.applyState?.queue?.recordProgress(progress)
         case .stateMachineSampled(let activity):
-            health.recordSample(activity, committed: peer.node.commitIndex, &step)
+            health.recordActivitySample(activity, committed: peer.node.commitIndex, &step)
         case .snapshotRefused(let snapshot):
             peer.handleFinishedSnapshot(snapshot, isRefused: true, &step)
         case .workExpected: attempts = LeaderWorkAttempts(at: step.now)
@@ -196,10 +197,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             if peer.snapshotSchedule.isLastSnapshotUnrestorable || peer.isSnapshotTooLarge {
                 state.stateMachineFault = state.stateMachineFault ?? .snapshotFails
             }
-            peer.reply(state, withLease: asksForLease, to: client, &step)
+            peer.sendStateReport(state, withLease: asksForLease, to: client, &step)
         case .metrics(let line, let client):
-            peer.reply(peer.prometheusMetrics(at: step.now), afterLine: line, to: client, &step)
-        case .store(_, let client): peer.reply(.noStore, to: client, &step)
+            peer.sendMetricsPage(
+                peer.prometheusMetrics(at: step.now), afterLine: line, to: client, &step)
+        case .store(_, let client): peer.sendStoreReply(.noStore, to: client, &step)
         }
     }
 }

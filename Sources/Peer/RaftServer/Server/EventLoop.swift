@@ -15,12 +15,12 @@ package protocol Server: Sendable {
     var deadline: Instant { get }
 
     /// Wraps a ``ServerInput`` in this server's own input type.
-    static func input(_ input: ServerInput) -> Input
+    static func makeInput(_ input: ServerInput) -> Input
 
     /// Takes one step, in which the inputs are handled in order.
     ///
     /// `now` must not be earlier than in the previous step.
-    mutating func handle(
+    mutating func runStep(
         _ inputs: [Input], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput<Actions>
 }
@@ -93,7 +93,7 @@ package struct EventLoop<HostedServer: Server>: Sendable {
     @inlinable package var deadline: Instant { server.deadline.orEarlier(saveRetryTime) }
 
     @inlinable
-    package mutating func add(_ input: ServerInput) { inputs.append(HostedServer.input(input)) }
+    package mutating func add(_ input: ServerInput) { inputs.append(HostedServer.makeInput(input)) }
 
     @inlinable
     package mutating func add(_ more: [Input]) { if !more.isEmpty { inputs += more } }
@@ -122,7 +122,7 @@ package struct EventLoop<HostedServer: Server>: Sendable {
     /// Inputs are handled before timers. A peer that was suspended therefore reads its leader's
     /// heartbeats before it acts on its expired election timer.
     @inlinable
-    package mutating func next(
+    package mutating func nextEffect(
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Effect? {
         if !readyActions.isEmpty { return .perform(readyActions.remove(at: 0)) }
@@ -142,7 +142,7 @@ package struct EventLoop<HostedServer: Server>: Sendable {
             add(.tick)
         }
         defer { inputs = [] }
-        let output = server.handle(inputs, at: now, using: &generator)
+        let output = server.runStep(inputs, at: now, using: &generator)
         if let actions = groupCommit.submit(output) { readyActions.append(actions) }
         // If the disk is unwritable, the save may never finish, so the exit must not wait for it.
         if let exit = output.actions.exit, !server.peer.isDiskWritable { readyActions.append(exit) }

@@ -60,7 +60,7 @@ struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
     @usableFromInline
     mutating func holdBackActions(of output: ServerOutput<Actions>) -> Actions? {
         var output = output
-        let urgent = output.actions.takeUrgent()
+        let urgent = output.actions.takeUrgentActions()
         if heldOutputs.count >= Self.heldOutputLimit { output.actions.peer.datagrams = [] }
         if output.holdsActions || output.actions != Actions() { heldOutputs.append(output) }
         return urgent

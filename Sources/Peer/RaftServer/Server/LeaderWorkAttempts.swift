@@ -27,7 +27,9 @@ struct LeaderWorkAttempts: Hashable, Sendable {
         step.log(.workFailed(error, in: term, backoff: failures.backoffEnd - step.now))
     }
 
-    mutating func update(_ work: LeaderWorkController, _ node: RaftNode, at now: Instant) {
+    mutating func updateReportedState(
+        _ work: LeaderWorkController, _ node: RaftNode, at now: Instant
+    ) {
         failures.forgetFailureStreakIfOutdated(node, at: now)
         let hasFinishedThisTerm = node.isLeader && finishedTerm == node.durable.term
         if work.isRunning(at: now) || hasFinishedThisTerm {

@@ -77,7 +77,9 @@ struct LeaderWorkController: Hashable, Sendable {
     /// current lease.
     ///
     /// Returns the order to carry out, or `nil` if nothing changes.
-    mutating func update(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ step: inout ServerStep)
+    mutating func decideNextOrder(
+        _ node: RaftNode, isWanted: Bool, mayStart: Bool, _ step: inout ServerStep
+    )
         -> LeaderWorkOrder?
     {
         let now = step.now

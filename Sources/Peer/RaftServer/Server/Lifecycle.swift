@@ -81,7 +81,7 @@ extension RaftServer {
 
     mutating func handleStartup(_ startup: StartupInfo, _ step: inout ServerStep) {
         step.log(startup.repairs.map { .dataDirectoryRepaired($0) })
-        step.log(.listening(startup, settings, saved: node.durable))
+        step.log(.startedListening(startup, settings, saved: node.durable))
         step.log(settings.logDamage.map { .logDamaged($0) })
         step.log(startup.warnings.map { .misconfigured($0) })
         step.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
@@ -128,7 +128,7 @@ extension RaftServer {
         guard let succession = findPreferredSuccessor(at: step.now) else {
             return planHandOverToFitterPeer(&step)
         }
-        step.log(.handOverToPreferredPeer(succession, at: node))
+        step.log(.handingOverToPreferredPeer(succession, at: node))
         lifecycle = .yielding(to: succession.successor)
     }
 

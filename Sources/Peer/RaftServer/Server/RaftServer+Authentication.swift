@@ -8,7 +8,7 @@ extension RaftServer {
     /// `peer` is the peer at the datagram's source address, or `nil` for a client. The result is
     /// `nil` if the datagram needs no further handling, because it was a challenge or an expected
     /// replay.
-    mutating func authenticate(
+    mutating func authenticateDatagram(
         _ datagram: IncomingDatagram, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
         let claimed = UnverifiedSignature(endOf: datagram.bytes)
@@ -49,11 +49,11 @@ extension RaftServer {
         else { return nil }
         for reply in reception.replies {
             let endpoint = peers.endpoint(of: peer, answering: datagram.source, at: step.now)
-            enqueue(reply, to: endpoint, &step)
+            enqueueDatagram(reply, to: endpoint, &step)
         }
         switch reception.result {
         case .accepted:
-            authentication.reusedCounters.reset(peer)
+            authentication.reusedCounters.resetStreak(of: peer)
             return .signed
         case .acceptedUnsigned: return .unsignedAccepted
         case .answeredChallenge: return nil
@@ -120,7 +120,7 @@ extension RaftServer {
                 countExpectedReplay()
                 return nil
             }
-            enqueue(challenge, to: datagram.source, &step)
+            enqueueDatagram(challenge, to: datagram.source, &step)
             return nil
         case .client(let client), .freshClient(let client): signer = client
         }
@@ -144,7 +144,7 @@ extension RaftServer {
             return nil
         }
         guard client.signer != nil || isFromPeerMachine(datagram) else {
-            reply(.forbidden, to: client, &step)
+            sendStoreReply(.forbidden, to: client, &step)
             return nil
         }
         unknownSenderLimiter.refundToken()

@@ -45,11 +45,13 @@ extension RaftServer {
         guard sender != nil || unknownSenderLimiter.spendTokens(at: step.now) else {
             throw .tooMany
         }
-        if receiveLeaderServiceReply(datagram) || receiveClusterIDReply(datagram, &step) {
+        if receiveServiceStateReply(datagram) || receiveClusterIDReply(datagram, &step) {
             return nil
         }
         sender = sender ?? identifyPeerBehindNAT(datagram, &step)
-        guard let proof = try authenticate(datagram, from: sender, &step) else { return nil }
+        guard let proof = try authenticateDatagram(datagram, from: sender, &step) else {
+            return nil
+        }
         let inputIndex = step.inputIndex
         if let sender, datagram.bytes.count <= settings.datagramBytes,
             step.appendEntriesBatch?.add(datagram, proof, input: inputIndex) == true
@@ -60,8 +62,8 @@ extension RaftServer {
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
             try verifySender(from, to: to, in: datagram, of: sender, proof)
-            try checkConfiguration(configuration, of: from, &step)
-            try recordContact(from, with: configuration, at: datagram.source, &step)
+            try checkPeerConfiguration(configuration, of: from, &step)
+            try recordPeerContact(from, with: configuration, at: datagram.source, &step)
             recordWhetherPeerHasService(from, in: message)
             guard try admitMessage(message, from: from, configuration?.membershipHeader, &step)
             else {
@@ -81,7 +83,7 @@ extension RaftServer {
             if case .appendEntries = message, diskHealth.isHung || !diskHealth.isWritable {
                 stepNode(.electionCooldown(for: node.timing.heartbeatInterval), &step)
             }
-            deliver(
+            deliverOrBatchMessage(
                 message, from: from, configuration?.membershipHeader, sequence: sequence,
                 in: datagram,
                 proof, &step)
@@ -95,8 +97,8 @@ extension RaftServer {
             try verifySender(from, to: to, in: datagram, of: sender, proof)
             // A machine that missed a membership change must learn of it, even if the timing
             // settings have changed since.
-            if !node.hasRecord { try checkConfiguration(configuration, of: from, &step) }
-            try recordContact(from, with: configuration, at: datagram.source, &step)
+            if !node.hasRecord { try checkPeerConfiguration(configuration, of: from, &step) }
+            try recordPeerContact(from, with: configuration, at: datagram.source, &step)
             receiveRecordPiece(piece, from: from, configuration.membershipHeader, &step)
             return nil
         case .query(.store(let request), let sequence):
@@ -135,7 +137,7 @@ extension RaftServer {
     }
 
     /// Records that a peer is alive, along with its source address, disk id and configuration.
-    private mutating func recordContact(
+    private mutating func recordPeerContact(
         _ peer: NodeID, with peerDigest: ConfigurationDigest?, at source: SocketAddress,
         _ step: inout ServerStep
     ) throws(DropReason) {
@@ -191,7 +193,7 @@ extension RaftServer {
     ///
     /// `other` is `nil` for a peer that runs an earlier release, which does not send its
     /// configuration.
-    private mutating func checkConfiguration(
+    private mutating func checkPeerConfiguration(
         _ other: ConfigurationDigest?, of peer: NodeID, _ step: inout ServerStep
     ) throws(DropReason) {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }

@@ -29,7 +29,9 @@ extension RaftServer {
         checkIfStateMachineCaughtUp()
         if !isLogSealed { applyState?.queue?.cancelFullSnapshotRequest() }
         let isEarly = isWaitingForOldLeaseToExpire(at: step.now)
-        let queued = applyState?.fillQueue(before: isEarly ? node.durable.term : nil, &step) ?? []
+        let queued =
+            applyState?.fillStateMachineQueue(before: isEarly ? node.durable.term : nil, &step)
+            ?? []
         for command in queued { pendingRequests.markApplied(command) }
         let waitingBytes = applyState?.queue?.waitingBytes ?? 0
         if waitingBytes > StateMachineQueue.maximumWaitingBytes {
@@ -83,7 +85,7 @@ extension ApplyState {
     ///
     /// A snapshot that is waiting to be restored is queued first. If `term` is given, queuing stops
     /// at the first entry of that term.
-    fileprivate mutating func fillQueue(before term: Term?, _ step: inout ServerStep)
+    fileprivate mutating func fillStateMachineQueue(before term: Term?, _ step: inout ServerStep)
         -> [AppliedCommand]
     {
         guard var queue else { return [] }

@@ -72,7 +72,7 @@ extension RaftServer {
     private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {
         func findSuccessor(_ why: String, _ isSuitable: (Fitness) -> Bool) -> (NodeID, LogLine)? {
             node.fittestSuccessor(at: now) { $1.rank < fitness.rank && isSuitable($1) }
-                .map { ($0, .handOverAfterFailure(to: $0, because: why)) }
+                .map { ($0, .handingOverAfterFailure(to: $0, because: why)) }
         }
         switch fitness.reason {
         case .check:
@@ -88,13 +88,13 @@ extension RaftServer {
             return findSuccessor("the service cannot start") { $0.reason != .start }
         case .noService:
             return node.fittestSuccessor(at: now) { peer, _ in peersWithCommand.contains(peer) }
-                .map { ($0, .handOverToPeerWithService(to: $0)) }
+                .map { ($0, .handingOverToPeerWithService(to: $0)) }
         case nil, .run, .start, .network, .drained:
             guard workState == .ended else { return nil }
             return node.successorWithReadyService(at: now, orCold: isStateMachineDetached).map {
                 (
                     $0,
-                    .handOverBecauseNotReady(
+                    .handingOverBecauseNotReady(
                         to: $0, waitingFor: isStateMachineDetached ? "state machine" : "standby")
                 )
             }

@@ -67,7 +67,7 @@ extension RaftServer {
             }
         case .recover(let gone):
             bytes = executeControlRequest(Reply.recover, isAllowed, client, &step) {
-                $0.recover(gone: gone, request: client.sequence, &$1)
+                $0.recoverFromLostMajority(gone: gone, request: client.sequence, &$1)
             }
         case .members(let offset):
             bytes = membersPage(from: offset, at: step.now).flatMap {
@@ -91,7 +91,7 @@ extension RaftServer {
     /// The client may rely on that lease even after this process has died, so its end is recorded
     /// in ``reportedLeaseEnd``. If the report is too long for the reply, its less important parts
     /// are left out.
-    package mutating func reply(
+    package mutating func sendStateReport(
         _ report: consuming StateReport, withLease: Bool, to client: ReplyRecipient,
         _ step: inout ServerStep
     ) {
@@ -112,7 +112,7 @@ extension RaftServer {
     }
 
     /// Sends a client the page of the metrics that begins after the given line number.
-    package mutating func reply(
+    package mutating func sendMetricsPage(
         _ metrics: PrometheusText, afterLine line: UInt64, to client: ReplyRecipient,
         _ step: inout ServerStep
     ) {
@@ -122,7 +122,7 @@ extension RaftServer {
         enqueueReply(bytes, to: client, promisesNothing: true, &step)
     }
 
-    package mutating func reply(
+    package mutating func sendStoreReply(
         _ storeReply: StoreReply, to client: ReplyRecipient, _ step: inout ServerStep
     ) {
         enqueueReply(encode(.store(storeReply), for: client), to: client, &step)
@@ -140,11 +140,11 @@ extension RaftServer {
             authentication.authenticator?.sign(reply: reply, to: $0)
         }
         guard promisesNothing, !diskHealth.isWritable else {
-            return enqueue(signed ?? reply, to: client.endpoint, &step)
+            return enqueueDatagram(signed ?? reply, to: client.endpoint, &step)
         }
         // The operator must be able to find out why the peer cannot save, so this reply does not
         // wait for a save.
-        enqueueImmediate(signed ?? reply, to: client.endpoint, &step)
+        enqueueImmediateDatagram(signed ?? reply, to: client.endpoint, &step)
     }
 
     /// Executes a client's control request, such as a transfer or a drain, and returns the encoded
@@ -251,7 +251,7 @@ extension RaftServer {
             isForFile: isForFile, node, settings.file, at: step.now)
         {
         case .refused(let reason): return reason
-        case .startsRecovery: return recover(gone: nil, request: request, &step)
+        case .startsRecovery: return recoverFromLostMajority(gone: nil, request: request, &step)
         case .allowsVoting: stepNode(.firstRunVouched, &step)
         case .changesNothing: break
         }

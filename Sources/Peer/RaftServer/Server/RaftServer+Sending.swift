@@ -20,7 +20,7 @@ extension RaftServer {
         var next = 0
         while next < requests.count {
             let first = requests[next]
-            let sent = send(first, &step)
+            let sent = sendMessage(first, &step)
             next += 1
             guard next < requests.count, first.appendEntriesOfSameBurst(in: requests[next]) != nil,
                 let sent,
@@ -33,7 +33,7 @@ extension RaftServer {
             {
                 counters.countSentMessage(envelope.message)
                 let signed = authentication.sign(bytes, to: first.to, at: step.now)
-                enqueue(signed, to: sent.endpoint, carrying: envelope, &step)
+                enqueueDatagram(signed, to: sent.endpoint, carrying: envelope, &step)
                 next += 1
             }
         }
@@ -43,7 +43,7 @@ extension RaftServer {
     ///
     /// Returns the unsigned bytes and their destination, or `nil` if the message could not be sent.
     @discardableResult
-    mutating func send(
+    mutating func sendMessage(
         _ envelope: Envelope, to endpoint: SocketAddress? = nil, _ step: inout ServerStep
     )
         -> (bytes: [UInt8], endpoint: SocketAddress)?
@@ -60,7 +60,7 @@ extension RaftServer {
                 envelope, from: node.id, advertisedConfiguration, maximumBytes: maximumMessageBytes)
             counters.countSentMessage(envelope.message)
             let signed = authentication.sign(bytes, to: envelope.to, at: step.now)
-            enqueue(signed, to: endpoint, carrying: envelope, &step)
+            enqueueDatagram(signed, to: endpoint, carrying: envelope, &step)
             return (bytes, endpoint)
         } catch {
             counters.unsent[.unencodable, default: 0] += 1
@@ -98,7 +98,7 @@ extension RaftServer {
         peers.endpoint(of: peer, at: now)
     }
 
-    /// Returns the key and the session that ``makeTakeoverOrder(to:lease:at:)`` would sign with, or
+    /// Returns the key and the session that ``makeTimeoutNowDatagram(to:lease:at:)`` would sign with, or
     /// `nil` if there are no keys.
     ///
     /// When the result changes, earlier orders for that peer are no longer valid.
@@ -110,7 +110,7 @@ extension RaftServer {
     /// to make `successor` take over.
     ///
     /// Returns `nil` if the successor would not accept the datagram.
-    package mutating func makeTakeoverOrder(
+    package mutating func makeTimeoutNowDatagram(
         to successor: NodeID, lease: Duration?, at now: Instant
     ) -> [UInt8]? {
         let order = TimeoutNow(
@@ -130,7 +130,7 @@ extension RaftServer {
     /// A granted pre-vote promises nothing, so it also leaves at once. If a slow disk held such
     /// grants back, they would reach several candidates at the same time, and those candidates
     /// would split the vote.
-    mutating func enqueue(
+    mutating func enqueueDatagram(
         _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
         _ step: inout ServerStep
     ) {
@@ -144,7 +144,7 @@ extension RaftServer {
     }
 
     /// Queues a datagram that makes no promise, and therefore leaves without waiting for the disk.
-    mutating func enqueueImmediate(
+    mutating func enqueueImmediateDatagram(
         _ bytes: [UInt8], to endpoint: SocketAddress, _ step: inout ServerStep
     ) {
         counters.datagramsSent += 1

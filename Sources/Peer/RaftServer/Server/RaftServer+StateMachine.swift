@@ -25,7 +25,7 @@ extension RaftServer {
     ///
     /// The caller may read the state machine once `ticket` appears as readable in
     /// ``ServerStep/responses``, in this step or a later one.
-    package mutating func read(ticket: UInt64, _ step: inout ServerStep) {
+    package mutating func requestLinearizableRead(ticket: UInt64, _ step: inout ServerStep) {
         pendingRequests.addRead(ticket, at: step.now, after: readBarrier)
     }
 
@@ -54,9 +54,9 @@ extension RaftServer {
         var room = settings.maximumPendingBytes - pendingRequests.bytes
         for (command, ticket) in step.commands {
             if command.count > Applier.longestCommand {
-                refuse(ticket, .refused(.tooLong(limit: Applier.longestCommand)), &step)
+                refuseProposal(ticket, .refused(.tooLong(limit: Applier.longestCommand)), &step)
             } else if command.count > room || isLogSealed {
-                refuse(ticket, .busy, &step)
+                refuseProposal(ticket, .busy, &step)
             } else {
                 room -= command.count
                 entries += EntryKind.entries(of: command, bytes: node.limits.commandBytes)
@@ -72,12 +72,12 @@ extension RaftServer {
                 let index = LogIndex(last.index.number - UInt64(entries.count - count))
                 let position = LogPosition(term: last.term, index: index)
                 pendingRequests.addCommand(ticket, of: bytes, at: position, step.now)
-            case .refused(let refusal): refuse(ticket, .refused(refusal), &step)
+            case .refused(let refusal): refuseProposal(ticket, .refused(refusal), &step)
             }
         }
     }
 
-    private func refuse(
+    private func refuseProposal(
         _ ticket: UInt64, _ outcome: ClientResponse.Outcome, _ step: inout ServerStep
     ) {
         step.responses.append(ClientResponse(ticket: ticket, outcome: outcome))
@@ -109,7 +109,8 @@ extension RaftServer {
     private mutating func applyBacklog(_ step: inout ServerStep) {
         guard applyState?.deadline != nil else { return }
         let limit = settings.appliedBytesPerStep
-        let applied = applyState?.apply(to: &stateMachines[0], upTo: limit, &step) ?? []
+        let applied =
+            applyState?.applyBacklogEntries(to: &stateMachines[0], upTo: limit, &step) ?? []
         for command in applied { pendingRequests.markApplied(command) }
         step.output.actions.applied += applied
     }

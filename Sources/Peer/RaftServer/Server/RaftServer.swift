@@ -52,7 +52,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var recordExchange: MembershipRecordExchange
     var querySchedule = QuerySchedule()
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
-    var leaderServiceQuery: LeaderServiceQuery?
+    var serviceStateQuery: ServiceStateQuery?
     var recordSave = RecordSaveState()
     var electionTimeoutSaver: ElectionTimeoutSaver
     var diskHealth = DiskHealth()
@@ -131,7 +131,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         peers = PeerDirectory(
             settings.peers.filter { $0.id != settings.id }, family: family, at: now)
         if let record = settings.record {
-            peers.update(listed: settings.peers, record, without: settings.id, at: now)
+            peers.rebuildEntries(listed: settings.peers, record, without: settings.id, at: now)
         }
         membersPolicy = MembersPolicy(for: node, at: now)
         recordExchange = MembershipRecordExchange(at: now)
@@ -272,7 +272,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package mutating func finishStep<Generator: RandomNumberGenerator>(
         _ step: inout ServerStep, using generator: inout Generator
     ) {
-        if let lent = step.secrets.source.take() { Self.restoreGenerator(&generator, from: lent) }
+        if let lent = step.secrets.source.take() {
+            Self.copyBackRandomGenerator(&generator, from: lent)
+        }
         advanceLifecycle(&step)
         serveClients(&step)
         checkIfStateMachineCaughtUp()
@@ -288,7 +290,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// looks up the type for a cast on entry to the enclosing function, even if the cast is never
     /// reached.
     @inline(never)
-    private static func restoreGenerator<Generator>(
+    private static func copyBackRandomGenerator<Generator>(
         _ generator: inout Generator, from lent: any RandomNumberGenerator
     ) {
         generator = lent as? Generator ?? generator
@@ -351,7 +353,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         send(output.requests, &step)
         // This only adds the change to the step. `GroupCommit` holds the replies until it is saved.
         let promises = output.release { step.save($0) }
-        for reply in promises.replies { send(reply, &step) }
+        for reply in promises.replies { sendMessage(reply, &step) }
         applyCommitted(promises, &step)
         recordObservations(output.observations, after: event, &step)
         endPauseIfAnotherPeerLeads(&step)
@@ -374,7 +376,7 @@ extension RaftServer {
                 step.log(.fencingTokenStartsAtOne)
             }
         }
-        leaderHistory.updateLeaderContactAndCause(from: node)
+        leaderHistory.updateLeaderContactAndElectionCause(from: node)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
         announceLeader(
             node.leader, because: node.cause?.rawValue ?? leaderHistory.leaderLossCause, &step)

@@ -44,7 +44,7 @@ package protocol DeferrableActions: Hashable, Sendable {
     /// Removes and returns the actions that depend on a lease, and so must never wait for the disk.
     ///
     /// Returns `nil` if there are none.
-    mutating func takeUrgent() -> Self?
+    mutating func takeUrgentActions() -> Self?
 }
 
 /// One step of the Raft node within a server step, recorded so that the simulator can check it.
@@ -123,7 +123,7 @@ extension ServerActions: DeferrableActions {
 
     @usableFromInline package var exit: ServerActions? { nil }
 
-    @usableFromInline package func takeUrgent() -> ServerActions? { nil }
+    @usableFromInline package func takeUrgentActions() -> ServerActions? { nil }
 }
 
 @usableFromInline
@@ -207,7 +207,7 @@ package struct ServerStep {
     package mutating func log(_ lines: [LogLine]) { output.log += lines }
 
     /// Ends the step, and returns its output combined with the caller's own actions.
-    package func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions> {
+    package func makeOutput<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions> {
         actions.peer = output.actions
         return ServerOutput(
             durableChange: output.durableChange, actions: actions,

@@ -35,7 +35,7 @@ struct StateMachineHealth: Hashable, Sendable {
     /// Updates the health with a new sample of the state machine's thread.
     ///
     /// `activity` is `nil` if the thread is idle.
-    mutating func recordSample(
+    mutating func recordActivitySample(
         _ activity: StateMachineActivity?, committed: LogIndex, _ step: inout ServerStep
     ) {
         if activity?.callNumber != currentCall {

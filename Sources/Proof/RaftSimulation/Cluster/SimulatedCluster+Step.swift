@@ -61,7 +61,7 @@ extension SimulatedCluster {
             reportViolations(checker.checkLease(of: index, peers, at: now), by: index)
         }
         var stepGenerator = generators.steps
-        let effect = peers[index].loop.next(at: clock(index), using: &stepGenerator)
+        let effect = peers[index].loop.nextEffect(at: clock(index), using: &stepGenerator)
         // The confirmation of a disk write does not count as a step, so the generator is not
         // advanced for it.
         if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isWriteConfirmation) {

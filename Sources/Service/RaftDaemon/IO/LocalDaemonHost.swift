@@ -38,7 +38,7 @@ extension DaemonHost where Self: ~Copyable {
         } catch {
             var server = loop.server
             for input in stopGuard(leaseEnd: server.serviceLeaseEnd) {
-                write(server.handle([input], at: now, using: &generator).log)
+                write(server.runStep([input], at: now, using: &generator).log)
             }
             throw error
         }

@@ -144,13 +144,13 @@ struct LastWillWriter: Hashable, Sendable {
         let leaseLeft = inputs.leaseFreeFrom - now
         // The best version is signed last. A successor that has accepted one version rejects all
         // that were signed before it, so this order lets a better version follow a worse one.
-        let unknown = peer.makeTakeoverOrder(to: successor, lease: nil, at: now)
+        let unknown = peer.makeTimeoutNowDatagram(to: successor, lease: nil, at: now)
             .map { LastWill.ConditionalDatagram($0, requiresServiceEnd: false) }
         let running =
             (leaseLeft > .zero
-            ? peer.makeTakeoverOrder(to: successor, lease: leaseLeft, at: now) : nil)
+            ? peer.makeTimeoutNowDatagram(to: successor, lease: leaseLeft, at: now) : nil)
             .map { LastWill.ConditionalDatagram($0, requiresServiceEnd: true) }
-        let free = peer.makeTakeoverOrder(to: successor, lease: .zero, at: now)
+        let free = peer.makeTimeoutNowDatagram(to: successor, lease: .zero, at: now)
             .map {
                 LastWill.ConditionalDatagram(
                     $0, validFrom: inputs.leaseFreeFrom, requiresServiceEnd: true)

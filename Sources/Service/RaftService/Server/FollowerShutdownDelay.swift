@@ -67,7 +67,7 @@ struct FollowerShutdownDelay: Hashable, Sendable {
     ) {
         guard step.now >= nextQuery else { return }
         nextQuery = step.now + Self.queryInterval
-        peer.queryLeaderService(&step.peer)
+        peer.queryLeaderForServiceState(&step.peer)
     }
 
     /// Updates the wait from the leader's latest reply, and returns whether the follower must keep
@@ -82,7 +82,7 @@ struct FollowerShutdownDelay: Hashable, Sendable {
             term = peer.node.durable.term
             initialWaitEnd = step.now + Self.initialWait
         }
-        switch peer.takeLeaderServiceReply() {
+        switch peer.takeServiceStateReply() {
         case nil: break
         case .absent?: return false
         case .notStopping?: if stopReportExpiry != nil { stopReportExpiry = step.now }

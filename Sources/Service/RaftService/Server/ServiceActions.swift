@@ -45,7 +45,7 @@ package struct ServiceActions: DeferrableActions {
     ///
     /// Unlike other actions, these orders must not wait for a disk write. A delayed order could
     /// start the service, or extend its lease, after leadership has been handed over.
-    package mutating func takeUrgent() -> ServiceActions? {
+    package mutating func takeUrgentActions() -> ServiceActions? {
         guard !guardOrders.isEmpty else { return nil }
         var urgent = ServiceActions()
         swap(&urgent.guardOrders, &guardOrders)

@@ -80,9 +80,9 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// It is zero if the service is not running under a lease.
     package var serviceLeaseEnd: Instant { command?.run?.leaseUntil ?? .zero }
 
-    package static func input(_ input: ServerInput) -> ServiceInput { .peer(input) }
+    package static func makeInput(_ input: ServerInput) -> ServiceInput { .peer(input) }
 
-    package mutating func handle(
+    package mutating func runStep(
         _ inputs: [ServiceInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServiceOutput {
         var step = ServiceStep(peer: peer.beginStep(at: now, using: &generator))
@@ -138,7 +138,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         storeHandler.deliverResults(from: &peer, &step)
         if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
         lastWillWriter.updateLastWill(for: &peer, &step)
-        return step.peer.end(adding: step.actions)
+        return step.peer.makeOutput(adding: step.actions)
     }
 
     /// Passes one input to the part of the server that is responsible for it.
@@ -159,7 +159,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             peer.propose(
                 command, ticket: storeHandler.waitingClients.addWriter(.socket(ticket)), &step.peer)
         case .read(let ticket):
-            peer.read(ticket: storeHandler.waitingClients.addReader(.socket(ticket)), &step.peer)
+            peer.requestLinearizableRead(
+                ticket: storeHandler.waitingClients.addReader(.socket(ticket)), &step.peer)
         case .readStale(let ticket):
             step.actions.responses.append(
                 ClientResponse(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
@@ -277,10 +278,10 @@ extension ServiceServer {
     private mutating func handleQuery(_ query: ClientQuery, _ step: inout ServiceStep) {
         switch query {
         case .state(let asksForLease, let client):
-            peer.reply(
+            peer.sendStateReport(
                 makeStateReport(at: step.now), withLease: asksForLease, to: client, &step.peer)
         case .metrics(let line, let client):
-            peer.reply(metrics(at: step.now), afterLine: line, to: client, &step.peer)
+            peer.sendMetricsPage(metrics(at: step.now), afterLine: line, to: client, &step.peer)
         case .store(let datagram, let client):
             storeHandler.handleDatagram(datagram, from: client, on: &peer, &step)
         }

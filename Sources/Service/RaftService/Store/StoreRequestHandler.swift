@@ -59,14 +59,15 @@ struct StoreRequestHandler: Hashable, Sendable {
         switch datagramHandler.handleDatagram(
             datagram, from: client, rejectingNewRequestsWith: refusal, at: step.now)
         {
-        case .reply(let reply): peer.reply(reply, to: client, &step.peer)
+        case .reply(let reply): peer.sendStoreReply(reply, to: client, &step.peer)
         case .execute(.change(let request), let ticket):
             peer.propose(
                 request.encoded, ticket: waitingClients.addWriter(.datagram(ticket)), &step.peer)
         // Even a request for the log position is a linearizable read. With an outdated position,
         // the store might reject the client's transaction as too old.
         case .execute(_, let ticket):
-            peer.read(ticket: waitingClients.addReader(.datagram(ticket)), &step.peer)
+            peer.requestLinearizableRead(
+                ticket: waitingClients.addReader(.datagram(ticket)), &step.peer)
         }
     }
 
@@ -92,7 +93,7 @@ struct StoreRequestHandler: Hashable, Sendable {
             case .datagram(let ticket):
                 let reply = makeReply(
                     to: ticket, response.outcome, peer.stateMachine?.store, at: step.now)
-                if let reply { peer.reply(reply.report, to: reply.client, &step.peer) }
+                if let reply { peer.sendStoreReply(reply.report, to: reply.client, &step.peer) }
             case nil: break
             }
         }
@@ -119,7 +120,7 @@ struct StoreRequestHandler: Hashable, Sendable {
                 let reply = datagramHandler.completeRequest(
                     with: listing, ticket: ticket, at: step.now)
             else { return }
-            peer.reply(reply.report, to: reply.client, &step.peer)
+            peer.sendStoreReply(reply.report, to: reply.client, &step.peer)
         case nil: break
         }
     }

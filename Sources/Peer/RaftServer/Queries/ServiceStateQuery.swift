@@ -28,7 +28,7 @@ package enum LeaderServiceState: Hashable, Sendable {
 /// A follower's latest query for the state of the leader's service.
 ///
 /// It also holds the reply until the caller collects it.
-struct LeaderServiceQuery: Hashable, Sendable {
+struct ServiceStateQuery: Hashable, Sendable {
     let leader: NodeID
     let query: StateQuery
     var reply: LeaderServiceState?
@@ -40,30 +40,30 @@ extension RaftServer {
     ///
     /// The query is sent as a client's GetState request, so a leader that runs an earlier release
     /// answers it too.
-    package mutating func queryLeaderService(_ step: inout ServerStep) {
+    package mutating func queryLeaderForServiceState(_ step: inout ServerStep) {
         guard let leader = node.leader, leader != node.id,
             let endpoint = peers.endpoint(of: leader, at: step.now)
         else { return }
-        let last = leaderServiceQuery?.leader == leader ? leaderServiceQuery?.query : nil
+        let last = serviceStateQuery?.leader == leader ? serviceStateQuery?.query : nil
         let query = sendStateQuery(at: (leader, endpoint), after: last, &step)
-        leaderServiceQuery = query.map { LeaderServiceQuery(leader: leader, query: $0) }
+        serviceStateQuery = query.map { ServiceStateQuery(leader: leader, query: $0) }
     }
 
-    /// Removes and returns the reply to ``queryLeaderService(_:)``.
+    /// Removes and returns the reply to ``queryLeaderForServiceState(_:)``.
     ///
     /// Returns `nil` if no new reply has arrived.
-    package mutating func takeLeaderServiceReply() -> LeaderServiceState? {
-        defer { leaderServiceQuery?.reply = nil }
-        return leaderServiceQuery?.reply
+    package mutating func takeServiceStateReply() -> LeaderServiceState? {
+        defer { serviceStateQuery?.reply = nil }
+        return serviceStateQuery?.reply
     }
 
-    /// Stores a datagram if it is the leader's reply to ``queryLeaderService(_:)``, and returns
+    /// Stores a datagram if it is the leader's reply to ``queryLeaderForServiceState(_:)``, and returns
     /// whether it was.
-    mutating func receiveLeaderServiceReply(_ datagram: IncomingDatagram) -> Bool {
-        guard let open = leaderServiceQuery, peers.peer(at: datagram.source) == open.leader,
+    mutating func receiveServiceStateReply(_ datagram: IncomingDatagram) -> Bool {
+        guard let open = serviceStateQuery, peers.peer(at: datagram.source) == open.leader,
             let (_, report) = open.query.decodeReply(in: datagram, codec)
         else { return false }
-        leaderServiceQuery?.reply = LeaderServiceState(report)
+        serviceStateQuery?.reply = LeaderServiceState(report)
         return true
     }
 }
