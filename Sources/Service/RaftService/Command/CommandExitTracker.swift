@@ -86,7 +86,8 @@ struct CommandExitTracker: Hashable, Sendable {
         lastCrashTime = nil
         let exitsBefore = exits
         let failureReaction =
-            run.isStopping ? nil : reaction(to: end, in: run.term, policy, at: step.now)
+            run.isStopping
+            ? nil : decideFailureReaction(to: end, in: run.term, policy, at: step.now)
         failures.recordRun(lasting: length, hasFailed: exits > exitsBefore)
         wasLastRunStandby = run.isStandby
         if wasLastRunStandby { standbyExits += exits - exitsBefore }
@@ -128,7 +129,7 @@ struct CommandExitTracker: Hashable, Sendable {
     /// Decides how the peer reacts when the service ends without an order from `raftd`.
     ///
     /// Starts the backoff if one is needed.
-    private mutating func reaction(
+    private mutating func decideFailureReaction(
         to end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
     ) -> FailureReaction? {
         switch end.reason {

@@ -24,7 +24,7 @@ internal import RaftServer
 ///    for the full lease.
 struct LastWillWriter: Hashable, Sendable {
     /// The inputs from which the current last will was made.
-    private var writtenInputs = Inputs()
+    private var writtenInputs = LastWillInputs()
     /// The longest round trip to a successor in `term`, rounded up to a multiple of
     /// `roundTripIncrement`.
     private var roundTrip = LastWillWriter.roundTripIncrement
@@ -33,7 +33,7 @@ struct LastWillWriter: Hashable, Sendable {
     /// All the values that the last will depends on.
     ///
     /// A new last will is written whenever one of them changes.
-    private struct Inputs: Hashable {
+    private struct LastWillInputs: Hashable {
         /// The leader's term, or `nil` if the last will is empty.
         var term: Term?
         var successors: [NodeID] = []
@@ -76,7 +76,7 @@ struct LastWillWriter: Hashable, Sendable {
         for peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         guard peer.node.isLeader || writtenInputs.term != nil else { return }
-        let inputs = currentInputs(of: peer, peer.node, at: step.now)
+        let inputs = currentLastWillInputs(of: peer, peer.node, at: step.now)
         guard inputs != writtenInputs else { return }
         writtenInputs = inputs
         var messages: [LastWill.Message] = []
@@ -95,19 +95,19 @@ struct LastWillWriter: Hashable, Sendable {
     ///
     /// `node` is passed separately from `peer` for speed. Reading it into a local constant would
     /// copy it in every iteration of the event loop.
-    private mutating func currentInputs<Machine>(
+    private mutating func currentLastWillInputs<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
-    ) -> Inputs {
+    ) -> LastWillInputs {
         guard node.isLeader, case let successors = node.successorsIfLeaderDies(at: now),
             !successors.isEmpty,
             let leaseFreeFrom = node.leaseFreeFrom
-        else { return Inputs() }
+        else { return LastWillInputs() }
         // If the followers probe the leader, they notice its death by themselves as soon as the
         // guard has closed the socket. A second order would only keep the socket open for longer,
         // and could split the votes.
         let recipients = Array(successors.prefix(node.timing.isProbing ? 1 : 2))
         let roundTrip = recipients.compactMap { node.roundTrip(to: $0) }.max() ?? Self.maximumDelay
-        return Inputs(
+        return LastWillInputs(
             term: node.durable.term, successors: recipients,
             leaseFreeFrom: max(leaseFreeFrom, peer.reportedLeaseEnd),
             roundTrip: updateLongestRoundTrip(with: roundTrip, in: node.durable.term),
@@ -123,7 +123,7 @@ struct LastWillWriter: Hashable, Sendable {
     /// The best successor gets its order at once. The second-best gets its order later, so that the
     /// best one has time to win. If both started an election at the same time, they would split the
     /// votes.
-    private func sendDelays(for successor: NodeID, _ inputs: Inputs) -> [Duration] {
+    private func sendDelays(for successor: NodeID, _ inputs: LastWillInputs) -> [Duration] {
         guard successor != inputs.successors.first else {
             return [.zero, .milliseconds(5), .milliseconds(15)]
         }
@@ -138,7 +138,7 @@ struct LastWillWriter: Hashable, Sendable {
     /// version lets it start the service at once. The guard process may send that version only
     /// after the service has ended and `inputs.leaseFreeFrom` has passed.
     private func signTakeoverOrders<Machine>(
-        for successor: NodeID, _ inputs: Inputs, by peer: inout RaftServer<Machine>,
+        for successor: NodeID, _ inputs: LastWillInputs, by peer: inout RaftServer<Machine>,
         at now: Instant
     ) -> [LastWill.ConditionalDatagram] {
         let leaseLeft = inputs.leaseFreeFrom - now

@@ -48,7 +48,7 @@ extension LeaderCommand {
             // the probe, a peer that is shutting down might exit before it has sent anything.
             peer.probeOtherMembers(&step.peer)
         }
-        stop(by: step.now + settings.plan.stopTimeAtLeaseEnd, &step)
+        stopService(by: step.now + settings.plan.stopTimeAtLeaseEnd, &step)
     }
 
     /// Has the guard process announce the floating addresses again when a silent peer comes back.

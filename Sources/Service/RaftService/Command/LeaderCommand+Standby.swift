@@ -36,7 +36,11 @@ extension LeaderCommand {
         let node = peer.node
         let isWanted = !peer.isStopping && !peer.isWitness && !peer.isDismissed
         if let run, !run.isStopping {
-            if !isWanted { stop(&step) } else if peer.wantsWork { promoteStandby(run, node, &step) }
+            if !isWanted {
+                stopService(&step)
+            } else if peer.wantsWork {
+                promoteStandby(run, node, &step)
+            }
             warnIfWarmUpIsSlow(&step)
         } else if run == nil, isWanted {
             startStandby(&step)
@@ -99,7 +103,7 @@ extension LeaderCommand {
         guard run.isStandby else {
             // The request was withdrawn after the lease went to the guard. The service would hold
             // the lease without ever learning of it, so it is stopped.
-            if !isPending, !run.isStopping { stop(&step) }
+            if !isPending, !run.isStopping { stopService(&step) }
             return
         }
         self.run?.hasPendingLeadRequest = isPending
@@ -154,7 +158,8 @@ extension LeaderCommand {
     /// A standby (a service that runs without a lease) is reported as `idle`, with its details in a
     /// separate field. Older releases of `raftctl` have no better state for it, and it must not
     /// trigger alerts about the service.
-    func report<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport {
+    func makeCommandReport<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport
+    {
         var report = makeBaseReport(given: peer.node, isWanted: peer.wantsWork, at: now)
         guard settings.isStandby, !peer.isWitness else { return report }
         guard run?.isLeaseConfirmed != true else {

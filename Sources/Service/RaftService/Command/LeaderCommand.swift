@@ -229,7 +229,7 @@ extension LeaderCommand {
     ) -> CommandExitTracker.FailureReaction? {
         lastStartCheck = step.now
         guard let run else {
-            let reaction = isWanted ? startIfPossible(node, &step) : nil
+            let reaction = isWanted ? startServiceIfPossible(node, &step) : nil
             retryCleanupIfDue(before: isWanted && node.isLeader ? node.durable.term : nil, &step)
             return reaction
         }
@@ -237,7 +237,7 @@ extension LeaderCommand {
             exitTracker.clearFailureIfHealthy(run, runningFor: step.now - phaseStartTime)
         }
         if !node.isLeader || node.durable.term != run.term {
-            if !run.isStopping { stop(by: run.leaseUntil, &step) }
+            if !run.isStopping { stopService(by: run.leaseUntil, &step) }
         } else if let lease = node.lease(at: step.now), !run.isStuck,
             step.now + lease >= run.leaseUntil + Self.minimumLeaseExtension,
             // Any later, the guard has already asked the service to stop, and ignores extensions.
@@ -259,7 +259,7 @@ extension LeaderCommand {
     ///
     /// - Returns: What the peer should do if the start fails because there is no guard process, and
     ///   otherwise `nil`.
-    private mutating func startIfPossible(
+    private mutating func startServiceIfPossible(
         _ node: RaftNode, _ step: inout ServiceStep
     ) -> CommandExitTracker.FailureReaction? {
         guard step.now >= exitTracker.failures.backoffEnd,
@@ -283,13 +283,13 @@ extension LeaderCommand {
 
     /// Orders the guard process to stop the service, allowing the full grace period of a planned
     /// stop.
-    mutating func stop(_ step: inout ServiceStep) {
-        stop(by: step.now + settings.plan.plannedGrace, &step)
+    mutating func stopService(_ step: inout ServiceStep) {
+        stopService(by: step.now + settings.plan.plannedGrace, &step)
     }
 
     /// Orders the guard process to stop the service, and to kill it if it is still running at
     /// `limit`.
-    mutating func stop(by limit: Instant, _ step: inout ServiceStep) {
+    mutating func stopService(by limit: Instant, _ step: inout ServiceStep) {
         guard let run else { return }
         if !run.isStopping { enterRunStage(.stopping, at: step.now) }
         let end = max(step.now, limit) + settings.plan.longestTimeAfterKill
@@ -326,7 +326,7 @@ extension LeaderCommand {
             return nil
         }
         nextSocketResignation = step.now + Self.socketResignationInterval
-        stop(&step)
+        stopService(&step)
         exitTracker.failures.recordFailure(
             .init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
         return .resign

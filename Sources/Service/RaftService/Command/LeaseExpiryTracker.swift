@@ -36,7 +36,7 @@ struct LeaseExpiryTracker: Hashable, Sendable {
     /// Records how long this peer was cut off from a majority, once that outage is over.
     ///
     /// The outage is over when this peer has its lease back, or when a later term has a leader.
-    mutating func measureOutageIfOver(_ node: RaftNode, at now: Instant) {
+    mutating func recordOutageIfEnded(_ node: RaftNode, at now: Instant) {
         guard let last = records.last, last.outage == nil, node.leader != nil else { return }
         if node.durable.term <= last.term {
             let leaseLeft = node.lease(at: now) ?? .zero

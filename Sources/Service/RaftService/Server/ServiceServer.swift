@@ -105,7 +105,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         if let pending = command?.pendingNetworkProblem {
             handleInput(.networkChanged(problem: pending.problem), &step)
         }
-        command?.interruptions.measureOutageIfOver(peer.node, at: step.now)
+        command?.interruptions.recordOutageIfEnded(peer.node, at: step.now)
         command?.exitTracker.failures.forgetFailureStreakIfOutdated(peer.node, at: step.now)
         command?.markStuckIfOverdue(&step)
         syncPeerAndService(&step)
@@ -173,7 +173,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             recordInHistory(report, at: step.now)
             applyFailureReaction(command?.handleGuardReport(report, &step), &step)
         case .guardGone:
-            recordEndInHistory(.failed, at: step.now)
+            recordServiceEndInHistory(.failed, at: step.now)
             if command == nil { step.log(.guardLost(running: nil)) }
             applyFailureReaction(command?.handleGuardExit(&step), &step)
         case .guardFailed(let reason):
@@ -202,7 +202,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// It also reports any change of leader to systemd and to the `--on-change` hook.
     private mutating func syncPeerAndService(_ step: inout ServiceStep) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
-            command?.stop(&step)
+            command?.stopService(&step)
         }
         command?.setPaused(peer.isPaused, &step)
         peer.workState = command?.work ?? .ended
@@ -251,14 +251,14 @@ extension ServiceServer {
             peer.recordWorkStarted(in: term, at: now)
         }
         if case .cannotStart(command?.run?.term, _, _) = report {
-            recordEndInHistory(.failed, at: now)
+            recordServiceEndInHistory(.failed, at: now)
         }
         guard case .ended(command?.run?.term, let end) = report else { return }
         let isLeaseInterruption = command?.wasEndedByLeaseExpiry(end, at: now) == true
         switch isLeaseInterruption ? .lease : end.reason {
-        case .itself, .check, .address: recordEndInHistory(.failed, at: now)
-        case .lease: recordEndInHistory(.lease, at: now)
-        case .ordered, .shutdown: recordEndInHistory(.stopped, at: now)
+        case .itself, .check, .address: recordServiceEndInHistory(.failed, at: now)
+        case .lease: recordServiceEndInHistory(.lease, at: now)
+        case .ordered, .shutdown: recordServiceEndInHistory(.stopped, at: now)
         }
     }
 
@@ -266,7 +266,8 @@ extension ServiceServer {
     ///
     /// If the machine was frozen, `now` may be long after the real end. A run cannot outlive its
     /// lease, so the recorded time is capped at the end of the lease.
-    private mutating func recordEndInHistory(_ cause: ServiceDowntime.Cause, at now: Instant) {
+    private mutating func recordServiceEndInHistory(_ cause: ServiceDowntime.Cause, at now: Instant)
+    {
         guard let run = command?.run else { return }
         peer.recordWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
     }
@@ -291,7 +292,7 @@ extension ServiceServer {
     /// store.
     func makeStateReport(at now: Instant) -> StateReport {
         var report = peer.stateReport(at: now)
-        report.command = command?.report(on: peer, at: now)
+        report.command = command?.makeCommandReport(on: peer, at: now)
         report.store = peer.stateMachine?.store?.makeStoreReport(for: peer.node)
         return report
     }
@@ -301,7 +302,7 @@ extension ServiceServer {
         var text = peer.prometheusMetrics(at: now)
         storeHandler.addMetrics(of: peer.stateMachine?.store, to: &text)
         if let command {
-            let report = command.report(on: peer, at: now)
+            let report = command.makeCommandReport(on: peer, at: now)
             command.addMetrics(report, to: &text)
             command.addStandbyMetrics(report, to: &text)
             command.addAddressMetrics(to: &text)

@@ -41,10 +41,13 @@ extension ServiceServer {
     /// A second signal kills the service. A further signal makes `raftd` exit without waiting for
     /// the hook, a clean-up or the leader.
     private mutating func beginOrEscalateShutdown(_ step: inout ServiceStep) {
-        if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: step.now, &step) }
+        if shutdown != nil, command?.run?.isStandby == true {
+            command?.stopService(by: step.now, &step)
+        }
         switch shutdown?.stage {
         case nil: beginShutdown(status: 0, &step)
-        case .handingOver: if command?.work == .running { command?.stop(by: step.now, &step) }
+        case .handingOver:
+            if command?.work == .running { command?.stopService(by: step.now, &step) }
         case .finalTasks:
             notifier?.cancel(at: step.now)
             command?.exitUrgency = .hurried

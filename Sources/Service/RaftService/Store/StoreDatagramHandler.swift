@@ -42,13 +42,13 @@ struct StoreDatagramHandler: Hashable, Sendable {
     fileprivate struct TrackedRequest: Hashable {
         let number: UInt64
         var lastDatagramTime: Instant
-        var state: State
+        var state: RequestProgress
         /// The client to which the response will be sent.
         ///
         /// It is `nil` until the complete request is passed on for execution.
         var client: ReplyRecipient?
 
-        enum State: Hashable {
+        enum RequestProgress: Hashable {
             case incomplete(PayloadAssembler)
             case executing(StoreRequest, ticket: UInt64)
             case answered([UInt8])

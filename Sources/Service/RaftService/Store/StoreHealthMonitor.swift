@@ -7,14 +7,14 @@ internal import RaftStore
 /// Without those log lines, clients would fail while the cluster looks healthy.
 struct StoreHealthMonitor: Hashable, Sendable {
     /// The leader's current wait for entries to commit, or `nil` if no entry is waiting.
-    private var waiting: CommitWait?
+    private var waiting: CommitStall?
 
     /// The time before which a full store is not logged again.
     private var silentUntil = Instant.zero
 
     /// A period during which the leader has uncommitted entries and its commit index does not
     /// advance.
-    private struct CommitWait: Hashable {
+    private struct CommitStall: Hashable {
         let commitIndex: LogIndex
         let since: Instant
         var isLogged = false
@@ -47,7 +47,7 @@ struct StoreHealthMonitor: Hashable, Sendable {
         let isWaiting = node.isLeader && node.commitIndex < node.log.last.index
         guard isWaiting, let wait = waiting, wait.commitIndex == node.commitIndex else {
             let hasResumed = waiting?.isLogged == true && node.isLeader
-            waiting = isWaiting ? CommitWait(commitIndex: node.commitIndex, since: now) : nil
+            waiting = isWaiting ? CommitStall(commitIndex: node.commitIndex, since: now) : nil
             return hasResumed ? .storeResumed : nil
         }
         guard !wait.isLogged, now - wait.since >= Self.stallThreshold else { return nil }
