@@ -168,7 +168,7 @@ final class ClusterFixture {
 
     func start(_ machine: Host, logDamage: String? = nil) {
         if logDamage != nil { cluster.damageLog(of: machine.index) }
-        cluster.start(machine.index)
+        cluster.startDaemon(machine.index)
     }
 
     /// Cuts the machine's power.
@@ -189,9 +189,9 @@ final class ClusterFixture {
     /// Suspends a machine's process until `resume` is called.
     ///
     /// Datagrams queue up in its socket in the meantime.
-    func suspend(_ machine: Host) { cluster.suspend(machine.index, for: 3_600_000_000) }
+    func suspend(_ machine: Host) { cluster.suspendDaemon(machine.index, for: 3_600_000_000) }
 
-    func resume(_ machine: Host) { cluster.resume(machine.index) }
+    func resume(_ machine: Host) { cluster.resumeDaemon(machine.index) }
 
     /// Sends a request to a peer, as `raftctl` on the same machine would.
     func sendQuery(_ machine: Host, _ query: Query) { cluster.sendQuery(query, to: machine.index) }
@@ -210,7 +210,9 @@ final class ClusterFixture {
 
     /// Proposes a command to every leader.
     func propose() {
-        for machine in machines where machine.isLeader { cluster.propose(at: machine.index) }
+        for machine in machines where machine.isLeader {
+            cluster.proposeCommands(at: machine.index)
+        }
     }
 }
 

@@ -35,7 +35,7 @@ final class Host {
 
     var host: Int {
         get { fixture.cluster.network.addresses.host(of: index) }
-        set { fixture.cluster.network.addresses.move(index, to: newValue) }
+        set { fixture.cluster.network.addresses.moveMachine(index, to: newValue) }
     }
 
     /// The machine's `cluster.json`.

@@ -23,7 +23,7 @@ struct AgingTests {
     )
     func unsavedState() throws {
         var (cluster, leader) = try settled()
-        cluster.propose(1, at: leader.node.id.index)
+        cluster.proposeCommands(1, at: leader.node.id.index)
         cluster.run(for: .seconds(1))
         let later = cluster.peers[leader.node.id.index]
         #expect(later.disk.checkSavedState(of: later.node) == [])

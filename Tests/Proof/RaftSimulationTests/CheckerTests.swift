@@ -30,11 +30,11 @@ struct CheckerTests {
         let now = peer.clock.instant(at: cluster.now)
         var checker = PriorityChecker([0, 1])
         let lease = "it has a lease although it was elected as a witness or a drained peer"
-        #expect(checker.checkWitnessOrDrainedPeer(of: leader, 0, at: now) == [lease])
-        #expect(checker.checkWitnessOrDrainedPeer(of: leader, 1, at: now) == [])
+        #expect(checker.checkWitnessOrDrainedPeerStaysPassive(of: leader, 0, at: now) == [lease])
+        #expect(checker.checkWitnessOrDrainedPeerStaysPassive(of: leader, 1, at: now) == [])
         checker.isDrained[1] = true
         #expect(
-            checker.checkWitnessOrDrainedPeer(of: leader, 1, at: now) == [],
+            checker.checkWitnessOrDrainedPeerStaysPassive(of: leader, 1, at: now) == [],
             "the leader was elected before the drain")
         var candidate = leader
         candidate.role = .candidate(
@@ -43,9 +43,10 @@ struct CheckerTests {
                     at: .zero, cause: .firstStart, suspectedLeader: nil, of: leader.id),
                 electionDeadline: .zero, transfer: nil, leaseFreeFrom: .zero, roundTrip: .zero))
         let campaigns = "it stands for election although it is drained or a witness"
-        #expect(checker.checkWitnessOrDrainedPeer(of: candidate, 1, at: now) == [campaigns])
+        #expect(
+            checker.checkWitnessOrDrainedPeerStaysPassive(of: candidate, 1, at: now) == [campaigns])
         checker.isDrained[1] = false
-        #expect(checker.checkWitnessOrDrainedPeer(of: candidate, 1, at: now) == [])
+        #expect(checker.checkWitnessOrDrainedPeerStaysPassive(of: candidate, 1, at: now) == [])
     }
 
     @Test(
@@ -54,7 +55,7 @@ struct CheckerTests {
     func givingWay() throws {
         let leader = try settled().leader.node
         var checker = PriorityChecker([1, 2, 1])
-        _ = checker.checkWitnessOrDrainedPeer(of: leader, 0, at: .zero)
+        _ = checker.checkWitnessOrDrainedPeerStaysPassive(of: leader, 0, at: .zero)
         func record(_ other: UInt64) -> LogLine {
             LogLine(.info, "givesWay", [.reason("priority"), .otherPeer(NodeID(other))], "")
         }
@@ -82,10 +83,10 @@ struct PreVoteCheckerTests {
         checker.recordGrant(of: two, to: one, in: Term(3))
         checker.recordGrant(of: two, to: one, in: Term(2))
         #expect(
-            checker.checkElection(of: one, in: Term(3), members) == [],
+            checker.checkPreVoteQuorum(of: one, in: Term(3), members) == [],
             "a late grant for an older term changes nothing")
         #expect(
-            checker.checkElection(of: one, in: Term(4), members)
+            checker.checkPreVoteQuorum(of: one, in: Term(4), members)
                 == ["its election in term 4 begins with 1 pre-votes, its own included"])
     }
 }
@@ -136,7 +137,7 @@ struct LeaseCheckerTests {
     @Test("the checker counts a lease from when it began, not from when the checker first saw it")
     func beginning() throws {
         var (cluster, old) = try settled()
-        cluster.crash(old.node.id.index, .host)
+        cluster.crashPeer(old.node.id.index, .host)
         func holder() -> SimulatedPeer? {
             cluster.peers.first {
                 $0.isLeading && $0.node.lease(at: $0.clock.instant(at: cluster.now)) != nil

@@ -32,15 +32,15 @@ struct CommandCheckerTests {
             checker.checkGuardOrder(
                 .extend(until: end + .microseconds(1)), of: leader.node, 0, at: now)
                 == ["it promises its command a longer lease than it has"])
-        #expect(checker.checkStart(of: 0, in: Term(2), at: now) == [])
+        #expect(checker.checkCommandStart(of: 0, in: Term(2), at: now) == [])
         #expect(
             checker.checkServiceStoppedBeforeHandOver(0) == ["it hands over while its command runs"]
         )
-        #expect(checker.checkEnd(of: 0, at: now) == [])
+        #expect(checker.checkCommandEnd(of: 0, at: now) == [])
         #expect(checker.checkServiceStoppedBeforeHandOver(0) == [])
         #expect(checker.checkGuardOrder(start(end), of: leader.node, 1, at: now) == [])
         #expect(
-            checker.checkStart(of: 1, in: Term(2), at: now)
+            checker.checkCommandStart(of: 1, in: Term(2), at: now)
                 == ["its command gets term 2 after peer 1's got 2"])
     }
 
@@ -52,23 +52,24 @@ struct CommandCheckerTests {
             _ = checker.checkGuardOrder(order, of: node(term: 1), peer, at: .zero)
         }
         promise(.start(Term(1), leaseUntil: instant(20)), of: 0)
-        #expect(checker.checkStart(of: 0, in: Term(1), at: instant(10)) == [])
+        #expect(checker.checkCommandStart(of: 0, in: Term(1), at: instant(10)) == [])
         promise(.extend(until: instant(30)), of: 0)
         promise(.extend(until: instant(29)), of: 0)
         promise(.start(Term(2), leaseUntil: instant(60)), of: 1)
         #expect(
-            checker.checkStart(of: 1, in: Term(2), at: instant(25))
+            checker.checkCommandStart(of: 1, in: Term(2), at: instant(25))
                 == ["its command starts while peer 1's still runs"])
         #expect(
-            checker.checkEnd(of: 0, at: instant(31))
+            checker.checkCommandEnd(of: 0, at: instant(31))
                 == ["its command outlives its lease by 1000 µs"])
-        #expect(checker.checkEnd(of: 1, at: instant(60)) == [])
+        #expect(checker.checkCommandEnd(of: 1, at: instant(60)) == [])
         promise(.start(Term(3), leaseUntil: instant(70)), of: 0)
         #expect(
-            checker.checkStart(of: 0, in: Term(3), at: instant(70))
+            checker.checkCommandStart(of: 0, in: Term(3), at: instant(70))
                 == ["its command starts when its lease has ended"])
         promise(.extend(until: instant(200)), of: 1)
-        #expect(checker.checkEnd(of: 1, at: instant(210)) == [], "the command has already ended")
+        #expect(
+            checker.checkCommandEnd(of: 1, at: instant(210)) == [], "the command has already ended")
     }
 
     @Test(
@@ -79,8 +80,8 @@ struct CommandCheckerTests {
         func start() -> [String] {
             _ = checker.checkGuardOrder(
                 .start(Term(1), leaseUntil: instant(20)), of: node(term: 1), 0, at: .zero)
-            defer { _ = checker.checkEnd(of: 0, at: instant(5)) }
-            return checker.checkStart(of: 0, in: Term(1), at: instant(1))
+            defer { _ = checker.checkCommandEnd(of: 0, at: instant(5)) }
+            return checker.checkCommandStart(of: 0, in: Term(1), at: instant(1))
         }
         #expect(start() == [])
         #expect(start() == ["its command starts before anybody has cleaned up after the last one"])
@@ -191,8 +192,8 @@ struct HookCheckerTests {
         #expect(checkStep(&checker, changeIn: 1, reporting: 1) == [])
         // The first run of the hook is still waiting for a write to the disk.
         for term: UInt64 in 2...4 { #expect(checkStep(&checker, changeIn: term) == []) }
-        #expect(checker.checkStart(at: .zero) == [])
-        #expect(checker.checkEnd(at: instant(1)) == [])
+        #expect(checker.checkHookStart(at: .zero) == [])
+        #expect(checker.checkHookEnd(at: instant(1)) == [])
         var wrong = checker
         #expect(
             checkStep(&wrong, .hookEnded, reporting: 4)
@@ -204,10 +205,10 @@ struct HookCheckerTests {
     @Test("the checker reports two hooks that run at once, and a hook that runs for too long")
     func oneAtATime() {
         var checker = HookChecker(isEnabled: true)
-        #expect(checker.checkStart(at: .zero) == [])
+        #expect(checker.checkHookStart(at: .zero) == [])
         #expect(
-            checker.checkStart(at: .zero) == ["its hook starts while another hook is running"])
-        #expect(checker.checkEnd(at: instant(10_201)) == ["its hook runs for 10201 ms"])
+            checker.checkHookStart(at: .zero) == ["its hook starts while another hook is running"])
+        #expect(checker.checkHookEnd(at: instant(10_201)) == ["its hook runs for 10201 ms"])
     }
 
     @Test(

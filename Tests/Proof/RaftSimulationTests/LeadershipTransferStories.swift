@@ -7,8 +7,8 @@ struct LeadershipTransferStories {
     @Test("the leader resends a TimeoutNow that was lost (pitfall 30)")
     func lostOrder() {
         var cluster = threePeers()
-        cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLost)
-        cluster.transfer(from: 1, to: 2)
+        cluster.interceptNextDatagram(.timeoutNow, from: 1, to: 2, .isLost)
+        cluster.transferLeadership(from: 1, to: 2)
         cluster.run(for: .milliseconds(100))
         expect(
             &cluster,
@@ -27,8 +27,8 @@ struct LeadershipTransferStories {
     @Test("a peer ignores a TimeoutNow that arrives in a later term (pitfall 30)")
     func lateOrder() {
         var cluster = threePeers()
-        cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLate(by: .seconds(4)))
-        cluster.transfer(from: 1, to: 2)
+        cluster.interceptNextDatagram(.timeoutNow, from: 1, to: 2, .isLate(by: .seconds(4)))
+        cluster.transferLeadership(from: 1, to: 2)
         cluster.run(for: .seconds(2))
         _ = cluster.story
         cluster.run(for: .seconds(4))
@@ -42,8 +42,8 @@ struct LeadershipTransferStories {
     func heartbeatInBetween() {
         var cluster = threePeers()
         cluster.run(for: .milliseconds(52))
-        cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLate(by: .milliseconds(5)))
-        cluster.transfer(from: 1, to: 2)
+        cluster.interceptNextDatagram(.timeoutNow, from: 1, to: 2, .isLate(by: .milliseconds(5)))
+        cluster.transferLeadership(from: 1, to: 2)
         cluster.run(for: .milliseconds(50))
         expect(
             &cluster,
@@ -64,8 +64,8 @@ struct LeadershipTransferStories {
     @Test("a leader whose chosen successor never answers hands over to another follower")
     func nextSuccessor() {
         var cluster = threePeers()
-        cluster.cut(1, 2)
-        cluster.transfer(from: 1, to: 2)
+        cluster.cutLink(1, 2)
+        cluster.transferLeadership(from: 1, to: 2)
         cluster.run(for: .milliseconds(700))
         expect(
             &cluster,
@@ -91,11 +91,11 @@ struct LeadershipTransferStories {
         var cluster = threePeers()
         cluster.run(for: .seconds(1))
         cluster.kill(1)
-        cluster.wipe(1)
+        cluster.wipeDisk(of: 1)
         cluster.start(1)
         for peer in [2, 3] { cluster.reportConnectionRefused(to: peer, by: 1) }
         cluster.run(for: .milliseconds(30))
-        cluster.transfer(from: 2, to: 1)
+        cluster.transferLeadership(from: 2, to: 1)
         cluster.run(for: .seconds(1))
         expect(
             &cluster,

@@ -47,7 +47,7 @@ struct LoadTests {
         try #require(isKeptIdle, "the idle cluster keeps its lease")
         for second in 0..<3 {
             let before = cluster.peers[leader].node.commitIndex
-            cluster.propose(settings.longestCommand > 400 ? 8 : 400, at: leader)
+            cluster.proposeCommands(settings.longestCommand > 400 ? 8 : 400, at: leader)
             let isKept = keepsLease(&cluster, of: leader)
             #expect(isKept, "in second \(second)")
             let node = cluster.peers[leader].node
@@ -66,7 +66,7 @@ struct LoadTests {
         var cluster = SimulatedCluster(settings)
         cluster.run(for: .seconds(2))
         let leader = try #require(cluster.agreedLeader).peer
-        cluster.propose(100, at: leader)
+        cluster.proposeCommands(100, at: leader)
         let isKept = keepsLease(&cluster, of: leader)
         #expect(isKept)
         #expect(cluster.peers[leader].node.commitIndex > LogIndex(1_000))
@@ -88,11 +88,11 @@ struct LoadTests {
         cluster.run(for: .seconds(2))
         let first = try #require(cluster.agreedLeader).peer
         while cluster.peers[first].node.log.bytes < 1_000_000, cluster.peers[first].node.isLeader {
-            cluster.propose(32, at: first)
+            cluster.proposeCommands(32, at: first)
             cluster.run(for: .milliseconds(50))
         }
-        for index in 0..<3 { cluster.crash(index, .process) }
-        for index in 0..<3 { cluster.start(index) }
+        for index in 0..<3 { cluster.crashPeer(index, .process) }
+        for index in 0..<3 { cluster.startDaemon(index) }
         let isServing = cluster.run(within: 3_000_000) { cluster in
             cluster.peers.contains {
                 $0.lease(at: cluster.now) != nil && $0.node.commitIndex > .zero

@@ -30,7 +30,8 @@ struct PageTablesTests {
             "reported", "unwatched", "unreachable", "joined", "unlisted", "removed",
         ]
         #expect(
-            known.isSubset(of: onlyLive.union(Recording.Cause.EventKind.allCases.map(\.rawValue))))
+            known.isSubset(
+                of: onlyLive.union(Recording.EventCause.EventKind.allCases.map(\.rawValue))))
     }
 
     @Test("the web page explains only refusal and step-down reasons that exist in the Swift code")

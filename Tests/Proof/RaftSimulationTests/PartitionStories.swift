@@ -10,11 +10,11 @@ struct PartitionStories {
         cluster.isolate(3)
         for leader in [1, 2, 1, 2] {
             cluster.run(for: .milliseconds(150))
-            cluster.transfer(from: leader)
+            cluster.transferLeadership(from: leader)
             cluster.run(for: .milliseconds(150))
         }
         _ = cluster.story
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.powerOff(1)
         cluster.run(for: .milliseconds(700))
         expect(
@@ -36,10 +36,10 @@ struct PartitionStories {
     func formerLeader() {
         var cluster = threePeers()
         cluster.powerOff(3)
-        cluster.cut(1, 2)
+        cluster.cutLink(1, 2)
         cluster.propose(at: 1)
         cluster.run(for: .milliseconds(450))
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .milliseconds(300))
         expect(
             &cluster,
@@ -61,9 +61,9 @@ struct PartitionStories {
     func twoPreCandidates() {
         var cluster = threePeers()
         cluster.powerOff(1)
-        cluster.cut(2, 3)
+        cluster.cutLink(2, 3)
         cluster.run(for: .milliseconds(600))
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .milliseconds(150))
         expect(
             &cluster,
@@ -119,8 +119,8 @@ struct PartitionStories {
         .long)
     func deafPeer() {
         var cluster = threePeers()
-        cluster.cut(from: 1, to: 3)
-        cluster.cut(from: 2, to: 3)
+        cluster.cutLink(from: 1, to: 3)
+        cluster.cutLink(from: 2, to: 3)
         cluster.run(for: .seconds(60))
         expect(
             &cluster,
@@ -207,11 +207,11 @@ struct PartitionStories {
         }
         cluster.run(for: .seconds(1))
         // The leader's answers do not reach the distant follower in time.
-        cluster.cut(from: 1, to: 2)
+        cluster.cutLink(from: 1, to: 2)
         cluster.run(for: .milliseconds(40))
         for peer in [2, 3] { cluster.reportConnectionRefused(to: peer, by: 1) }
         cluster.run(for: .milliseconds(150))
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .seconds(1))
         #expect(cluster.story.contains("peer 3 leader 1 is heard again"))
         #expect(cluster.cluster.agreedLeader == LeaderIndexAndTerm(peer: 0, term: Term(1)))

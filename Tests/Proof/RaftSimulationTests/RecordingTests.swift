@@ -38,8 +38,8 @@ struct RecordingTests {
     @Test("a recording distinguishes a datagram lost on a cut link from one lost at random")
     func losses() throws {
         var scenario = ScriptedCluster(timeouts: [300, 400, 500])
-        scenario.interceptNext(.heartbeat, from: 1, to: 2, .isLost)
-        scenario.cut(from: 1, to: 3)
+        scenario.interceptNextDatagram(.heartbeat, from: 1, to: 2, .isLost)
+        scenario.cutLink(from: 1, to: 3)
         scenario.run(for: .milliseconds(80))
         let lost = try recording(of: scenario).datagrams.filter { $0.arrival == nil }
         #expect(lost.first?.receiver == 1)

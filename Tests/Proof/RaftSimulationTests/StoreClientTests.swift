@@ -37,12 +37,14 @@ struct StoreClientTests {
         let put = SimulatedClient.Operation(
             key: key, effect: .value("7"), start: TrueTime(microseconds: 1))
         #expect(
-            checker.checkOutcome(.done(LogIndex(5)), of: put, at: TrueTime(microseconds: 2)) == [])
-        let found = checker.checkOutcome(
+            checker.checkOperationOutcome(
+                .done(LogIndex(5)), of: put, at: TrueTime(microseconds: 2)) == [])
+        let found = checker.checkOperationOutcome(
             .found(known(5, "7")), of: read(at: 3), at: .init(microseconds: 4))
         #expect(found == [])
         #expect(checker.checkLinearizability() == [])
-        _ = checker.checkOutcome(.found(.missing), of: read(at: 5), at: TrueTime(microseconds: 6))
+        _ = checker.checkOperationOutcome(
+            .found(.missing), of: read(at: 5), at: TrueTime(microseconds: 6))
         #expect(
             checker.checkLinearizability() == [
                 """
@@ -56,10 +58,10 @@ struct StoreClientTests {
     @Test("the store checker reports two different values for the same revision")
     func revision() {
         var checker = StoreChecker()
-        _ = checker.checkOutcome(
+        _ = checker.checkOperationOutcome(
             .found(known(5, "7")), of: read(at: 1), at: TrueTime(microseconds: 2))
         #expect(
-            checker.checkOutcome(
+            checker.checkOperationOutcome(
                 .found(known(5, "8")), of: read(at: 3), at: TrueTime(microseconds: 4))
                 == ["revision 5 has two different values"])
     }

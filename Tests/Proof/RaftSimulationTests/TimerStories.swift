@@ -10,7 +10,7 @@ struct TimerStories {
         cluster.isolate(3)
         cluster.propose(at: 1)
         cluster.run(for: .milliseconds(250))
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.isolate(1)
         cluster.run(for: .milliseconds(900))
         expect(
@@ -32,8 +32,8 @@ struct TimerStories {
     func voteResetsTimer() {
         var cluster = ScriptedCluster(timeouts: [300, 300, 300], isProbing: false)
         cluster.run(for: .milliseconds(90))
-        cluster.transfer(from: 1, to: 2)
-        cluster.interceptNext(.heartbeat, from: 2, to: 3, .isLost)
+        cluster.transferLeadership(from: 1, to: 2)
+        cluster.interceptNextDatagram(.heartbeat, from: 2, to: 3, .isLost)
         cluster.run(for: .milliseconds(3))
         cluster.powerOff(1)
         cluster.powerOff(2)

@@ -67,11 +67,11 @@ struct VoteStories {
     @Test("a vote that arrives three times counts only once (pitfall 5)")
     func duplicatedVote() {
         var cluster = fivePeers()
-        cluster.transfer(from: 1, to: 2)
-        cluster.interceptNext(.voteReply, from: 3, to: 2, .arrives(times: 3))
-        for silent in [1, 4, 5] { cluster.cut(from: silent, to: 2) }
+        cluster.transferLeadership(from: 1, to: 2)
+        cluster.interceptNextDatagram(.voteReply, from: 3, to: 2, .arrives(times: 3))
+        for silent in [1, 4, 5] { cluster.cutLink(from: silent, to: 2) }
         cluster.run(for: .microseconds(1_500))
-        cluster.cut(from: 2, to: 1)
+        cluster.cutLink(from: 2, to: 1)
         cluster.run(for: .milliseconds(5))
         expect(
             &cluster,
@@ -90,7 +90,7 @@ struct VoteStories {
     @Test("a candidate does not count a vote from an earlier term (pitfall 6)")
     func lateVote() {
         var cluster = threePeers()
-        cluster.transfer(from: 1, to: 2)
+        cluster.transferLeadership(from: 1, to: 2)
         cluster.run(for: .microseconds(1_500))
         cluster.isolate(2)
         cluster.run(for: .milliseconds(5))
@@ -112,7 +112,7 @@ struct VoteStories {
     func repeatedRequest() {
         var cluster = threePeers()
         cluster.powerOff(1)
-        cluster.interceptNext(.voteReply, from: 3, to: 2, .isLost)
+        cluster.interceptNextDatagram(.voteReply, from: 3, to: 2, .isLost)
         cluster.run(for: .milliseconds(350))
         expect(
             &cluster,
@@ -157,11 +157,11 @@ struct VoteStories {
         var cluster = threePeers()
         cluster.isolate(2)
         cluster.kill(3)
-        cluster.wipe(3)
+        cluster.wipeDisk(of: 3)
         cluster.start(3)
         cluster.run(for: .milliseconds(100))
         cluster.deliver(request(1, by: 2), from: 2, to: 3)
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .milliseconds(700))
         expect(
             &cluster,
@@ -193,7 +193,7 @@ struct VoteStories {
         for _ in 0..<60 { cluster.propose(at: 1) }
         cluster.run(for: .seconds(2))
         cluster.powerOff(3)
-        cluster.wipe(3)
+        cluster.wipeDisk(of: 3)
         cluster.start(3)
         cluster.run(for: .milliseconds(1_200))
         #expect(cluster.node(1).log.last.index == LogIndex(60))

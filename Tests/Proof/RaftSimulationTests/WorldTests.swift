@@ -210,7 +210,7 @@ struct ProcessTests {
             var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
             cluster.reachSteadyState()
             let leader = cluster.peers.firstIndex(where: \.isLeading) ?? 0
-            cluster.crash((leader + 1) % 3, isHostUp ? .process : .host)
+            cluster.crashPeer((leader + 1) % 3, isHostUp ? .process : .host)
             cluster.run(for: .seconds(1))
             #expect((cluster.statistics[.refusals] > 0) == isHostUp)
         }

@@ -122,7 +122,7 @@ private let pinnedStrings: [Strings] = [
         ]),
     Strings(Lesson.HideableTopic.self, ["roles", "timers", "terms"]),
     Strings(
-        Recording.Cause.EventKind.self,
+        Recording.EventCause.EventKind.self,
         [
             "datagram", "clock", "transfer", "proposal", "told", "beginning", "timeout", "started",
             "killed", "lostPower", "paused", "resumed", "wiped", "diskFailed", "linkFault",

@@ -9,7 +9,8 @@ extension MembershipChangeOperator {
         case .ids:
             let file = makeFileWithRandomIDs()
             let grows = file.ids.contains { targetFile.hosts[$0] == nil }
-            guard grows, file.hosts[id(of: leader)] != nil, decideToUseScriptedFaults() else {
+            guard grows, file.hosts[peerID(ofMachine: leader)] != nil, decideToUseScriptedFaults()
+            else {
                 return changeMemberIDs(to: file)
             }
             suspendLeaderInJointConsensus(towards: file)
@@ -50,7 +51,7 @@ extension MembershipChangeOperator {
         let clusterCount = cluster.checker.clusters.count
         rollOut(file)
         runUntilChangeEnds()
-        let id = id(of: leader)
+        let id = peerID(ofMachine: leader)
         // A leader that either file makes a witness (priority 0) hands over the leadership.
         let staysLeader =
             file.hosts[id] != nil && file.priorities[id] != 0 && old.priorities[id] != 0
@@ -115,7 +116,7 @@ extension MembershipChangeOperator {
         let victim = pick(members)
         cluster.powerOff(victim)
         cluster.replaceDisk(of: victim)
-        schedule(afterMilliseconds: 0...300) { $0.cluster.start(victim) }
+        scheduleAction(afterMilliseconds: 0...300) { $0.cluster.startDaemon(victim) }
         runUntilChangeEnds()
     }
 
@@ -141,7 +142,7 @@ extension MembershipChangeOperator {
     mutating func makeFile(replacing machines: [Int]) -> SimulatedClusterFile {
         var file = targetFile
         let movesNames = file.usesNames && !generator.oneIn(4)
-        for id in machines.map(id(of:)) {
+        for id in machines.map(peerID(ofMachine:)) {
             let host = allocateHostNumber()
             guard movesNames, let name = file.hosts[id].map(SimulatedAddresses.hostName) else {
                 file.hosts[id] = host
@@ -156,10 +157,11 @@ extension MembershipChangeOperator {
         let index = pick(members)
         let host = allocateHostNumber()
         cluster.powerOff(index)
-        cluster.network.addresses.move(index, to: host)
+        cluster.network.addresses.moveMachine(index, to: host)
         cluster.record(.custom(.move, "moves to \(cluster.network.addresses[index])"), at: index)
         rollOut(
-            targetFile.usesNames ? targetFile : targetFile.placingPeer(id(of: index), onHost: host))
+            targetFile.usesNames
+                ? targetFile : targetFile.placingPeer(peerID(ofMachine: index), onHost: host))
         runUntilChangeEnds()
     }
 
@@ -175,7 +177,7 @@ extension MembershipChangeOperator {
             file.keys = pick(SimulatedClusterFile.KeyPolicy.allCases.filter { $0 != file.keys })
         }
         rollOut(file)
-        run(forMilliseconds: 1_000...2_000)
+        runCluster(forMilliseconds: 1_000...2_000)
     }
 
     /// Replaces a majority of the members with new machines while the old machines are still
@@ -194,7 +196,7 @@ extension MembershipChangeOperator {
         if generator.oneIn(2) { for index in replaced { cluster.install(file, at: index) } }
         rollOut(file)
         if let kept = members.first(where: { cluster.peers[$0].hasStarted }) {
-            schedule(afterMilliseconds: 0...1_500) { $0.cluster.restart(kept) }
+            scheduleAction(afterMilliseconds: 0...1_500) { $0.cluster.restartPeer(kept) }
         }
         runUntilChangeEnds()
         guard isEveryone || generator.oneIn(2) else { return }
@@ -219,11 +221,11 @@ extension MembershipChangeOperator {
         let old = targetFile
         let leader = leader
         let successor = pick(members.filter { $0 != leader })
-        guard targetFile.priorities[id(of: successor)] != 0 else { return }
+        guard targetFile.priorities[peerID(ofMachine: successor)] != 0 else { return }
         cluster.sendQuery(.drain, to: successor)
         injectsFaults = false
-        rollOut(old.keepingOnlyPeers([id(of: successor)]))
-        run(forMilliseconds: 1_200...2_000)
+        rollOut(old.keepingOnlyPeers([peerID(ofMachine: successor)]))
+        runCluster(forMilliseconds: 1_200...2_000)
         revertChange(to: old)
         healAndSettle(undraining: false)
     }
@@ -240,7 +242,7 @@ extension MembershipChangeOperator {
         injectsFaults = false
         let wasServing = members.contains(where: cluster.isServing)
         for index in shuffled(members) { cluster.install(file, at: index) }
-        run(forMilliseconds: 1_500...1_500)
+        runCluster(forMilliseconds: 1_500...1_500)
         if hasNoViolations, wasServing, !members.contains(where: cluster.isServing),
             cluster.statistics[.commands] == starts
         {

@@ -28,13 +28,13 @@ extension MembershipChangeOperator {
             cluster.isFaulty = true
             cluster.network.isFaulty = generator.oneIn(2)
             for _ in 0..<generator.number(below: 3) {
-                schedule(afterMilliseconds: 0...2_500) {
+                scheduleAction(afterMilliseconds: 0...2_500) {
                     $0.injectRandomFault(at: $0.pick($0.involvedMachines))
                 }
             }
         }
         let end = now + 3_500_000
-        run(withinMilliseconds: 8_000) { this in
+        runCluster(withinMilliseconds: 8_000) { this in
             guard this.now >= this.earliestHealingTime else { return false }
             return this.now >= end || this.cluster.hasFullyAdopted(this.targetFile)
         }
@@ -55,7 +55,7 @@ extension MembershipChangeOperator {
                 return
             }
             cluster.statistics.faults[.crash] += 1
-            cluster.restart(index, after: .host)
+            cluster.restartPeer(index, after: .host)
         case .unsavedRecord(let index):
             guard involvedMachines.contains(index) else { return }
             let isLeader = cluster.peers[index].node.isLeader
@@ -75,7 +75,7 @@ extension MembershipChangeOperator {
             earliestHealingTime, now + generator.number(in: 300_000...2_500_000))
         switch generator.number(below: 4) {
         case 0:
-            schedule(afterMilliseconds: 0...pick([0, 3, 120])) {
+            scheduleAction(afterMilliseconds: 0...pick([0, 3, 120])) {
                 $0.injectRandomFault(at: $0.generator.oneIn(2) ? index : $0.leader)
             }
         case 1 where isEnabled(.cut): cutLink(index, pick(involvedMachines))
@@ -97,22 +97,22 @@ extension MembershipChangeOperator {
         }
         let side =
             generator.oneIn(3) ? involvedMachines.filter { _ in generator.oneIn(3) } : newcomers
-        if generator.oneIn(2) { cluster.network.endAllCuts() }
+        if generator.oneIn(2) { cluster.network.endAllLinkCuts() }
         partition(isolating: side + [index])
         switch generator.number(below: 4) {
         case 0 where isEnabled(.transfer) && !side.isEmpty:
             let successor = pick(side)
-            schedule(afterMilliseconds: 5...180) {
+            scheduleAction(afterMilliseconds: 5...180) {
                 $0.transferLeadership(from: index, to: successor)
             }
         case 1 where isEnabled(.pause):
-            schedule(afterMilliseconds: 0...10) { $0.cluster.appendEntry(at: index) }
-            schedule(afterMilliseconds: 20...150) { $0.suspendDaemon(index) }
-        case 2: schedule(afterMilliseconds: 0...150) { $0.injectRandomFault(at: index) }
+            scheduleAction(afterMilliseconds: 0...10) { $0.cluster.appendEntry(at: index) }
+            scheduleAction(afterMilliseconds: 20...150) { $0.suspendDaemon(index) }
+        case 2: scheduleAction(afterMilliseconds: 0...150) { $0.injectRandomFault(at: index) }
         default: break
         }
-        schedule(afterMilliseconds: 300...1_200) { this in
-            this.cluster.network.endAllCuts()
+        scheduleAction(afterMilliseconds: 300...1_200) { this in
+            this.cluster.network.endAllLinkCuts()
             let members = this.members
             let outsiders = this.involvedMachines.filter {
                 let isSuspended = this.cluster.peers[$0].process == .suspended
@@ -144,7 +144,7 @@ extension MembershipChangeOperator {
     /// Suspends a machine's daemon for five seconds.
     mutating func suspendDaemon(_ index: Int) {
         cluster.statistics.faults[.pause] += 1
-        cluster.suspend(index, for: 5_000_000)
+        cluster.suspendDaemon(index, for: 5_000_000)
     }
 
     mutating func transferLeadership(from leader: Int, to successor: Int) {
@@ -183,7 +183,7 @@ extension MembershipChangeOperator {
         guard !unreachable.isEmpty else { return }
         let other = pick(unreachable)
         restoreLink(index, other)
-        schedule(afterMilliseconds: 0...20) { $0.cluster.resume(other) }
+        scheduleAction(afterMilliseconds: 0...20) { $0.cluster.resumeDaemon(other) }
         earliestHealingTime = max(earliestHealingTime, now + 500_000)
     }
 

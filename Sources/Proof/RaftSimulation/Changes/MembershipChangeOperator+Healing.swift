@@ -18,10 +18,11 @@ extension MembershipChangeOperator {
         cluster.record(.custom(.healing, "is healed"))
         let members = members
         for index in involvedMachines {
-            heal(index, isMember: members.contains(index), undraining: undraining)
+            healMachine(index, isMember: members.contains(index), undraining: undraining)
         }
         for _ in 0..<12 {
-            if run(withinMilliseconds: 2_500, until: { $0.cluster.hasFullyAdopted($0.targetFile) })
+            if runCluster(
+                withinMilliseconds: 2_500, until: { $0.cluster.hasFullyAdopted($0.targetFile) })
             {
                 cluster.checker.latestService = cluster.checker.serviceIndex(ofMachine: members[0])
                 return
@@ -35,16 +36,16 @@ extension MembershipChangeOperator {
     /// Ends the faults on a machine, and gives it the target cluster file.
     ///
     /// A machine that has been replaced under the same peer id keeps its old file.
-    private mutating func heal(_ index: Int, isMember: Bool, undraining isUndraining: Bool) {
+    private mutating func healMachine(_ index: Int, isMember: Bool, undraining isUndraining: Bool) {
         cluster.peers[index].crashPoint = nil
-        cluster.resume(index)
+        cluster.resumeDaemon(index)
         let peer = cluster.peers[index]
         guard isMember || !targetFile.lists(peer.id) else { return }
         if targetFile.needsRestart(after: peer.fileAtStart) || peer.server.peer.isStopping {
-            cluster.crash(index, .process)
+            cluster.crashPeer(index, .process)
         }
         cluster.install(targetFile, at: index)
-        if isMember || peer.disk.record != nil { cluster.start(index) }
+        if isMember || peer.disk.record != nil { cluster.startDaemon(index) }
         if isUndraining, peer.disk.isDrained { cluster.sendQuery(.undrain, to: index) }
     }
 
@@ -73,7 +74,7 @@ extension MembershipChangeOperator {
             guard let diskCluster, !ancestry.contains(diskCluster) else { continue }
             cluster.powerOff(index)
             cluster.replaceDisk(of: index)
-            cluster.start(index)
+            cluster.startDaemon(index)
         }
         if hasLostMajority(of: ancestry[0]) { requestRecovery() }
     }

@@ -14,7 +14,7 @@ extension MembershipChangeOperator {
         let lost = Array(all.prefix((all.count + 1) / 2 + generator.number(below: all.count / 2)))
         let old = targetFile
         let isCutOff = generator.oneIn(2)
-        var survivorsFile = old.keepingOnlyPeers(all.dropFirst(lost.count).map(id(of:)))
+        var survivorsFile = old.keepingOnlyPeers(all.dropFirst(lost.count).map(peerID(ofMachine:)))
         survivorsFile.priorities = [:]
         involvedMachines.removeAll(where: lost.contains)
         if isCutOff {
@@ -22,22 +22,26 @@ extension MembershipChangeOperator {
         } else {
             for index in lost { cluster.powerOff(index) }
         }
-        run(forMilliseconds: 600...1_000)
+        runCluster(forMilliseconds: 600...1_000)
         rollOut(survivorsFile)
         for attempt in 0..<Int64(3) {
             let offset = 700 * attempt
-            schedule(afterMilliseconds: offset + 1_000...offset + 1_500) { $0.requestRecovery() }
+            scheduleAction(afterMilliseconds: offset + 1_000...offset + 1_500) {
+                $0.requestRecovery()
+            }
         }
         runUntilChangeEnds()
         if !cluster.hasFullyAdopted(survivorsFile) { for index in lost { cluster.powerOff(index) } }
         healAndSettle()
         if generator.oneIn(2) {
-            for index in lost { survivorsFile.hosts[id(of: index)] = allocateHostNumber() }
+            for index in lost {
+                survivorsFile.hosts[peerID(ofMachine: index)] = allocateHostNumber()
+            }
             for index in lost { cluster.powerOff(index) }
             setTargetFile(survivorsFile)
             healAndSettle()
         }
-        for index in lost { cluster.start(index) }
+        for index in lost { cluster.startDaemon(index) }
         verifyOldClusterStopsServing(lost)
         involvedMachines += lost
     }
@@ -60,7 +64,7 @@ extension MembershipChangeOperator {
         func isInOutdatedCluster(_ index: Int, in this: MembershipChangeOperator) -> Bool {
             ancestry.dropFirst().contains(this.cluster.checker.clusterIndex(ofMachine: index))
         }
-        run(withinMilliseconds: 3_000) { this in
+        runCluster(withinMilliseconds: 3_000) { this in
             !outdated.contains { isInOutdatedCluster($0, in: this) }
         }
         if hasNoViolations,
@@ -82,21 +86,23 @@ extension MembershipChangeOperator {
         let unmounted = Array(all.prefix(1 + generator.number(below: all.count - 1)))
         if generator.oneIn(2) {
             for index in all.dropFirst(unmounted.count) { cluster.powerOff(index) }
-            run(forMilliseconds: 500...1_000)
+            runCluster(forMilliseconds: 500...1_000)
             cluster.appendEntry(at: leader)
-            run(forMilliseconds: 20...20)
+            runCluster(forMilliseconds: 20...20)
         }
         for index in all { cluster.powerOff(index) }
         for index in unmounted {
             cluster.removedDisks.append(cluster.peers[index].disk)
             cluster.replaceDisk(of: index)
         }
-        for index in all { schedule(afterMilliseconds: 0...200) { $0.cluster.start(index) } }
-        run(forMilliseconds: 500...3_000)
+        for index in all {
+            scheduleAction(afterMilliseconds: 0...200) { $0.cluster.startDaemon(index) }
+        }
+        runCluster(forMilliseconds: 500...3_000)
         for index in unmounted {
             cluster.powerOff(index)
             cluster.mount(cluster.removedDisks.removeFirst(), at: index)
-            schedule(afterMilliseconds: 0...200) { $0.cluster.start(index) }
+            scheduleAction(afterMilliseconds: 0...200) { $0.cluster.startDaemon(index) }
         }
         runUntilChangeEnds()
     }
@@ -111,16 +117,16 @@ extension MembershipChangeOperator {
         let all = shuffled(members)
         for index in all.dropFirst() { cluster.powerOff(index) }
         for survivor in all.prefix(2) {
-            var file = old.keepingOnlyPeers([id(of: survivor)])
+            var file = old.keepingOnlyPeers([peerID(ofMachine: survivor)])
             file.priorities = [:]
             involvedMachines = [survivor]
             setTargetFile(file)
             healAndSettle()
             cluster.appendEntry(at: survivor)
-            run(forMilliseconds: 20...200)
+            runCluster(forMilliseconds: 20...200)
             if survivor == all[0] { cluster.powerOff(survivor) }
         }
-        formerHosts[id(of: all[0])] = nil
+        formerHosts[peerID(ofMachine: all[0])] = nil
     }
 
     /// Damages a member's log, and powers off all other members as soon as that member has
@@ -132,15 +138,15 @@ extension MembershipChangeOperator {
         let victim = pick(members)
         cluster.powerOff(victim)
         cluster.damageLog(of: victim)
-        cluster.start(victim)
+        cluster.startDaemon(victim)
         let lines = cluster.peers[victim].log.count
         runEventByEvent(withinMilliseconds: 2_000) {
             $0.cluster.peers[victim].log[lines...].contains { $0.event == "logReplaced" }
         }
         for index in members where index != victim { cluster.powerOff(index) }
         if generator.oneIn(2) {
-            cluster.install(old.keepingOnlyPeers([id(of: victim)]), at: victim)
+            cluster.install(old.keepingOnlyPeers([peerID(ofMachine: victim)]), at: victim)
         }
-        run(forMilliseconds: 500...2_000)
+        runCluster(forMilliseconds: 500...2_000)
     }
 }

@@ -29,26 +29,26 @@ extension MembershipChangeOperator {
     /// to win, the term would have two leaders.
     mutating func raceCandidatesWithSameID(replacing old: Int) {
         let leader = leader
-        let id = id(of: old)
+        let id = peerID(ofMachine: old)
         cluster.areClientsIdle = true
-        run(forMilliseconds: 100...200)
+        runCluster(forMilliseconds: 100...200)
         partition(isolating: [old])
         rollOut(makeFile(replacing: [old]))
         let successor = cluster.findOrAddMachine(id, in: targetFile)
         let rest = members.filter { $0 != leader && $0 != successor }
         for other in rest { cutLink(successor, other) }
         guard awaitMembershipRecord(.joint, among: [leader]) else { return }
-        cluster.network.endAllCuts()
+        cluster.network.endAllLinkCuts()
         partition(isolating: [leader, successor])
         for other in rest where !generator.oneIn(8) {
             cluster.handle(.event(.electionCooldown(for: .seconds(2))), at: other)
         }
-        run(forMilliseconds: 80...170)
+        runCluster(forMilliseconds: 80...170)
         transferLeadership(from: leader, to: successor)
-        run(forMilliseconds: 300...900)
-        cluster.network.endAllCuts()
+        runCluster(forMilliseconds: 300...900)
+        cluster.network.endAllLinkCuts()
         partition(isolating: [old])
-        run(forMilliseconds: 500...1_000)
+        runCluster(forMilliseconds: 500...1_000)
     }
 
     /// Replaces a voter's disk during an election, to tempt that voter into voting twice in one
@@ -67,25 +67,25 @@ extension MembershipChangeOperator {
         let loser = others[0]
         let victim = others[others.count - 1]
         cutLink(loser, victim)
-        cluster.crash(loser, .process)
-        cluster.start(loser)
-        run(forMilliseconds: 400...600)
+        cluster.crashPeer(loser, .process)
+        cluster.startDaemon(loser)
+        runCluster(forMilliseconds: 400...600)
         let term = cluster.peers[loser].node.durable.term
         transferLeadership(from: leader, to: loser)
         runEventByEvent(withinMilliseconds: 300) {
             $0.cluster.peers[loser].node.durable.term > term
         }
         partition(isolating: Array(others.prefix((members.count - 1) / 2)))
-        run(forMilliseconds: 100...300)
-        cluster.network.endAllCuts()
+        runCluster(forMilliseconds: 100...300)
+        cluster.network.endAllLinkCuts()
         partition(isolating: [loser])
         cluster.powerOff(victim)
         cluster.replaceDisk(of: victim)
-        cluster.start(victim)
-        run(forMilliseconds: 500...900)
+        cluster.startDaemon(victim)
+        runCluster(forMilliseconds: 500...900)
         for other in others.dropFirst() where other == victim || generator.oneIn(2) {
             restoreLink(loser, other)
-            run(forMilliseconds: 100...600)
+            runCluster(forMilliseconds: 100...600)
         }
     }
 
@@ -100,17 +100,17 @@ extension MembershipChangeOperator {
         guard awaitMembershipRecord(.joint, among: [leader]) else { return }
         partition(isolating: [leader] + members.filter { !old.contains($0) })
         cluster.appendEntry(at: leader)
-        run(forMilliseconds: 10...150)
+        runCluster(forMilliseconds: 10...150)
         suspendDaemon(leader)
-        run(forMilliseconds: 300...900)
-        cluster.network.endAllCuts()
+        runCluster(forMilliseconds: 300...900)
+        cluster.network.endAllLinkCuts()
         partition(isolating: [leader])
         let version = cluster.currentMembershipRecord(at: leader)?.version.number ?? 0
         let others = members.filter { $0 != leader }
         guard awaitMembershipRecord(.settled, after: version, among: others) else { return }
-        cluster.network.endAllCuts()
-        run(forMilliseconds: 10...50)
-        cluster.resume(leader)
+        cluster.network.endAllLinkCuts()
+        runCluster(forMilliseconds: 10...50)
+        cluster.resumeDaemon(leader)
     }
 
     /// Runs the cluster until one of `machines` creates or adopts a membership record in the given

@@ -80,7 +80,7 @@ struct MembershipChangeOperator: Sendable {
             ?? members[0]
     }
 
-    func id(of index: Int) -> Int { Int(cluster.peers[index].id.number) }
+    func peerID(ofMachine index: Int) -> Int { Int(cluster.peers[index].id.number) }
 
     mutating func allocateHostNumber() -> Int {
         lastHost += 1
@@ -100,7 +100,7 @@ struct MembershipChangeOperator: Sendable {
     /// Schedules an action after a random number of milliseconds in this range.
     ///
     /// The action is cancelled if the membership change ends or is reverted first.
-    mutating func schedule(
+    mutating func scheduleAction(
         afterMilliseconds range: ClosedRange<Int64>, _ action: @escaping ScheduledAction
     ) {
         scheduledActions.schedule(
@@ -111,7 +111,7 @@ struct MembershipChangeOperator: Sendable {
     mutating func cancelScheduledActions() { scheduledActions = EventQueue() }
 
     /// Runs the cluster for a random number of milliseconds in this range.
-    mutating func run(forMilliseconds range: ClosedRange<Int64>) {
+    mutating func runCluster(forMilliseconds range: ClosedRange<Int64>) {
         let end = now + generator.number(in: range) * 1_000
         while hasNoViolations, now < end { runNextEvent(dueBy: end) }
     }
@@ -120,7 +120,7 @@ struct MembershipChangeOperator: Sendable {
     ///
     /// The result is `false` if a violation is found or `limit` milliseconds pass first.
     @discardableResult
-    mutating func run(
+    mutating func runCluster(
         withinMilliseconds limit: Int64, until isDone: (MembershipChangeOperator) -> Bool
     )
         -> Bool
@@ -128,7 +128,7 @@ struct MembershipChangeOperator: Sendable {
         let end = now + limit * 1_000
         while hasNoViolations, now < end {
             if isDone(self) { return true }
-            run(forMilliseconds: 40...40)
+            runCluster(forMilliseconds: 40...40)
         }
         return false
     }
@@ -215,7 +215,7 @@ struct MembershipChangeOperator: Sendable {
         setTargetFile(file)
         let spread = pick([0, 100, 1_000] as [Int64])
         for index in members + leavers {
-            schedule(afterMilliseconds: 0...spread) { $0.deliverFile(file, to: index) }
+            scheduleAction(afterMilliseconds: 0...spread) { $0.deliverFile(file, to: index) }
         }
     }
 
@@ -235,9 +235,9 @@ struct MembershipChangeOperator: Sendable {
         let needsRestart = file.needsRestart(after: cluster.peers[index].fileAtStart)
         var restarts = injectsFaults && generator.oneIn(6)
         if !restarts, needsRestart { restarts = generator.oneIn(3) }
-        if restarts { cluster.crash(index, .process) }
+        if restarts { cluster.crashPeer(index, .process) }
         cluster.install(file, at: index)
-        cluster.start(index)
+        cluster.startDaemon(index)
     }
 
     /// Starts and stops former members at random, and checks that this does not change the members
@@ -251,18 +251,18 @@ struct MembershipChangeOperator: Sendable {
         while retiredMachines.count > 3 { cluster.powerOff(retiredMachines.removeFirst()) }
         for index in retiredMachines {
             if generator.oneIn(8), cluster.peers[index].disk.record != nil {
-                cluster.start(index)
+                cluster.startDaemon(index)
             } else if !generator.oneIn(4) {
                 cluster.powerOff(index)
             }
         }
         let before = cluster.peers[members[0]].disk.record?.members.map(\.disk)
         let node = cluster.peers[leader].node
-        let now = cluster.clock(leader)
+        let now = cluster.localTime(of: leader)
         let hearsAll =
             node.vacancies.isEmpty
             && node.others.allSatisfy { node.isFollowerResponsive($0, at: now) }
-        run(forMilliseconds: 0...400)
+        runCluster(forMilliseconds: 0...400)
         guard hasNoViolations, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before
         else {
             return

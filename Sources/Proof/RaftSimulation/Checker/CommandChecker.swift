@@ -148,7 +148,7 @@ struct CommandChecker: Sendable {
     ///
     /// The peer needs a valid lease and a current fencing token. Any due cleanup must have been
     /// attempted, and no other command may be running.
-    mutating func checkStart(of index: Int, in term: Term, at now: Instant) -> [String] {
+    mutating func checkCommandStart(of index: Int, in term: Term, at now: Instant) -> [String] {
         var violations: [String] = []
         if cleanupDue.contains(index) {
             violations.append("its command starts before anybody has cleaned up after the last one")
@@ -195,7 +195,7 @@ struct CommandChecker: Sendable {
     }
 
     /// Records that a peer's command has ended, and checks that it did not outlive its lease.
-    mutating func checkEnd(of index: Int, at now: Instant) -> [String] {
+    mutating func checkCommandEnd(of index: Int, at now: Instant) -> [String] {
         guard let end = leaseEnds.removeValue(forKey: index), now > end else { return [] }
         return ["its command outlives its lease by \((now - end).microseconds) µs"]
     }

@@ -64,7 +64,7 @@ struct HealthChecker: Sendable {
     {
         guard let plan else { return [] }
         var violations = checkInput(input, at: now, plan)
-        for action in actions { violations += checkAction(action, at: now, plan) }
+        for action in actions { violations += checkGuardAction(action, at: now, plan) }
         if let failures = run?.failures, failures >= plan.failures + min(failuresWhileSuspended, 5)
         {
             violations.append(
@@ -106,7 +106,7 @@ struct HealthChecker: Sendable {
         return []
     }
 
-    private mutating func checkAction(
+    private mutating func checkGuardAction(
         _ action: GuardAction, at now: Instant, _ plan: HealthCheckPlan
     )
         -> [String]

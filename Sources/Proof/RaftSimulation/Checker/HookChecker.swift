@@ -92,7 +92,7 @@ struct HookChecker: Sendable {
     }
 
     /// Records the start of a hook, and checks that no other hook is running.
-    mutating func checkStart(at now: Instant) -> [String] {
+    mutating func checkHookStart(at now: Instant) -> [String] {
         defer {
             hookStartTime = now
             isTimeLimitWaived = false
@@ -101,7 +101,7 @@ struct HookChecker: Sendable {
     }
 
     /// Records the end of a hook, and checks that the hook stayed within its time limit.
-    mutating func checkEnd(at now: Instant) -> [String] {
+    mutating func checkHookEnd(at now: Instant) -> [String] {
         guard let since = hookStartTime.take(), !isTimeLimitWaived, now > since + Self.timeLimit
         else { return [] }
         return ["its hook runs for \((now - since).milliseconds) ms"]

@@ -25,7 +25,7 @@ struct PreVoteChecker: Sendable {
         }
         if case .received(.timeoutNow, _, _) = event { return [] }
         guard new.durable.vote == new.id, new.durable.term > old.durable.term else { return [] }
-        return checkElection(of: new.id, in: new.durable.term, new.membership)
+        return checkPreVoteQuorum(of: new.id, in: new.durable.term, new.membership)
     }
 
     /// Records that `voter` has granted the most recent pre-vote request that it received.
@@ -45,7 +45,9 @@ struct PreVoteChecker: Sendable {
     /// Checks that a candidate won a quorum of pre-votes before it started an election.
     ///
     /// Do not call this method for an election that is part of a leadership transfer.
-    func checkElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
+    func checkPreVoteQuorum(of candidate: NodeID, in term: Term, _ membership: Membership)
+        -> [String]
+    {
         func hasGrantedPreVote(_ voter: NodeID) -> Bool {
             if voter == candidate { return true }
             guard let grantedTerm = granted[candidate]?[voter] else { return false }

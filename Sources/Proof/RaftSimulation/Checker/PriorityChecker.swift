@@ -54,7 +54,9 @@ struct PriorityChecker: Sendable {
     }
 
     /// Checks that a witness or a drained peer neither starts a needless election nor gets a lease.
-    mutating func checkWitnessOrDrainedPeer(of node: RaftNode, _ index: Int, at now: Instant)
+    mutating func checkWitnessOrDrainedPeerStaysPassive(
+        of node: RaftNode, _ index: Int, at now: Instant
+    )
         -> [String]
     {
         let term = node.durable.term

@@ -45,7 +45,7 @@ extension SimulationChecker {
         }
         if settings.changesMachines { priorities.membership = node.membership }
         violations +=
-            priorities.checkWitnessOrDrainedPeer(of: node, index, at: instant)
+            priorities.checkWitnessOrDrainedPeerStaysPassive(of: node, index, at: instant)
             + step.proposalViolations
         violations += clusters[clusterIndex(ofMachine: index)].entries.checkAppliedEntries(
             promises.committed, by: index, node, after: promises.snapshot?.last)
@@ -119,7 +119,7 @@ extension SimulationChecker {
             return violations
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
-            guard let follower = machineIndex(ofFollower: other, leaderIndex: index, node, peers)
+            guard let follower = followerMachineIndex(of: other, leaderIndex: index, node, peers)
             else { continue }
             violations += clusters[own].entries.checkMatchIndex(
                 match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
@@ -133,8 +133,8 @@ extension SimulationChecker {
     /// up the follower's disk id in the leader's membership record, and finds the machine with that
     /// disk. The result is `nil` if the disk id is unknown, or if no machine in the leader's
     /// cluster has that disk.
-    private func machineIndex(
-        ofFollower id: NodeID, leaderIndex index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
+    private func followerMachineIndex(
+        of id: NodeID, leaderIndex index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
     ) -> Int? {
         guard settings.changesMachines else { return id.index }
         guard let record = peers[index].disk.record, record.stamp == machines[index].recordStamp,
@@ -265,7 +265,7 @@ extension SimulationChecker {
         }
         // A standby starts in term zero, and is checked later, when its guard confirms a lease.
         guard term != .zero else { return violations }
-        return violations + commands.checkStart(of: index, in: term, at: now)
+        return violations + commands.checkCommandStart(of: index, in: term, at: now)
     }
 }
 
@@ -286,7 +286,7 @@ extension NodeStep {
             let isThere = new.log[position.index]?.command == command
             return isThere ? [] : ["it says that it took a command, and took another"]
         case .refused(let refusal)
-        where refusal.isJustified(for: new, command) && new.log.last == old.log.last:
+        where refusal.isRefusalJustified(for: new, command) && new.log.last == old.log.last:
             return []
         case .appended, .refused, nil:
             return ["it says of a command what is not so: \(output.proposal, default: "nothing")"]
@@ -296,7 +296,7 @@ extension NodeStep {
 
 extension ProposalRefusal {
     /// Returns whether the stated reason for refusing the command really applies to this node.
-    fileprivate func isJustified(for node: RaftNode, _ command: [UInt8]) -> Bool {
+    fileprivate func isRefusalJustified(for node: RaftNode, _ command: [UInt8]) -> Bool {
         switch self {
         case .notLeader(let leader): !node.isLeader && leader == node.leader
         case .transferUnderWay(let peer):

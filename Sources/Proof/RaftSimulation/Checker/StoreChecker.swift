@@ -42,7 +42,7 @@ struct StoreChecker: Sendable {
 
     /// Adds a finished operation to the history of its key, and checks that no revision has two
     /// different values.
-    mutating func checkOutcome(
+    mutating func checkOperationOutcome(
         _ outcome: OperationOutcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {
         let start = operation.start.microseconds

@@ -99,7 +99,8 @@ extension SimulatedCluster {
         default: break
         }
         reportViolations(
-            checker.clusters[operation.service].store.checkOutcome(outcome, of: operation, at: now))
+            checker.clusters[operation.service].store.checkOperationOutcome(
+                outcome, of: operation, at: now))
         scheduleNextOperation(of: client)
     }
 }

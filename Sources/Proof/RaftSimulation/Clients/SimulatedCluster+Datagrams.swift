@@ -52,8 +52,8 @@ extension SimulatedCluster {
     private mutating func advanceDatagramExchange(of client: Int, after replier: Int? = nil) {
         let requests = clients[client].exchange?.takeDueDatagrams(at: Instant(now)) ?? []
         for request in requests {
-            let plain = SimulationCodec.bytes(
-                of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
+            let plain = SimulationCodec.encodeDatagram(
+                .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
             let signed = clients[client].signer?.sign(plain, to: request.peerIndex) ?? plain
             send(signed, from: client, to: clients[client].machines[request.peerIndex])
         }
@@ -126,9 +126,9 @@ extension SimulatedCluster {
             let source = SocketAddress(
                 SimulatedAddresses.local.host, port: UInt16(Self.firstClientPort + client))
             peers[index].loop.add(.datagram(IncomingDatagram(bytes, from: source)))
-            notifyOfInput(index)
+            wakeDaemonForInput(index)
         case .suspended, .exiting:
-            schedule(inIncarnationOf: index, after: 5_000) {
+            scheduleDaemonAction(inIncarnationOf: index, after: 5_000) {
                 $0.deliver(bytes, from: client, to: index)
             }
         case .down(let isHostUp):

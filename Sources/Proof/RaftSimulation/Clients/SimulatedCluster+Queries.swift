@@ -18,7 +18,7 @@ extension SimulatedCluster {
         // Each query needs a new sequence number, because a peer treats a recovery request that
         // repeats the previous number as a retransmission.
         lastQueryNumber += 1
-        let plain = SimulationCodec.bytes(of: .query(query, sequence: lastQueryNumber))
+        let plain = SimulationCodec.encodeDatagram(.query(query, sequence: lastQueryNumber))
         switch query {
         case .recover, .vouchForFile: checker.isAskedToRecover = true
         default: break
@@ -53,7 +53,7 @@ extension SimulatedCluster {
     }
 
     /// Makes a peer propose `count` new commands in a single step.
-    mutating func propose(_ count: Int = 1, at index: Int) {
+    mutating func proposeCommands(_ count: Int = 1, at index: Int) {
         guard peers[index].isRunning else { return }
         statistics[.proposals] += count
         for _ in 0..<count {
@@ -67,7 +67,9 @@ extension SimulatedCluster {
     ///
     /// The entry is a store write if the run has store clients, and a plain command otherwise.
     mutating func appendEntry(at index: Int) {
-        guard !clients.isEmpty, let key = StoreKey("unread") else { return propose(at: index) }
+        guard !clients.isEmpty, let key = StoreKey("unread") else {
+            return proposeCommands(at: index)
+        }
         let value = nextProposalPrefix()
         let request = StoreTransaction(term: nil, changes: [.put(key, value: value)])
         handle(.command(request.encoded, ticket: lastProposalTicket), at: index)

@@ -25,14 +25,14 @@ extension SimulatedCluster {
             let delay = generators.clients.longTailedNumber(from: 50, doublings: 14)
             schedule(after: delay) { $0.hangUp(client, connection) }
         }
-        deliver(operation.httpRequest, on: connection, of: client, to: leadership)
+        deliverHTTPRequest(operation.httpRequest, on: connection, of: client, to: leadership)
         return true
     }
 
     /// Delivers an HTTP request to a leader's local socket.
     ///
     /// A suspended daemon reads the request later, even if the client has hung up by then.
-    private mutating func deliver(
+    private mutating func deliverHTTPRequest(
         _ request: [UInt8], on connection: Int, of client: Int, to leadership: LeaderIndexAndTerm
     ) {
         let index = leadership.peer
@@ -40,20 +40,20 @@ extension SimulatedCluster {
             return hangUp(client, connection)
         }
         guard peers[index].isRunning else {
-            return schedule(inIncarnationOf: index, after: 5_000) {
-                $0.deliver(request, on: connection, of: client, to: leadership)
+            return scheduleDaemonAction(inIncarnationOf: index, after: 5_000) {
+                $0.deliverHTTPRequest(request, on: connection, of: client, to: leadership)
             }
         }
-        let time = clock(index)
+        let time = localTime(of: index)
         peers[index].storeService?.server.openConnection(connection, at: time)
         peers[index].storeService?.server.receive(request, from: connection, at: time)
         let inputs = peers[index].storeService?.takeRequests(at: time) ?? []
         peers[index].loop.add(inputs)
-        notifyOfInput(index)
+        wakeDaemonForInput(index)
         sendResponses(at: index)
         // Time out requests that are still unanswered by then.
-        schedule(inIncarnationOf: index, after: 10_200_000) { cluster in
-            let time = cluster.clock(index)
+        scheduleDaemonAction(inIncarnationOf: index, after: 10_200_000) { cluster in
+            let time = cluster.localTime(of: index)
             cluster.peers[index].storeService?.advance(to: time)
             cluster.sendResponses(at: index)
         }
@@ -75,7 +75,7 @@ extension SimulatedCluster {
             return
         }
         let node = peers[index].node
-        let time = clock(index)
+        let time = localTime(of: index)
         _ = peers[index].storeService?.handleResults(answers, from: store, at: time)
         let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
         if isOver { peers[index].storeService?.failAllRequests(at: time) }
@@ -86,7 +86,7 @@ extension SimulatedCluster {
 
     /// Delivers a peer's pending HTTP responses to the clients, which then close their connections.
     private mutating func sendResponses(at index: Int) {
-        let time = clock(index)
+        let time = localTime(of: index)
         for number in withPeer(at: index, { $0.storeService?.server.connectionNumbers }) ?? [] {
             var response: [UInt8] = []
             while let output = peers[index].storeService?.server.output(of: number),

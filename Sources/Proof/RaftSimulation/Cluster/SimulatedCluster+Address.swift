@@ -24,7 +24,8 @@ extension SimulatedCluster {
         let lateness = generators.processes.number(in: 0...1_000_000)
         assignAddress(to: index, for: lifetime + lateness)
         if isNew { record(.custom(.command, "adds the floating address"), at: index) }
-        reportViolations(checker.commands.checkAddressHeld(of: index, at: clock(index)), by: index)
+        reportViolations(
+            checker.commands.checkAddressHeld(of: index, at: localTime(of: index)), by: index)
         return .addressHeld(isNew: isNew)
     }
 
@@ -51,7 +52,7 @@ extension SimulatedCluster {
     ///
     /// The machine loses the address, and the network stays down until `end`. A network manager
     /// causes such an outage when it reloads.
-    mutating func takeAddressNetworkDown(at index: Int, until end: TrueTime) {
+    mutating func disconnectFloatingAddressNetwork(at index: Int, until end: TrueTime) {
         peers[index].offlineUntil = end
         removeAddress(at: index)
         handle(.networkChanged(problem: "no network"), at: index)
@@ -62,6 +63,6 @@ extension SimulatedCluster {
         guard peers[index].address.take() != nil else { return }
         record(.custom(.command, "no longer has the floating address"), at: index)
         reportViolations(
-            checker.commands.checkAddressRelease(of: index, at: clock(index)), by: index)
+            checker.commands.checkAddressRelease(of: index, at: localTime(of: index)), by: index)
     }
 }

@@ -26,13 +26,13 @@ extension SimulatedCluster {
             term == .zero ? .custom(.command, "'s standby starts") : .commandStarted(term),
             at: index)
         reportViolations(
-            checker.checkCommandStart(of: index, peers[index], in: term, at: clock(index)),
+            checker.checkCommandStart(of: index, peers[index], in: term, at: localTime(of: index)),
             by: index
         )
         if guardPlan.holdsAddress, term != .zero, peers[index].address == nil {
             reportViolation("its command starts without the floating address", by: index)
         }
-        peers[index].command = newCommand(of: index)
+        peers[index].command = makeSimulatedCommand(of: index)
         if case .exits(let runTime) = peers[index].defect {
             scheduleCommandEnd(of: index, after: runTime)
         }
@@ -46,7 +46,7 @@ extension SimulatedCluster {
     /// Creates a simulated service command, which may misbehave according to the enabled faults.
     ///
     /// The faults determine how it reacts to signals and to health checks.
-    private mutating func newCommand(of index: Int) -> SimulatedCommand {
+    private mutating func makeSimulatedCommand(of index: Int) -> SimulatedCommand {
         var command = SimulatedCommand(
             processNumber: lastProcessNumber,
             guardIncarnation: peers[index].guardProcess?.incarnation ?? 0,
@@ -63,7 +63,7 @@ extension SimulatedCluster {
         // Two out of three main processes have a child that they do not wait for.
         let delay = lastProcessNumber % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
         if lastProcessNumber % 3 > 0 {
-            command.descendants = SimulatedCommand.Descendants(terminationDelay: delay)
+            command.descendants = SimulatedCommand.DescendantProcesses(terminationDelay: delay)
         }
         command.killDelay = generators.processes.number(in: 10...1_000)
         if generators.processes.oneIn(8) {
@@ -183,7 +183,8 @@ extension SimulatedCluster {
     mutating func waiveAddressAndUnitChecksIfUnsupervised(of index: Int) {
         guard isUnsupervised(index) else { return }
         reportViolations(
-            checker.commands.waiveAddressAndUnitChecks(of: index, at: clock(index)), by: index)
+            checker.commands.waiveAddressAndUnitChecks(of: index, at: localTime(of: index)),
+            by: index)
     }
 
     /// Returns whether the daemon and the guard process of a machine are both dead or suspended.
@@ -194,6 +195,7 @@ extension SimulatedCluster {
     }
 
     private mutating func checkCommandEnd(of index: Int) {
-        reportViolations(checker.commands.checkEnd(of: index, at: clock(index)), by: index)
+        reportViolations(
+            checker.commands.checkCommandEnd(of: index, at: localTime(of: index)), by: index)
     }
 }

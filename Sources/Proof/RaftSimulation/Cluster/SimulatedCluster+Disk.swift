@@ -27,9 +27,9 @@ extension SimulatedCluster {
             waiveLeaseChecksIfUnsupervised(of: index)
             checker.hooks[index].waiveTimeLimit()
         }
-        schedule(inIncarnationOf: index, after: duration) {
+        scheduleDaemonAction(inIncarnationOf: index, after: duration) {
             $0.endWrite(of: change, at: index, after: duration)
-            $0.notifyOfInput(index)
+            $0.wakeDaemonForInput(index)
         }
     }
 
@@ -63,7 +63,7 @@ extension SimulatedCluster {
         guard peers[index].unwrittenMemory != nil || rollForDiskFault(.slowDisk, inTenThousand: 100)
         else { return peers[index].disk.memory = memory }
         peers[index].unwrittenMemory = memory
-        schedule(
+        scheduleDaemonAction(
             inIncarnationOf: index,
             after: generators.disks.longTailedNumber(from: 500, doublings: 12)
         ) {

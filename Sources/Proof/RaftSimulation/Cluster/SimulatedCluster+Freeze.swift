@@ -23,7 +23,7 @@ extension SimulatedCluster {
     mutating func freeze(_ index: Int) -> FrozenMachine {
         let lifetime = peers[index].address.map { $0.expiry - now }
         peers[index].address?.expiry = .never
-        suspend(index, for: Self.indefinitely)
+        suspendDaemon(index, for: Self.indefinitely)
         _ = suspendGuard(of: index, for: Self.indefinitely)
         peers[index].clock.stop(at: now)
         checker.leases.recordStoppedClock(of: index, in: peers[index].node.durable.term)
@@ -38,7 +38,7 @@ extension SimulatedCluster {
         peers[index].clock.resume(at: now)
         record(.custom(.trial, "wakes, and its clock goes on"), at: index)
         if let lifetime = machine.addressLifetime { assignAddress(to: index, for: lifetime) }
-        schedule(after: generators.faults.number(in: 0...jitter)) { $0.resume(index) }
+        schedule(after: generators.faults.number(in: 0...jitter)) { $0.resumeDaemon(index) }
         guard let incarnation = peers[index].guardProcess?.incarnation else { return }
         schedule(after: generators.faults.number(in: 0...jitter)) {
             $0.resumeGuard(index, incarnation)

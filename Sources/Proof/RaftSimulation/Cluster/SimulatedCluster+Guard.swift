@@ -40,7 +40,9 @@ extension SimulatedCluster {
     mutating func send(_ event: GuardSupervisor.Input, toSupervisorOf index: Int) {
         guard peers[index].isUp else { return }
         let time = peers[index].guardEvents.append(event, at: now + randomGuardChannelDelay())
-        schedule(inIncarnationOf: index, after: time - now) { $0.readGuardEvents(index) }
+        scheduleDaemonAction(inIncarnationOf: index, after: time - now) {
+            $0.readGuardEvents(index)
+        }
     }
 
     /// Lets a guard process handle its pending inputs and then its timers.
@@ -79,7 +81,7 @@ extension SimulatedCluster {
     private mutating func handle(_ input: GuardInput, byGuardOf index: Int) {
         var inputs = [input]
         while !inputs.isEmpty {
-            let instant = clock(index)
+            let instant = localTime(of: index)
             let input = inputs.removeFirst()
             let actions = peers[index].guardProcess?.logic.handle(input, at: instant) ?? []
             reportViolations(
@@ -93,7 +95,7 @@ extension SimulatedCluster {
         case .spawn(let task, let term): return [spawn(task, in: term, at: index)]
         case .spawnStandby(let number):
             let outcome = spawn(.command, in: .zero, at: index)
-            if case .spawned = outcome { makeCommandStandby(number, at: index) }
+            if case .spawned = outcome { turnCommandIntoStandby(number, at: index) }
             return [outcome]
         case .terminateMain: terminateCommand(of: index, mainProcessOnly: true)
         case .terminateAll: terminateCommand(of: index, mainProcessOnly: false)
@@ -133,7 +135,7 @@ extension SimulatedCluster {
             reportViolations(
                 checker.checkLastWill(order, of: index, peers[index], at: now), by: index)
         }
-        transmit(
+        transmitDatagram(
             bytes, envelope, from: index, to: receiver, inIncarnation: guardProcess.peerIncarnation)
     }
 
@@ -144,7 +146,7 @@ extension SimulatedCluster {
         peers[index].guardProcess = nil
         waiveAddressAndUnitChecksIfUnsupervised(of: index)
         send(.guardLost, toSupervisorOf: index)
-        if peers[index].awaitsGuard { start(index) }
+        if peers[index].awaitsGuard { startDaemon(index) }
     }
 
     /// Kills a machine's guard process, which also kills the service's command.

@@ -14,7 +14,7 @@ extension SimulatedCluster {
         for order in orders {
             let node = peers[index].node
             reportViolations(
-                checker.commands.checkGuardOrder(order, of: node, index, at: clock(index)),
+                checker.commands.checkGuardOrder(order, of: node, index, at: localTime(of: index)),
                 by: index)
             if case .standBy(let run) = order {
                 peers[index].standbySocket = (run, StoreHTTPHandler(standby: run))
@@ -42,7 +42,7 @@ extension SimulatedCluster {
         while !inputs.isEmpty {
             let input = inputs.removeFirst()
             if case .report(let report) = input { updates.append(.guardReport(report)) }
-            let instant = clock(index)
+            let instant = localTime(of: index)
             for action in peers[index].supervisor.handle(input, at: instant) {
                 switch action {
                 case .start where isFaulty && generators.processes.oneIn(16):
@@ -79,7 +79,7 @@ extension SimulatedCluster {
             }
             handle(input, at: index)
         }
-        if peers[index].supervisor.hasShutDown { restart(index) }
+        if peers[index].supervisor.hasShutDown { restartPeer(index) }
     }
 
     /// Removes a dead or stalled guard process, and kills the service's command.
@@ -96,7 +96,9 @@ extension SimulatedCluster {
     /// The service has failed if its command has exited by itself or has failed its health checks.
     private mutating func expectDaemonExitIfServiceFailed(after report: GuardReport, at index: Int)
     {
-        guard checker.commands.recordReport(report, of: index, at: clock(index)) else { return }
+        guard checker.commands.recordReport(report, of: index, at: localTime(of: index)) else {
+            return
+        }
         if case .ended(_, let end) = report, end.reason == .check {
             statistics[.sickCommands] += 1
         }
@@ -123,7 +125,7 @@ extension SimulatedCluster {
     /// The daemon tells its guard process to quit, and waits for that with a timeout.
     mutating func beginDaemonExit(_ index: Int) {
         peers[index].process = .exiting
-        guard settings.hasGuards else { return restart(index) }
+        guard settings.hasGuards else { return restartPeer(index) }
         stepGuardSupervisor(.shutDown(leaseUntil: peers[index].server.serviceLeaseEnd), at: index)
     }
 }

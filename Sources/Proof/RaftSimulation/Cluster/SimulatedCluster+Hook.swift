@@ -26,7 +26,7 @@ extension SimulatedCluster {
     ///
     /// A fault can make the hook fail to start, run slowly, or hang.
     private mutating func startHook(at index: Int) {
-        reportViolations(checker.hooks[index].checkStart(at: clock(index)), by: index)
+        reportViolations(checker.hooks[index].checkHookStart(at: localTime(of: index)), by: index)
         lastProcessNumber += 1
         peers[index].hook = lastProcessNumber
         let strength = isFaulty ? settings.mix[.hook] : 0
@@ -47,7 +47,9 @@ extension SimulatedCluster {
 
     private mutating func scheduleHookEnd(of index: Int, after delay: Int64) {
         guard let processNumber = peers[index].hook else { return }
-        schedule(inIncarnationOf: index, after: delay) { $0.handleHookExit(index, processNumber) }
+        scheduleDaemonAction(inIncarnationOf: index, after: delay) {
+            $0.handleHookExit(index, processNumber)
+        }
     }
 
     /// Ends a hook's process and notifies the daemon.
@@ -64,7 +66,7 @@ extension SimulatedCluster {
 
     private mutating func removeHookAndNotifyServer(of index: Int, with input: ServiceInput) {
         peers[index].hook = nil
-        reportViolations(checker.hooks[index].checkEnd(at: clock(index)), by: index)
+        reportViolations(checker.hooks[index].checkHookEnd(at: localTime(of: index)), by: index)
         handle(input, at: index)
     }
 }

@@ -42,10 +42,10 @@ extension SimulatedCluster {
 
     private mutating func appendPeer(_ id: NodeID, with file: SimulatedClusterFile) {
         let index = peers.count
-        let clock = newClock()
+        let clock = makeClock()
         var disk = SimulatedDisk()
         disk.id = newDiskID(at: index)
-        let loop = EventLoop(newServer(id, at: index, clock, disk, file))
+        let loop = EventLoop(makeServer(id, at: index, clock, disk, file))
         peers.append(
             SimulatedPeer(
                 id: id, loop: loop, clock: clock, disk: disk, file: file, fileAtStart: file)
@@ -82,7 +82,7 @@ extension SimulatedCluster {
 
     /// Cuts a machine's power and cancels any scheduled restart, so that the machine stays off.
     mutating func powerOff(_ index: Int) {
-        crash(index, .host)
+        crashPeer(index, .host)
         peers[index].guardProcess = nil
         peers[index].awaitsGuard = false
         removeCommand(of: index)
@@ -92,7 +92,7 @@ extension SimulatedCluster {
     }
 
     /// Creates the server of a machine from the contents of its disk and its cluster file.
-    mutating func newServer(
+    mutating func makeServer(
         _ id: NodeID, at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk,
         _ file: SimulatedClusterFile
     ) -> SimulatedServer {
@@ -136,7 +136,7 @@ extension SimulatedCluster {
         return settings.hasStateMachine ? .ledger(Ledger()) : nil
     }
 
-    private mutating func newClock() -> SimulatedClock {
+    private mutating func makeClock() -> SimulatedClock {
         guard settings.hasSkewedClocks else { return SimulatedClock(reading: 0) }
         return SimulatedClock(
             reading: randomClockReading(), at: now, partsPerMillion: randomDrift())

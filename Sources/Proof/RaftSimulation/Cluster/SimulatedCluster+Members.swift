@@ -33,7 +33,7 @@ extension SimulatedCluster {
     mutating func saveMembershipRecord(_ bytes: [UInt8], backingUpLog: Bool, at index: Int) {
         let isSlow = isInjecting(.slowDisk) && generators.disks.oneIn(8)
         let delay = isSlow ? generators.disks.longTailedNumber(from: 500, doublings: 12) : 0
-        schedule(
+        scheduleDaemonAction(
             inIncarnationOf: index,
             after: settings.flushDuration + delay + remainingDiskStall(of: index)
         ) { cluster in
@@ -87,7 +87,7 @@ extension SimulatedCluster {
         return zip(members, file.peers).allSatisfy { index, listed in
             record.hasVoter(listed.id, disk: peers[index].disk.id)
                 && record[listed.id]?.address == listed.address
-                && peers[index].server.peer.stateReport(at: clock(index)).mayVote == true
+                && peers[index].server.peer.stateReport(at: localTime(of: index)).mayVote == true
         }
     }
 
@@ -103,7 +103,7 @@ extension SimulatedCluster {
     /// started.
     mutating func addNewPeersToCluster() {
         for index in peers.indices {
-            if peers[index].isUp { install(file, at: index) } else { start(index) }
+            if peers[index].isUp { install(file, at: index) } else { startDaemon(index) }
         }
     }
 }

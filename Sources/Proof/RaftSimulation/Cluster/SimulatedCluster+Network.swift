@@ -20,7 +20,7 @@ extension SimulatedCluster {
         guard var envelope = datagram.envelope else {
             // A greeting also contains a message, and so does a datagram that is resent after an
             // authentication challenge.
-            return transmit(
+            return transmitDatagram(
                 datagram.bytes, SimulationCodec.envelope(in: datagram.bytes), from: index,
                 to: receiver)
         }
@@ -37,15 +37,15 @@ extension SimulatedCluster {
             envelope = Envelope(
                 to: envelope.to, sequence: envelope.sequence,
                 message: envelope.message.withoutNewerFields)
-            bytes = SimulationCodec.bytes(
-                of: envelope, from: peers[index].id,
+            bytes = SimulationCodec.encodeInLegacyFormat(
+                envelope, from: peers[index].id,
                 configuration: peers[index].server.peer.digest)
         } else if !settings.timings.isEmpty {
             // Peers with different timings reject each other. Scripted tests need such peers, so
             // their messages are encoded in the old format, which omits the timing.
-            bytes = SimulationCodec.bytes(of: envelope, from: peers[index].id)
+            bytes = SimulationCodec.encodeInLegacyFormat(envelope, from: peers[index].id)
         }
-        transmit(bytes, envelope, from: index, to: receiver)
+        transmitDatagram(bytes, envelope, from: index, to: receiver)
     }
 
     /// Remembers a reply to a client, and tells the lease checker about any lease that the reply
@@ -63,7 +63,7 @@ extension SimulatedCluster {
     ///
     /// If `Settings.changesMachines` is set, the packet waits in `pendingPackets` until the driver
     /// of the run dispatches it.
-    mutating func transmit(
+    mutating func transmitDatagram(
         _ bytes: [UInt8], _ envelope: Envelope?, from sender: Int, to receiver: Int,
         inIncarnation incarnation: Int? = nil
     ) {
@@ -172,7 +172,7 @@ extension SimulatedCluster {
         switch peers[receiver].process {
         case .running, .suspended, .exiting:
             peers[receiver].inbox.append(packet)
-            notifyOfInput(receiver)
+            wakeDaemonForInput(receiver)
         case .down(let isHostUp):
             if isHostUp, peers[receiver].guardProcess?.holdsSocket != true {
                 sendConnectionRefused(packet)
@@ -193,7 +193,7 @@ extension SimulatedCluster {
         statistics[.refusals] += 1
         var refusal = InFlightPacket(
             sender: host, receiver: sender, input: .refused(by: network.addresses[host]))
-        refusal.recordingNumber = trace.recorder?.recordRefusal(
+        refusal.recordingNumber = trace.recorder?.recordConnectionRefused(
             of: packet.recordingNumber, arrival: times[0], at: now)
         scheduleArrival(of: refusal, at: times[0])
     }
@@ -204,7 +204,9 @@ extension SimulatedCluster {
         if isFaulty, let other = network.addresses.names[name] {
             markUnreachable(between: index, and: other)
         }
-        schedule(inIncarnationOf: index, after: delay) { $0.finishLookup(of: id, name, at: index) }
+        scheduleDaemonAction(inIncarnationOf: index, after: delay) {
+            $0.finishLookup(of: id, name, at: index)
+        }
     }
 
     /// Returns whether a peer's host is down, in which case its name does not resolve.

@@ -48,26 +48,26 @@ extension SimulatedCluster {
 
     /// Makes a daemon handle its new inputs, either at once or after a random delay that simulates
     /// a busy machine.
-    mutating func notifyOfInput(_ index: Int) {
+    mutating func wakeDaemonForInput(_ index: Int) {
         guard isFaulty, settings.wakeDelay > 0 else { return runEventLoop(at: index) }
         let delay = generators.processes.number(in: 0...settings.wakeDelay)
-        schedule(inIncarnationOf: index, after: delay) { $0.runEventLoop(at: index) }
+        scheduleDaemonAction(inIncarnationOf: index, after: delay) { $0.runEventLoop(at: index) }
     }
 
     /// Suspends a running daemon for this many microseconds.
     ///
     /// The machine's clock keeps running, and datagrams pile up in the daemon's inbox.
-    mutating func suspend(_ index: Int, for duration: Int64) {
+    mutating func suspendDaemon(_ index: Int, for duration: Int64) {
         guard peers[index].isRunning else { return }
         peers[index].process = .suspended
         peers[index].stallCount += 1
         record(.paused, at: index)
         waiveLeaseChecksIfUnsupervised(of: index)
         checker.hooks[index].waiveTimeLimit()
-        schedule(inIncarnationOf: index, after: duration) { $0.resume(index) }
+        scheduleDaemonAction(inIncarnationOf: index, after: duration) { $0.resumeDaemon(index) }
     }
 
-    mutating func resume(_ index: Int) {
+    mutating func resumeDaemon(_ index: Int) {
         guard peers[index].process == .suspended else { return }
         peers[index].process = .running
         record(.resumed, at: index)
@@ -79,7 +79,7 @@ extension SimulatedCluster {
     /// Kills a daemon, alone or together with its host.
     ///
     /// A disk write that is in progress may reach the disk completely, partly or not at all.
-    mutating func crash(_ index: Int, _ kind: CrashKind) {
+    mutating func crashPeer(_ index: Int, _ kind: CrashKind) {
         guard peers[index].isUp else { return }
         if peers[index].node.isLeader { statistics.recordLeaderLoss(at: now) }
         if let change = peers[index].writeInProgress {
@@ -111,8 +111,8 @@ extension SimulatedCluster {
     }
 
     /// Crashes a daemon and schedules its restart, as a service manager would.
-    mutating func restart(_ index: Int, after kind: CrashKind = .process) {
-        crash(index, kind)
+    mutating func restartPeer(_ index: Int, after kind: CrashKind = .process) {
+        crashPeer(index, kind)
         scheduleRestart(of: index)
     }
 
@@ -126,7 +126,7 @@ extension SimulatedCluster {
     /// `delay` is `nil`.
     mutating func scheduleRestart(of index: Int, after delay: Int64? = nil) {
         let delay = delay ?? generators.faults.longTailedNumber(from: 2_000, doublings: 10)
-        schedule(inIncarnationOf: index, after: delay) { $0.start(index) }
+        scheduleDaemonAction(inIncarnationOf: index, after: delay) { $0.startDaemon(index) }
     }
 
     /// Gives a host that has lost power a clock with a new reading and a new drift.
@@ -154,7 +154,7 @@ extension SimulatedCluster {
     ///
     /// The guard process of the previous daemon may still hold the lock on the disk. In that case,
     /// the start is postponed until that guard exits.
-    mutating func start(_ index: Int) {
+    mutating func startDaemon(_ index: Int) {
         resetClockAfterPowerLoss(index)
         let peer = peers[index]
         guard !peer.isUp, peer.file.lists(peer.id) || peer.disk.record != nil else { return }
@@ -164,7 +164,7 @@ extension SimulatedCluster {
         keyFiles.recordKeysLoaded(by: index)
         let earlierTiming = peer.node.timing
         peers[index].loop = EventLoop(
-            newServer(peer.id, at: index, peer.clock, peer.disk, peer.file))
+            makeServer(peer.id, at: index, peer.clock, peer.disk, peer.file))
         peers[index].fileAtStart = peer.file
         peers[index].process = .running
         peers[index].wakeTime = .never
@@ -184,11 +184,11 @@ extension SimulatedCluster {
     /// daemon's event loop.
     mutating func runStartup(of index: Int) {
         let plan = settings.guardPlan(at: peers[index].fileAtStart.timing)
-        peers[index].supervisor = GuardSupervisor(plan, at: clock(index))
+        peers[index].supervisor = GuardSupervisor(plan, at: localTime(of: index))
         peers[index].guardEvents = EventQueue()
         removeAddressAndStopUnit(at: index)
         startGuard(of: index)
-        let problem = cleanUpAtStart(of: index)
+        let problem = runStartupCleanup(of: index)
         peers[index].loop.add(.started(StartupInfo(at: network.addresses[index])))
         if peers[index].disk.id != nil {
             let seconds = UInt64(now.microseconds / 1_000_000)
@@ -221,7 +221,7 @@ extension SimulatedCluster {
         let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestTimeAfterKill.microseconds : 0
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
         let shutdownTime = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
-        schedule(inIncarnationOf: index, after: delay + shutdownTime) { cluster in
+        scheduleDaemonAction(inIncarnationOf: index, after: delay + shutdownTime) { cluster in
             guard cluster.peers[index].stallCount == stallCount, cluster.peers[index].isRunning
             else { return }
             cluster.reportViolation("\(cluster.trace.peerName(index)) does not stop when asked to")

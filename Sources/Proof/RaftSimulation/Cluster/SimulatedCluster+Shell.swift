@@ -42,7 +42,7 @@ extension SimulatedCluster {
     ///
     /// - Returns: A description of the failure, or `nil` if the cleanup succeeded or was not
     ///   needed.
-    mutating func cleanUpAtStart(of index: Int) -> String? {
+    mutating func runStartupCleanup(of index: Int) -> String? {
         guard guardPlan.hasCleanup, isInjecting(.commandEnd), generators.processes.oneIn(4) else {
             checker.commands.notCleanedUp.remove(index)
             return nil

@@ -35,7 +35,7 @@ struct SimulatedStandby: Sendable {
 // write to the store.
 extension SimulatedCluster {
     /// Makes the command that was just started behave as a standby.
-    mutating func makeCommandStandby(_ number: UInt64, at index: Int) {
+    mutating func turnCommandIntoStandby(_ number: UInt64, at index: Int) {
         peers[index].command?.standby = SimulatedStandby(number: number)
         scheduleStandbyAction(at: index)
     }
@@ -81,7 +81,7 @@ extension SimulatedCluster {
     private mutating func send(_ request: [UInt8], byStandbyOf index: Int) -> Int {
         lastSerialNumber += 1
         let connection = lastSerialNumber
-        let time = clock(index)
+        let time = localTime(of: index)
         peers[index].standbySocket?.service.server.openConnection(connection, at: time)
         peers[index].standbySocket?.service.server.receive(request, from: connection, at: time)
         return connection
@@ -92,7 +92,7 @@ extension SimulatedCluster {
     ///
     /// The `StoreChecker` verifies that such a write has no effect in a later term.
     private mutating func forwardRequests(ofStandbyOf index: Int, token: Term?) {
-        let time = clock(index)
+        let time = localTime(of: index)
         for input in peers[index].standbySocket?.service.takeRequests(
             at: time,
             isFromCommand: {
@@ -111,7 +111,7 @@ extension SimulatedCluster {
             // No other client has this ticket.
             if !clients.isEmpty { peers[index].loop.add([.command(bytes, ticket: .max)]) }
         }
-        notifyOfInput(index)
+        wakeDaemonForInput(index)
     }
 
     /// Answers a standby's pending request for the leadership, as the daemon does.
@@ -121,7 +121,7 @@ extension SimulatedCluster {
     mutating func answerStandbyLeadRequest(at index: Int) {
         guard let socket = peers[index].standbySocket else { return }
         let server = peers[index].server
-        let time = clock(index)
+        let time = localTime(of: index)
         let isDeposed = socket.service.term.map {
             !server.node.isLeader || server.node.durable.term != $0
         }
@@ -162,7 +162,8 @@ extension SimulatedCluster {
                 "its standby gets a lease beside a clean-up, which is not gone", by: index)
         }
         reportViolations(
-            checker.commands.checkStart(of: index, in: term, at: clock(index)), by: index)
+            checker.commands.checkCommandStart(of: index, in: term, at: localTime(of: index)),
+            by: index)
     }
 }
 

@@ -29,7 +29,7 @@ extension SimulatedCluster {
             while isDaemonRunning(index, in: incarnation), let effect = nextEffect(at: index) {
                 switch effect {
                 case .step(let inputs, let output):
-                    cost += settings.stepCost?.time(forInputs: inputs.count, output) ?? 0
+                    cost += settings.stepCost?.microseconds(forInputs: inputs.count, output) ?? 0
                     checkStepAndSendRequests(inputs, output, at: index)
                 case .perform(let actions): perform(actions, at: index)
                 case .save(let change): beginWrite(of: change, at: index)
@@ -48,7 +48,7 @@ extension SimulatedCluster {
     /// one iteration may read.
     private mutating func collectInputs(at index: Int) {
         if let outcome = peers[index].writeOutcome.take() {
-            peers[index].loop.endWrite(outcome, at: clock(index))
+            peers[index].loop.endWrite(outcome, at: localTime(of: index))
         }
         let packets = peers[index].inbox.prefix(ServerInput.datagramsPerIteration)
         peers[index].inbox.removeFirst(packets.count)
@@ -61,7 +61,7 @@ extension SimulatedCluster {
             reportViolations(checker.checkLease(of: index, peers, at: now), by: index)
         }
         var stepGenerator = generators.steps
-        let effect = peers[index].loop.nextEffect(at: clock(index), using: &stepGenerator)
+        let effect = peers[index].loop.nextEffect(at: localTime(of: index), using: &stepGenerator)
         // The confirmation of a disk write does not count as a step, so the generator is not
         // advanced for it.
         if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isWriteConfirmation) {
@@ -105,7 +105,8 @@ extension SimulatedCluster {
                     trace.add(observation, by: index, at: now)
                 }
                 reportViolations(
-                    checker.checkNodeStep(step, of: index, peers, at: clock(index), now), by: index)
+                    checker.checkNodeStep(step, of: index, peers, at: localTime(of: index), now),
+                    by: index)
                 reportViolations(
                     withPeer(at: index) { $0.disk.checkSavedState(of: step.new) }, by: index)
             }
@@ -127,7 +128,8 @@ extension SimulatedCluster {
         if let record { trackMembershipRecord(record, at: index) }
         if settings.changesMachines { collectLog(output.log, of: index) }
         reportViolations(
-            checker.checkServerStep(inputs, output, of: index, peers, at: clock(index)), by: index)
+            checker.checkServerStep(inputs, output, of: index, peers, at: localTime(of: index)),
+            by: index)
         statistics.faults[.priority] += output.log.count(where: PriorityChecker.isPriorityHandOver)
         if !sendAll(output.immediateDatagrams, from: index) { crashMidStep(of: index) }
     }
@@ -184,7 +186,7 @@ extension SimulatedCluster {
     /// Crashes a daemon between two effects of a step, and schedules its restart.
     mutating func crashMidStep(of index: Int) {
         statistics.faults[.tornStep] += 1
-        restart(index)
+        restartPeer(index)
     }
 
     /// Performs the actions of a server step, after the step's changes have been saved to disk.
@@ -254,7 +256,7 @@ extension SimulatedCluster {
     ///
     /// A suspended daemon handles the result when it resumes.
     private mutating func runInBackground(_ index: Int, _ job: @escaping Action) {
-        schedule(
+        scheduleDaemonAction(
             inIncarnationOf: index,
             after: generators.disks.longTailedNumber(from: 10, doublings: 14), job
         )
@@ -263,7 +265,7 @@ extension SimulatedCluster {
     /// Crashes a host that has just granted a vote, and restarts it with an empty disk.
     private mutating func wipeDiskAfterVote(of index: Int) {
         statistics.faults[.forgottenVote] += 1
-        crash(index, .host)
+        crashPeer(index, .host)
         replaceDisk(of: index)
         scheduleRestart(
             of: index, after: generators.faults.longTailedNumber(from: 500, doublings: 10))

@@ -143,7 +143,8 @@ extension SimulatedCluster {
         if peers[index].isCleaningUp {
             reportViolation("its unit starts beside a clean-up", by: index)
         }
-        reportViolations(checker.commands.checkUnitStart(of: index, at: clock(index)), by: index)
+        reportViolations(
+            checker.commands.checkUnitStart(of: index, at: localTime(of: index)), by: index)
         setUnitState(.changing, at: index) { cluster in
             cluster.setUnitState(.active, at: index)
             guard cluster.peers[index].unit.hasProcesses else {
@@ -182,7 +183,8 @@ extension SimulatedCluster {
         guard peers[index].unit.hasProcesses else { return }
         peers[index].unit.hasProcesses = false
         record(.commandEnded, at: index)
-        reportViolations(checker.commands.checkUnitEnd(of: index, at: clock(index)), by: index)
+        reportViolations(
+            checker.commands.checkUnitEnd(of: index, at: localTime(of: index)), by: index)
     }
 
     /// Removes the floating address and stops the systemd unit, as happens when a daemon starts or

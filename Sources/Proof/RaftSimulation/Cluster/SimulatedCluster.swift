@@ -170,7 +170,7 @@ package struct SimulatedCluster: Sendable {
     }
 
     /// Returns the current time on a peer's own clock.
-    func clock(_ index: Int) -> Instant { peers[index].clock.instant(at: now) }
+    func localTime(of index: Int) -> Instant { peers[index].clock.instant(at: now) }
 
     /// Calls `body` with in-place access to a peer.
     ///
@@ -214,7 +214,7 @@ extension SimulatedCluster {
 
     /// Schedules an action that is dropped if the peer's current daemon process dies before the
     /// action is due.
-    mutating func schedule(
+    mutating func scheduleDaemonAction(
         inIncarnationOf index: Int, after delay: Int64, _ action: @escaping Action
     ) {
         let incarnation = peers[index].incarnation

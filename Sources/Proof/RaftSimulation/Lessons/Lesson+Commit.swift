@@ -7,7 +7,7 @@ extension Lesson {
             "The leader copies each change to a majority before it counts, so it survives the loss of a peer."
         )
         let cluster = runWithThreeWrites()
-        lesson.addRun(cluster, as: "Three changes") {
+        lesson.addScriptedRun(cluster, as: "Three changes") {
             $0 = $0.simplified(from: TrueTime(microseconds: 60_000), showingTimers: false)
             $0.commands = cluster.describeLogCommands(of: 1)
         }
@@ -35,13 +35,13 @@ extension Lesson {
         cluster.runAndRecordStoreContents(forMilliseconds: 6)
         cluster.set("y", to: "2", at: 1)
         cluster.runAndRecordStoreContents(forMilliseconds: 18)
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.runAndRecordStoreContents(forMilliseconds: 42)
         cluster.isolate(1)
         cluster.runAndRecordStoreContents(forMilliseconds: 3)
         cluster.set("x", to: "3", at: 1)
         cluster.runAndRecordStoreContents(forMilliseconds: 18)
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.runAndRecordStoreContents(forMilliseconds: 70)
         return cluster
     }
@@ -56,7 +56,7 @@ extension Lesson {
             all peers apply the same log, they have the same store. The grey arrows are heartbeats.
             """)
         narrate(
-            .event(.proposal, to: 1),
+            .nextEvent(.proposal, to: 1),
             "A client asks for the change x=1, and the leader appends it to its log.",
             [.logTerms(of: 1, [1], committed: 0), .storeContents(of: 1, nil)],
             """
@@ -73,7 +73,7 @@ extension Lesson {
             answers only when the entry is on its disk.
             """, view: .close, notes: [2: "appends, says ok", 3: "appends, says ok"])
         narrate(
-            .peerLogs(1, .committed),
+            .whenPeerLogs(1, .committed),
             "With the first ok, a majority has the entry: now it is committed.",
             [.logTerms(of: 1, [1], committed: 1), .storeContents(of: 1, nil)],
             """
@@ -82,7 +82,7 @@ extension Lesson {
             is behind its own.
             """, view: .close, notes: [1: "committed"])
         narrate(
-            .event(.applied, to: 1),
+            .nextEvent(.applied, to: 1),
             "Only now does the leader apply the entry to its store, and answer the client.",
             [.storeContents(of: 1, "x=1"), .storeContents(of: 2, nil), .storeContents(of: 3, nil)],
             view: .close,
@@ -96,14 +96,14 @@ extension Lesson {
 
     private mutating func narrateCatchingUp() {
         narrate(
-            .event(.proposal, to: 1), "Peer 3 is cut off, so it misses the next change, y=2.",
+            .nextEvent(.proposal, to: 1), "Peer 3 is cut off, so it misses the next change, y=2.",
             [
                 .isCutOff(3), .logTerms(of: 1, [1, 1], committed: 1),
                 .logTerms(of: 3, [1], committed: 1),
             ],
             "A red cross is a message that is lost.", view: .close, notes: [3: "cut off"])
         narrate(
-            .event(.applied, to: 1),
+            .nextEvent(.applied, to: 1),
             "The leader and peer 2 are a majority, so the change is committed without peer 3.",
             [
                 .storeContents(of: 1, "x=1, y=2"), .logTerms(of: 2, [1, 1], committed: 1),
@@ -111,7 +111,7 @@ extension Lesson {
             ], "So a slow or dead follower delays no client.", view: .close,
             notes: [1: "committed", 3: "lacks y=2"])
         narrate(
-            .event(.applied, to: 3),
+            .nextEvent(.applied, to: 3),
             "Peer 3 is back: the leader sends the missing entry again, and peer 3 catches up.",
             [
                 .eventHappened(.linksMended), .logTerms(of: 3, [1, 1], committed: 2),
@@ -125,7 +125,7 @@ extension Lesson {
 
     private mutating func narrateIsolatedLeader() {
         narrate(
-            .event(.proposal, to: 1),
+            .nextEvent(.proposal, to: 1),
             "Now the leader itself is cut off, and its next entry, x=3, reaches no follower.",
             [.isCutOff(1), .logTerms(of: 1, [1, 1, 1], committed: 2)], view: .close,
             notes: [1: "appends x=3"])

@@ -12,15 +12,16 @@ extension Lesson {
         cluster.run(for: .milliseconds(136))
         cluster.powerOff(1)
         cluster.run(for: .milliseconds(450))
-        lesson.addRun(cluster, as: "The machine loses its power")
+        lesson.addScriptedRun(cluster, as: "The machine loses its power")
         lesson.narrate(
-            .event(.command, to: 1), "Peer 1 leads and runs the service.",
+            .nextEvent(.command, to: 1), "Peer 1 leads and runs the service.",
             [.is(1, .leader, in: 1), .serviceRuns(on: 1, token: 1)])
         lesson.narrate(
-            .event(.lostPower, to: 1), "Its machine loses its power, and nobody is left to say so.",
+            .nextEvent(.lostPower, to: 1),
+            "Its machine loses its power, and nobody is left to say so.",
             [.eventHappened(.lostPower, to: 1)])
         lesson.narrate(
-            .peerLogs(2, .heartbeatLate),
+            .whenPeerLogs(2, .heartbeatLate),
             "A heartbeat is late, so peer 2 asks the leader for a sign of life.",
             [.logged(2, "no heartbeat from leader 1")],
             """
@@ -28,7 +29,7 @@ extension Lesson {
             and a leader that lives is not disturbed by it.
             """)
         lesson.narrate(
-            .peerLogs(2, .leaderSuspected),
+            .whenPeerLogs(2, .leaderSuspected),
             "Four questions, and no answer: peer 2 suspects the leader.",
             [.unansweredProbes(4, from: 2, to: 1), .logged(2, "suspects leader 1")],
             """
@@ -36,12 +37,12 @@ extension Lesson {
             first.
             """)
         lesson.narrate(
-            .peerLogs(2, .electionStarted),
+            .whenPeerLogs(2, .electionStarted),
             "Peer 3 misses the leader too, so peer 2 may stand for election in term 2.",
             [.logged(3, "suspects leader 1"), .is(2, .candidate, in: 2)],
             "If peer 3 still heard the leader, it would say no, and nothing would change.")
         lesson.narrate(
-            .peerLogs(2, .leadershipWon),
+            .whenPeerLogs(2, .leadershipWon),
             "Peer 2 leads term 2, but must wait: the lease of peer 1 has not run out.",
             [.is(2, .leader, in: 2), .leaseUnexpired(of: 1)],
             """
@@ -49,7 +50,7 @@ extension Lesson {
             could be cut off, with its service running.
             """, notes: [2: "no lease, no service"])
         lesson.narrate(
-            .event(.command, to: 2),
+            .nextEvent(.command, to: 2),
             "The lease of peer 1 has run out, so the service starts beside peer 2.",
             [.leaseEnded(of: 1), .serviceRuns(on: 2, token: 2)],
             "Its fencing token is 2, the new term.", view: .unfolded)
@@ -57,12 +58,12 @@ extension Lesson {
         cluster.run(for: .milliseconds(136))
         cluster.kill(1)
         cluster.run(for: .milliseconds(150))
-        lesson.addRun(cluster, as: "Only the process dies")
+        lesson.addScriptedRun(cluster, as: "Only the process dies")
         lesson.narrate(
-            .event(.killed, to: 1), "The same again, but only the process of peer 1 is killed.",
+            .nextEvent(.killed, to: 1), "The same again, but only the process of peer 1 is killed.",
             [.eventHappened(.killed, to: 1)])
         lesson.narrate(
-            .event(.willSent, to: 1),
+            .nextEvent(.willSent, to: 1),
             "Its guard lives: it ends the service, and tells peer 2 to take over.",
             [.serviceEnded(on: 1), .leaseUnexpired(of: 1), .guardOrderedTakeOver(of: 1, to: 2)],
             """
@@ -71,7 +72,7 @@ extension Lesson {
             whose rest is the hatched bar. The order gives that rest up.
             """, notes: [1: "service ended in time"])
         lesson.narrate(
-            .event(.command, to: 2),
+            .nextEvent(.command, to: 2),
             "The old service is certainly gone, so peer 2 starts its own within milliseconds.",
             [.is(2, .leader, in: 2), .serviceRuns(on: 2, token: 2)])
         return lesson

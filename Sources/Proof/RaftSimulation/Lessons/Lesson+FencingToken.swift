@@ -11,33 +11,35 @@ extension Lesson {
         let key = "invoice-7"
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(380))
-        cluster.put("begun", at: key, token: 1, from: 1, to: 1)
+        cluster.simulateStoreWrite("begun", at: key, token: 1, from: 1, to: 1)
         cluster.run(for: .milliseconds(98))
         cluster.freeze(1, for: .milliseconds(600))
         cluster.run(for: .milliseconds(400))
-        cluster.put("sent", at: key, token: 2, from: 2, to: 2)
+        cluster.simulateStoreWrite("sent", at: key, token: 2, from: 2, to: 2)
         cluster.run(for: .milliseconds(198))
-        cluster.put("failed", at: key, token: 1, from: 1, to: 2)
+        cluster.simulateStoreWrite("failed", at: key, token: 1, from: 1, to: 2)
         cluster.run(for: .milliseconds(100))
-        lesson.addRun(cluster, as: "A frozen writer")
+        lesson.addScriptedRun(cluster, as: "A frozen writer")
         lesson.narrate(
-            .event(.written, to: 1), "The service on peer 1 writes to the store, with its token 1.",
+            .nextEvent(.written, to: 1),
+            "The service on peer 1 writes to the store, with its token 1.",
             [.serviceRuns(on: 1, token: 1), .eventHappened(.written, to: 1)],
             """
             The token is the term of its leader. The service finds it in RAFT_TERM. The store is \
             the one that raftd replicates.
             """, notes: [1: "token 1: written"])
         lesson.narrate(
-            .event(.paused, to: 1), "The whole machine freezes: peer 1, its guard and the service.",
+            .nextEvent(.paused, to: 1),
+            "The whole machine freezes: peer 1, its guard and the service.",
             [.eventHappened(.paused, to: 1)],
             "A virtual machine may be moved, or the host may be out of memory.")
         lesson.narrate(
-            .event(.command, to: 2),
+            .nextEvent(.command, to: 2),
             "Its lease runs out, peer 2 leads, and the service starts there with token 2.",
             [.leaseEnded(of: 1), .is(2, .leader, in: 2), .serviceRuns(on: 2, token: 2)],
             "Peer 1 cannot end its service in time, because nothing runs on that machine.")
         lesson.narrate(
-            .event(.written, to: 2), "The new service writes as well, with token 2.",
+            .nextEvent(.written, to: 2), "The new service writes as well, with token 2.",
             [.eventHappened(.written, to: 2), .serviceRuns(on: 2, token: 2)],
             notes: [2: "token 2: written"])
         lesson.narrate(

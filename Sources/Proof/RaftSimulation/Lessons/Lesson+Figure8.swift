@@ -8,7 +8,7 @@ extension Lesson {
             Why a leader does not count the copies of an older entry: the figure of the paper, \
             with peers 1 to 5 for S1 to S5. The paper begins with term 2, this run with term 1.
             """)
-        lesson.addRun(runWithOverwrittenEntry(), as: "The entry is overwritten (d)")
+        lesson.addScriptedRun(runWithOverwrittenEntry(), as: "The entry is overwritten (d)")
         lesson.narrate(
             .firstSatisfying(.logTerms(of: 2, [1, 1], committed: 1)),
             "(a) Peer 1 leads, and its second entry has reached only peer 2.",
@@ -27,7 +27,8 @@ extension Lesson {
             "(b) Peer 1 has died: peer 5 leads term 2, and takes another second entry.",
             [.eventHappened(.killed, to: 1), .is(5, .leader, in: 2)])
         lesson.narrate(
-            .peerLogs(1, .leadershipWon), "(c) Peer 5 dies, and peer 1 is back and leads term 3.",
+            .whenPeerLogs(1, .leadershipWon),
+            "(c) Peer 5 dies, and peer 1 is back and leads term 3.",
             [
                 .eventHappened(.killed, to: 5), .eventHappened(.started, to: 1),
                 .is(1, .leader, in: 3),
@@ -40,7 +41,7 @@ extension Lesson {
             ],
             "A leader commits only entries of its own term by counting copies.")
         lesson.narrate(
-            .peerLogs(5, .leadershipWon),
+            .whenPeerLogs(5, .leadershipWon),
             "(d) Peer 1 dies, and peer 5 wins: its last entry has the later term, 2.",
             [
                 .eventHappened(.killed, to: 1), .is(5, .leader, in: 4),
@@ -51,7 +52,7 @@ extension Lesson {
             "The entry that was on a majority is overwritten: it was right not to commit it.",
             [.logTerms(of: 3, [1, 2], committed: 1), .is(5, .leader, in: 4)],
             "If it had counted as committed, a client would have lost a change that was confirmed.")
-        lesson.addRun(runWithCommittedEntry(), as: "The entry is kept (e)")
+        lesson.addScriptedRun(runWithCommittedEntry(), as: "The entry is kept (e)")
         lesson.narrate(
             .firstSatisfying(.logTerms(of: 1, [1, 1, 3], committed: 0)),
             "The same up to (c), but peer 1 takes a new entry in term 3.",
@@ -74,7 +75,7 @@ extension Lesson {
             includes a peer that has the committed entry.
             """, view: .close, notes: [2: "no", 3: "no", 4: "yes"])
         lesson.narrate(
-            .peerLogs(2, .leadershipWon), "Peer 2 leads term 4: it has all that was committed.",
+            .whenPeerLogs(2, .leadershipWon), "Peer 2 leads term 4: it has all that was committed.",
             [.is(2, .leader, in: 4), .logTerms(of: 2, [1, 1, 3], committed: 3)])
         return lesson
     }
@@ -113,7 +114,7 @@ extension Lesson {
         var cluster = runFigure8UpToPartC()
         cluster.kill(1)
         cluster.start(5)
-        cluster.heal()
+        cluster.restoreAllLinks()
         for peer in [2, 3, 4] { cluster.delayElections(of: peer, for: .seconds(3)) }
         cluster.run(for: .milliseconds(700))
         return cluster
@@ -128,7 +129,7 @@ extension Lesson {
         cluster.run(for: .milliseconds(100))
         cluster.kill(1)
         cluster.start(5)
-        cluster.heal()
+        cluster.restoreAllLinks()
         for peer in [3, 4] { cluster.delayElections(of: peer, for: .seconds(3)) }
         cluster.run(for: .milliseconds(1_000))
         return cluster

@@ -12,11 +12,11 @@ extension Lesson {
         cluster.run(for: .milliseconds(480))
         cluster.isolate(1)
         cluster.run(for: .milliseconds(800))
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .milliseconds(100))
-        lesson.addRun(cluster, as: "The leader is cut off")
+        lesson.addScriptedRun(cluster, as: "The leader is cut off")
         lesson.narrate(
-            .event(.linksCut),
+            .nextEvent(.linksCut),
             "The leader, peer 1, is cut off: it holds the lease and runs the service.",
             [.isCutOff(1), .holdsLease(1), .serviceRuns(on: 1, token: 1)],
             """
@@ -24,7 +24,7 @@ extension Lesson {
             all the time.
             """)
         lesson.narrate(
-            .peerLogs(2, .leadershipWon),
+            .whenPeerLogs(2, .leadershipWon),
             "The others elect peer 2, while peer 1 still leads: there are two leaders.",
             [.is(2, .leader, in: 2), .is(1, .leader, in: 1)],
             """
@@ -32,11 +32,12 @@ extension Lesson {
             act yet.
             """)
         lesson.narrate(
-            .event(.command, to: 1), "The lease of peer 1 runs out soon, so it ends its service.",
+            .nextEvent(.command, to: 1),
+            "The lease of peer 1 runs out soon, so it ends its service.",
             [.serviceEnded(on: 1), .holdsLease(1)],
             "A lease is counted from the last heartbeat that a majority answered.")
         lesson.narrate(
-            .event(.command, to: 2),
+            .nextEvent(.command, to: 2),
             "The lease of peer 1 has run out, so peer 2 holds one and starts the service.",
             [
                 .leaseEnded(of: 1), .holdsLease(2), .serviceEnded(on: 1),
@@ -49,11 +50,11 @@ extension Lesson {
             clock can run a little faster than another.
             """)
         lesson.narrate(
-            .peerLogs(1, .leadershipLost),
+            .whenPeerLogs(1, .leadershipLost),
             "Later peer 1 notices that no majority answers, and no longer leads.",
             [.logged(1, "no longer leads term 1: no majority answered")])
         lesson.narrate(
-            .peerLogs(1, .following), "Peer 1 is back, learns of term 2, and follows peer 2.",
+            .whenPeerLogs(1, .following), "Peer 1 is back, learns of term 2, and follows peer 2.",
             [.eventHappened(.linksMended), .logged(1, "learns of term 2"), .follows(1, 2)])
         return lesson
     }

@@ -12,26 +12,26 @@ extension Lesson {
         cluster.run(for: .milliseconds(136))
         cluster.cutAllLinks(except: [(1, 2), (3, 4), (3, 5), (4, 5)])
         cluster.run(for: .milliseconds(1_400))
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .milliseconds(100))
-        lesson.addRun(cluster, as: "Two and three")
+        lesson.addScriptedRun(cluster, as: "Two and three")
         lesson.narrate(
-            .event(.linksCut), "The network breaks: peer 1 leads, but reaches only peer 2.",
+            .nextEvent(.linksCut), "The network breaks: peer 1 leads, but reaches only peer 2.",
             [.is(1, .leader, in: 1), .eventHappened(.linksCut), .follows(2, 1)])
         lesson.narrate(
-            .peerLogs(5, .leaderSuspected),
+            .whenPeerLogs(5, .leaderSuspected),
             "On the other side, three of five peers miss the leader.",
             [
                 .logged(3, "suspects leader 1"), .logged(4, "suspects leader 1"),
                 .logged(5, "suspects leader 1"),
             ])
         lesson.narrate(
-            .peerLogs(3, .leadershipWon),
+            .whenPeerLogs(3, .leadershipWon),
             "They are a majority: peer 3 leads term 2, while peer 1 still leads term 1.",
             [.is(3, .leader, in: 2), .is(1, .leader, in: 1)],
             "There is one leader in each term. What must never exist twice is the lease.")
         lesson.narrate(
-            .event(.command, to: 1),
+            .nextEvent(.command, to: 1),
             "No majority has answered peer 1 for a while, so it ends its service in time.",
             [.serviceEnded(on: 1), .is(1, .leader, in: 1), .lease(of: 1, lasts: 297)],
             """
@@ -39,25 +39,25 @@ extension Lesson {
             has to be gone before that.
             """)
         lesson.narrate(
-            .event(.command, to: 3),
+            .nextEvent(.command, to: 3),
             "Only then does the service start beside peer 3, with token 2.",
             [.serviceEnded(on: 1), .leaseEnded(of: 1), .serviceRuns(on: 3, token: 2)])
         lesson.narrate(
-            .peerLogs(1, .leadershipLost),
+            .whenPeerLogs(1, .leadershipLost),
             "After 600 ms without a majority, peer 1 no longer leads.",
             [
                 .logged(1, "no longer leads term 1: no majority answered"),
                 .linksCut(millisecondsAgo: 600),
             ])
         lesson.narrate(
-            .peerLogs(1, .preVoteStarted),
+            .whenPeerLogs(1, .preVoteStarted),
             "Two of five cannot elect a leader: they go on asking, and stay in term 1.",
             [
                 .logged(2, "asks if it could win term 2"), .is(1, .follower, in: 1),
                 .is(2, .follower, in: 1),
             ])
         lesson.narrate(
-            .peerLogs(2, .following),
+            .whenPeerLogs(2, .following),
             "The network is whole again, and both follow peer 3 without another election.",
             [.eventHappened(.linksMended), .follows(1, 3), .follows(2, 3), .is(3, .leader, in: 2)],
             """

@@ -12,18 +12,19 @@ extension Lesson {
         cluster.run(for: .milliseconds(136))
         cluster.isolate(3)
         cluster.run(for: .milliseconds(900))
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .milliseconds(150))
-        lesson.addRun(cluster, as: "With the pre-vote")
+        lesson.addScriptedRun(cluster, as: "With the pre-vote")
         lesson.narrate(
-            .event(.linksCut), "Peer 3 is cut off, while peers 1 and 2 are a majority and go on.",
+            .nextEvent(.linksCut),
+            "Peer 3 is cut off, while peers 1 and 2 are a majority and go on.",
             [.isCutOff(3), .is(1, .leader, in: 1), .follows(2, 1)])
         lesson.narrate(
-            .peerLogs(3, .preVoteStarted),
+            .whenPeerLogs(3, .preVoteStarted),
             "Peer 3 hears nobody: it asks for pre-votes, and stays in term 1.",
             [.votes(for: 3, by: [3]), .is(3, .follower, in: 1)])
         lesson.narrate(
-            .peerLogs(2, .preVoteRefused),
+            .whenPeerLogs(2, .preVoteRefused),
             "Its link works again, and the others refuse, because they hear the leader.",
             [
                 .eventHappened(.linksMended),
@@ -31,12 +32,12 @@ extension Lesson {
                 .logged(2, "refuses peer 3 a pre-vote"),
             ])
         lesson.narrate(
-            .peerLogs(3, .suspicionLifted),
+            .whenPeerLogs(3, .suspicionLifted),
             "So peer 3 follows as before, and the service has not noticed anything.",
             [.follows(3, 1), .serviceRuns(on: 1, token: 1)])
-        lesson.addRun(runWithoutPreVote(), as: "Without it")
+        lesson.addScriptedRun(runWithoutPreVote(), as: "Without it")
         lesson.narrate(
-            .peerLogs(3, .electionStarted),
+            .whenPeerLogs(3, .electionStarted),
             "The same again, but peer 3 does not wait for pre-votes: it enters term 2.",
             [.is(3, .candidate, in: 2)],
             """
@@ -51,7 +52,7 @@ extension Lesson {
                 .logged(3, "lost the election for term 3"),
             ])
         lesson.narrate(
-            .peerLogs(1, .leadershipLost),
+            .whenPeerLogs(1, .leadershipLost),
             "Peer 3 is back: peer 1 hears of term 4, and has to step down.",
             [
                 .eventHappened(.linksMended),
@@ -62,7 +63,7 @@ extension Lesson {
             here it brings down a healthy one.
             """)
         lesson.narrate(
-            .event(.command, to: 1),
+            .nextEvent(.command, to: 1),
             "So the service had to end for nothing, which a pre-vote would have prevented.",
             [.serviceEnded(on: 1), .leaseUnexpired(of: 1)],
             """
@@ -87,7 +88,7 @@ extension Lesson {
                 cluster.run(for: .milliseconds(390))
             }
         }
-        cluster.heal()
+        cluster.restoreAllLinks()
         cluster.run(for: .milliseconds(700))
         return cluster
     }

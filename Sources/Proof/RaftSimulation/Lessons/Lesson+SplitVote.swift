@@ -8,9 +8,9 @@ extension Lesson {
         let race = SplitVoteScenario()
         let one = race.first
         let other = race.second
-        lesson.addRun(race.runWithSplitVote(), as: "Timers alone, as in the paper")
+        lesson.addScriptedRun(race.runWithSplitVote(), as: "Timers alone, as in the paper")
         lesson.narrate(
-            .event(.lostPower, to: 1),
+            .nextEvent(.lostPower, to: 1),
             "Peer 1, the leader, loses its power: no more heartbeats reset the election timers.",
             [.eventHappened(.lostPower, to: 1), .electionTimeouts(between: 300, and: 600)],
             """
@@ -18,7 +18,7 @@ extension Lesson {
             random, between 300 and 600 ms.
             """)
         lesson.narrate(
-            .peerLogs(other, .preVoteStarted),
+            .whenPeerLogs(other, .preVoteStarted),
             "By chance, the timers of peers \(race.candidateNames) run out within a millisecond.",
             [.bothLogged(one, other, .preVoteStarted, within: .milliseconds(1))],
             """
@@ -26,7 +26,7 @@ extension Lesson {
             the same.
             """, view: .unfolded)
         lesson.narrate(
-            .peerLogs(other, .electionStarted),
+            .whenPeerLogs(other, .electionStarted),
             "Both enter term 2, vote for themselves and ask for votes.",
             [.is(one, .candidate, in: 2), .is(other, .candidate, in: 2)],
             """
@@ -35,17 +35,17 @@ extension Lesson {
             let it go first.
             """)
         lesson.narrate(
-            .firstSatisfying(race.seesSplitVote(other)),
+            .firstSatisfying(race.splitVoteAssertion(for: other)),
             "Each has two of five votes, and the fifth voter is dead: the votes are split.",
             [
-                race.seesSplitVote(one), race.seesSplitVote(other),
+                race.splitVoteAssertion(for: one), race.splitVoteAssertion(for: other),
                 .eventHappened(.lostPower, to: 1),
             ],
             "The circles are the answers: a full one is a yes, and a crossed one is a no.",
             view: .close,
             notes: [race.voters[0]: "voted for \(one)", race.voters[1]: "voted for \(other)"])
         lesson.narrate(
-            .peerLogs(other, .electionLost),
+            .whenPeerLogs(other, .electionLost),
             "Both give up, so term 2 has no leader, and each sets a new random timer.",
             [
                 .logged(one, "lost the election for term 2"),
@@ -53,12 +53,13 @@ extension Lesson {
             ],
             notes: [one: .timer, other: .timer])
         lesson.narrate(
-            .anyPeerLogs(.preVoteStarted),
+            .whenAnyPeerLogs(.preVoteStarted),
             "This time the timers differ: one runs out well before the other.",
             [.onePeerStartsPreVote(among: [one, other], aheadBy: 20)],
             view: .unfolded, notes: [one: .timer, other: .timer])
         lesson.narrate(
-            .anyPeerLogs(.leadershipWon), "That peer asks alone, gets the votes, and leads term 3.",
+            .whenAnyPeerLogs(.leadershipWon),
+            "That peer asks alone, gets the votes, and leads term 3.",
             [.anyPeerLeads(term: 3)],
             """
             This is why timeouts are random: it is unlikely that two peers draw the same twice. \
@@ -68,23 +69,25 @@ extension Lesson {
         cluster.run(for: .milliseconds(120))
         cluster.powerOff(1)
         cluster.run(for: .milliseconds(400))
-        lesson.addRun(cluster, as: "As raftd does it")
+        lesson.addScriptedRun(cluster, as: "As raftd does it")
         lesson.narrate(
-            .event(.lostPower, to: 1), "The same again, but now the followers do not only wait.",
+            .nextEvent(.lostPower, to: 1),
+            "The same again, but now the followers do not only wait.",
             [.eventHappened(.lostPower, to: 1)])
         lesson.narrate(
-            .peerLogs(5, .leaderSuspected),
+            .whenPeerLogs(5, .leaderSuspected),
             """
             They ask the silent leader, get no answer, and suspect it long before a timer runs \
             out.
             """,
             [.logged(2, "suspects leader 1"), .logged(5, "suspects leader 1")])
         lesson.narrate(
-            .peerLogs(2, .preVoteStarted), "They stand in turn, 10 ms apart: peer 2 is the first.",
+            .whenPeerLogs(2, .preVoteStarted),
+            "They stand in turn, 10 ms apart: peer 2 is the first.",
             [.votes(for: 2, by: [2]), .electionTimer(of: 3, expiresIn: 10)],
             notes: [3: .timer, 4: .timer, 5: .timer])
         lesson.narrate(
-            .peerLogs(2, .leadershipWon),
+            .whenPeerLogs(2, .leadershipWon),
             "Peer 2 leads term 2 before the next peer's turn has come.",
             [.logged(2, "leads term 2 with 3 of 5 votes")],
             "So votes are split only if datagrams are lost, or if the peers are far apart.")
@@ -138,7 +141,7 @@ private struct SplitVoteScenario {
     ///
     /// The candidate has its own vote and that of one voter. The other candidate and the other
     /// voter have refused.
-    func seesSplitVote(_ candidate: Int) -> LessonAssertion {
+    func splitVoteAssertion(for candidate: Int) -> LessonAssertion {
         let opponent = candidate == first ? second : first
         let side = candidate == first ? 0 : 1
         return .votes(
@@ -151,9 +154,12 @@ private struct SplitVoteScenario {
     func runWithSplitVote() -> ScriptedCluster {
         var cluster = cluster
         cluster.powerOff(1)
-        cluster.interceptNext(.preVote, from: min(first, second), to: max(first, second), .isLost)
-        cluster.interceptNext(.vote, from: first, to: voters[1], .isLate(by: .milliseconds(2)))
-        cluster.interceptNext(.vote, from: second, to: voters[0], .isLate(by: .milliseconds(2)))
+        cluster.interceptNextDatagram(
+            .preVote, from: min(first, second), to: max(first, second), .isLost)
+        cluster.interceptNextDatagram(
+            .vote, from: first, to: voters[1], .isLate(by: .milliseconds(2)))
+        cluster.interceptNextDatagram(
+            .vote, from: second, to: voters[0], .isLate(by: .milliseconds(2)))
         cluster.run(for: .milliseconds(1_300))
         return cluster
     }

@@ -6,7 +6,7 @@ extension Lesson {
             "what-is-raft", "What Raft is",
             "Three computers elect a leader, and replace it when it fails: one word at a time.")
         let run = TwoElectionsScenario.first
-        lesson.addRun(run.cluster, as: "Two elections") {
+        lesson.addScriptedRun(run.cluster, as: "Two elections") {
             $0 = $0.simplified(from: TwoElectionsScenario.start, showingTimers: true)
         }
         lesson.hiddenTopics = [.roles, .timers, .terms]
@@ -46,7 +46,7 @@ extension Lesson {
             timer usually runs out well before the others.
             """, notes: [1: .timer, 2: .timer, 3: .timer])
         narrate(
-            .event(.timeout, to: 2),
+            .nextEvent(.timeout, to: 2),
             "The timer of peer 2 runs out first: this is an election timeout.",
             [
                 .eventHappened(.timeout, to: 2), .is(2, .follower, in: 0),
@@ -60,7 +60,7 @@ extension Lesson {
 
     private mutating func narrateElection() {
         narrate(
-            .peerLogs(2, .electionStarted),
+            .whenPeerLogs(2, .electionStarted),
             "Peer 2 becomes a candidate: it wants to be the leader.",
             [.is(2, .candidate, in: 1)], view: .close, notes: [2: "candidate"])
         reveal(.terms)
@@ -79,7 +79,7 @@ extension Lesson {
             "The arrows are messages, called RequestVote. Each full circle is a vote for peer 2.",
             view: .close, notes: [2: "1 of 3 votes"])
         narrate(
-            .peerLogs(3, .voteGranted),
+            .whenPeerLogs(3, .voteGranted),
             "Each peer has one vote in a term, and both give theirs to peer 2.",
             [.logged(1, "votes for peer 2 in term 1"), .logged(3, "votes for peer 2 in term 1")],
             """
@@ -87,7 +87,7 @@ extension Lesson {
             voter saves its vote on disk, so it cannot vote twice even after a crash.
             """, view: .close, notes: [1: "votes for 2", 3: "votes for 2"])
         narrate(
-            .peerLogs(2, .leadershipWon),
+            .whenPeerLogs(2, .leadershipWon),
             "Two of three votes are a majority, so peer 2 is the leader.",
             [.logged(2, "leads term 1 with 2 of 3 votes")],
             """
@@ -115,14 +115,14 @@ extension Lesson {
 
     private mutating func narrateLeaderFailure(successor: Int) {
         narrate(
-            .event(.lostPower, to: 2), "The leader loses its power, so its heartbeats stop.",
+            .nextEvent(.lostPower, to: 2), "The leader loses its power, so its heartbeats stop.",
             [.eventHappened(.lostPower, to: 2)], notes: [1: .timer, 3: .timer])
         narrate(
-            .event(.timeout, to: successor),
+            .nextEvent(.timeout, to: successor),
             "Nothing restarts the timers, and the timer of peer \(successor) runs out.",
             [.eventHappened(.timeout, to: successor)], notes: [successor: "timeout"])
         narrate(
-            .peerLogs(successor, .leadershipWon),
+            .whenPeerLogs(successor, .leadershipWon),
             "Peer \(successor) wins the election of term 2: two of three peers are still a majority.",
             [
                 .logged(successor, "leads term 2 with 2 of 3 votes"),

@@ -9,7 +9,7 @@ internal import RaftServer
 /// `raftsim --stories` writes each lesson as a web page. The runs are simulated whenever a lesson
 /// is created, so they always show the current algorithm.
 ///
-/// To build a lesson, script a `ScriptedCluster` and pass it to `addRun(_:as:edit:)`. Then call
+/// To build a lesson, script a `ScriptedCluster` and pass it to `addScriptedRun(_:as:edit:)`. Then call
 /// `narrate(_:_:_:_:view:notes:)` for each step of the narration, which is called a passage. A
 /// passage has a `SceneFinder` that locates its moment in the run, a sentence for the reader, and
 /// the `LessonAssertion` values on which that sentence relies.
@@ -121,7 +121,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// Adds the recording of a scripted run, which the following passages then describe.
     ///
     /// `edit` can modify the recording first, for example to leave out details.
-    mutating func addRun(
+    mutating func addScriptedRun(
         _ scenario: ScriptedCluster, as title: String, edit: (inout Recording) -> Void = { _ in }
     ) {
         guard var recording = scenario.cluster.recording else { return }
@@ -201,6 +201,7 @@ extension ScriptedCluster {
     /// Returns the time until a peer's election timer expires, or zero if the peer has no timer
     /// because it is the leader.
     func timeUntilElection(of peer: Int) -> Duration {
-        node(peer).electionDeadline.map { $0 - cluster.clock(index(peer)) } ?? .zero
+        node(peer).electionDeadline.map { $0 - cluster.localTime(of: machineIndex(of: peer)) }
+            ?? .zero
     }
 }

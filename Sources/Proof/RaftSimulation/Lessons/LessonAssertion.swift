@@ -99,7 +99,7 @@ struct LessonAssertion: Sendable {
 
     /// Asserts that an event of this kind has happened to a peer or, if `peer` is `nil`, to the
     /// network.
-    static func eventHappened(_ kind: Recording.Cause.EventKind, to peer: Int? = nil)
+    static func eventHappened(_ kind: Recording.EventCause.EventKind, to peer: Int? = nil)
         -> LessonAssertion
     {
         let subject = peer.map { "peer \($0)" } ?? "the network"

@@ -85,17 +85,19 @@ struct SceneFinder: Sendable {
     }
 
     /// Returns a finder for the next step in which this peer logs an event of this kind.
-    static func peerLogs(_ peer: Int, _ kind: Observation.Kind) -> SceneFinder {
+    static func whenPeerLogs(_ peer: Int, _ kind: Observation.Kind) -> SceneFinder {
         first { $0.peer == peer && $0.event.hasObservation(kind) }
     }
 
-    static func anyPeerLogs(_ kind: Observation.Kind) -> SceneFinder {
+    static func whenAnyPeerLogs(_ kind: Observation.Kind) -> SceneFinder {
         first { $0.event.hasObservation(kind) }
     }
 
     /// Returns a finder for the next event of this kind that happens to a peer or, if `peer` is
     /// `nil`, to the network.
-    static func event(_ kind: Recording.Cause.EventKind, to peer: Int? = nil) -> SceneFinder {
+    static func nextEvent(_ kind: Recording.EventCause.EventKind, to peer: Int? = nil)
+        -> SceneFinder
+    {
         first { $0.peer == peer && $0.event.cause.kind == kind }
     }
 

@@ -67,7 +67,7 @@ struct Adversary: Sendable {
         let envelope = Envelope(
             to: NodeID(at: packet.receiver), sequence: packet.envelope?.sequence ?? 0,
             message: generator.pick(messages))
-        return SimulationCodec.bytes(of: envelope, from: sender)
+        return SimulationCodec.encodeInLegacyFormat(envelope, from: sender)
     }
 
     private func pickCapturedPacket(_ generator: inout SeededGenerator) -> InFlightPacket? {

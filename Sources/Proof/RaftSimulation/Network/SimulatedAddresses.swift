@@ -67,7 +67,7 @@ struct SimulatedAddresses: Sendable {
     /// Gives a machine the address of the host with this number.
     ///
     /// The machine's host names then resolve to the new address.
-    mutating func move(_ index: Int, to host: Int) {
+    mutating func moveMachine(_ index: Int, to host: Int) {
         endpoints[index] = Self.endpoint(UInt32(host))
     }
 
@@ -75,7 +75,7 @@ struct SimulatedAddresses: Sendable {
     ///
     /// If `deadMachine` is `nil`, the new address is an unused one. Otherwise, the machine takes
     /// over the address of that dead machine, which gets the unused address instead.
-    mutating func move(_ index: Int, inPlaceOf deadMachine: Int?) {
+    mutating func moveMachine(_ index: Int, inPlaceOf deadMachine: Int?) {
         moves += 1
         let fresh = Self.endpoint(moves << 8 | UInt32(index + 1))
         endpoints[index] = deadMachine.map { endpoints[$0] } ?? fresh

@@ -113,7 +113,7 @@ struct SimulatedNetwork: Sendable {
     }
 
     /// Ends all temporary cuts of links, although datagrams can still be lost at random.
-    mutating func endAllCuts() { for link in links.indices { links[link].cutUntil = .zero } }
+    mutating func endAllLinkCuts() { for link in links.indices { links[link].cutUntil = .zero } }
 
     /// Queues a datagram of this size at its host, and returns the time at which it will have left
     /// the host.

@@ -28,14 +28,14 @@ enum SimulationCodec {
     ///
     /// The oldest version sends no configuration digest, which corresponds to a `configuration` of
     /// `nil`.
-    static func bytes(
-        of envelope: Envelope, from sender: NodeID, configuration: ConfigurationDigest? = nil,
+    static func encodeInLegacyFormat(
+        _ envelope: Envelope, from sender: NodeID, configuration: ConfigurationDigest? = nil,
         in clusterName: String = clusterName
     ) -> [UInt8] {
         let datagram = Datagram.peer(
             from: sender, to: envelope.to, sequence: envelope.sequence, envelope.message,
             configuration: configuration)
-        return bytes(of: datagram, DatagramCodec(cluster: clusterName))
+        return encodeDatagram(datagram, DatagramCodec(cluster: clusterName))
     }
 
     /// Decodes a reply to a client, with the sequence number of its request.
@@ -46,8 +46,8 @@ enum SimulationCodec {
         return (reply, sequence)
     }
 
-    static func bytes(
-        of datagram: Datagram, _ codec: DatagramCodec = codec, maximumBytes: Int = .max
+    static func encodeDatagram(
+        _ datagram: Datagram, _ codec: DatagramCodec = codec, maximumBytes: Int = .max
     ) -> [UInt8] {
         do {
             return try codec.encode(datagram, maximumBytes: maximumBytes)

@@ -33,9 +33,9 @@ extension SimulatedOperator {
         case .cut, .oneWayCut, .clog, .flapping: return injectLinkFault(kind, at: victim)
         case .partition where peers.count > 1: injectPartition()
         case .drift: changeClockDrift(of: victim)
-        case .pause where isRunning: cluster.suspend(victim, for: randomFaultDuration())
+        case .pause where isRunning: cluster.suspendDaemon(victim, for: randomFaultDuration())
         case .crash where isUp:
-            cluster.restart(victim, after: generator.oneIn(3) ? .host : .process)
+            cluster.restartPeer(victim, after: generator.oneIn(3) ? .host : .process)
         case .tornStep where isUp, .forgottenVote where isUp:
             // This fault is counted later, when the daemon reaches the crash point.
             cluster.peers[victim].crashPoint =
@@ -99,14 +99,14 @@ extension SimulatedOperator {
     }
 
     private mutating func crashAndWipeDisk(of victim: Int) {
-        cluster.crash(victim, .host)
+        cluster.crashPeer(victim, .host)
         cluster.replaceDisk(of: victim)
         cluster.scheduleRestart(of: victim)
     }
 
     private mutating func crashAndDamageLog(of victim: Int) -> Bool {
         guard peers[victim].hasStarted else { return false }
-        cluster.crash(victim, .host)
+        cluster.crashPeer(victim, .host)
         cluster.damageLog(of: victim)
         cluster.scheduleRestart(of: victim)
         return true
@@ -148,7 +148,7 @@ extension SimulatedOperator {
         guard let index = order.first(where: { peers[$0].isLeading }) else { return }
         if generator.oneIn(4) { return startClientRead(at: index) }
         let burst = settings.longestBurst
-        cluster.propose(burst > 1 ? 1 + generator.number(below: burst) : 1, at: index)
+        cluster.proposeCommands(burst > 1 ? 1 + generator.number(below: burst) : 1, at: index)
     }
 
     private mutating func startClientRead(at index: Int) {

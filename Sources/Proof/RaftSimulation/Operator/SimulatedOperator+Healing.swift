@@ -61,7 +61,7 @@ extension SimulatedOperator {
         cluster.network.heal()
         let (healed, condition) = choosePeersToHeal()
         for index in peers.indices where !healed.contains(index) { leaveUnhealed(index, condition) }
-        for index in healed { heal(index) }
+        for index in healed { healMachine(index) }
         wipePeerBlockedByLostLogEntry()
         guard settings.timingFitsLatency else {
             return cluster.run(for: .microseconds(recoveryTimeLimit))
@@ -80,7 +80,7 @@ extension SimulatedOperator {
         cluster.network.restoreSeveredLinks()
         cluster.network.heal()
         cluster.record(.custom(.healing, "is healed"))
-        for index in peers.indices { heal(index) }
+        for index in peers.indices { healMachine(index) }
         wipePeerBlockedByLostLogEntry()
         _ = awaitStableLeader(among: Array(peers.indices)) { cluster in
             let mayVote = cluster.peers.allSatisfy {
@@ -177,13 +177,13 @@ extension SimulatedOperator {
     ///
     /// The daemon is restarted if it is stopping, drained, paused by the operator, or using a wrong
     /// cluster file.
-    private mutating func heal(_ index: Int) {
+    private mutating func healMachine(_ index: Int) {
         cluster.peers[index].crashPoint = nil
         let hasOwnFile = peers[index].file != settings.clusterFile(of: index)
         if hasOwnFile || peers[index].server.peer.isStopping || peers[index].node.isDrained
             || peers[index].server.peer.isPaused
         {
-            cluster.crash(index, .process)
+            cluster.crashPeer(index, .process)
         }
         // A peer with a damaged log has to wait if another peer has lost state too, because the two
         // wait for each other. In a cluster with fixed members, it also waits if the other peers
@@ -197,7 +197,7 @@ extension SimulatedOperator {
         }
         let mustWait = isOtherPeerRecovering || !cluster.hasSettledMembers || isForgotten
         if peers[index].disk.isLogDamaged, mustWait {
-            cluster.crash(index, .process)
+            cluster.crashPeer(index, .process)
             cluster.peers[index].disk.isLogDamaged = false
         }
         cluster.peers[index].file = settings.clusterFile(of: index)
@@ -210,11 +210,11 @@ extension SimulatedOperator {
         }
         switch peers[index].process {
         case .running: break
-        case .suspended: cluster.resume(index)
+        case .suspended: cluster.resumeDaemon(index)
         case .exiting, .down:
-            cluster.crash(index, .process)
+            cluster.crashPeer(index, .process)
             cluster.killGuard(of: index)
-            cluster.start(index)
+            cluster.startDaemon(index)
         }
     }
 
@@ -231,7 +231,7 @@ extension SimulatedOperator {
             else { continue }
             cluster.powerOff(index)
             cluster.replaceDisk(of: index)
-            cluster.start(index)
+            cluster.startDaemon(index)
         }
     }
 
@@ -253,7 +253,7 @@ extension SimulatedOperator {
         cluster.peers[index].crashPoint = nil
         switch condition {
         case .dead:
-            cluster.crash(index, .process)
+            cluster.crashPeer(index, .process)
             cluster.peers[index].incarnation += 1
             cluster.peers[index].awaitsGuard = false
         case .deaf, .mute:
@@ -262,7 +262,7 @@ extension SimulatedOperator {
                 let receiver = condition == .deaf ? index : other
                 cluster.network[sender, receiver].cutUntil = .never
             }
-        case .severed: heal(index)
+        case .severed: healMachine(index)
         }
     }
 }

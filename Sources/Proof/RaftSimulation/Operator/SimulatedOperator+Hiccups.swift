@@ -41,11 +41,12 @@ extension SimulatedOperator {
     /// With three or more peers, a follower is down during the disturbances in half of the runs.
     mutating func verifyServiceSurvivesHiccups() {
         if let serviceHost, peers.count > 2, generator.oneIn(2) {
-            cluster.crash((serviceHost + 1) % peers.count, generator.oneIn(2) ? .host : .process)
+            cluster.crashPeer(
+                (serviceHost + 1) % peers.count, generator.oneIn(2) ? .host : .process)
         }
         for hiccup in Hiccup.allCases.shuffled(using: &generator) { verifyServiceSurvives(hiccup) }
         guard hasNoViolations, peers.count > 2 else { return }
-        for index in peers.indices { cluster.start(index) }
+        for index in peers.indices { cluster.startDaemon(index) }
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         guard awaitLogConvergence() else { return }
         if generator.oneIn(2) {
@@ -97,7 +98,7 @@ extension SimulatedOperator {
             let fault = generator.pick([\Link.cutUntil, \.cloggedUntil])
             for index in peers.indices { applyFaultToLinks(of: index, fault, until: end) }
         case .machine: suspendMachine(leader, for: duration)
-        case .daemon: cluster.suspend(leader, for: duration)
+        case .daemon: cluster.suspendDaemon(leader, for: duration)
         case .guardian: _ = cluster.suspendGuard(of: leader, for: duration)
         case .followers:
             for index in peers.indices where index != leader {
@@ -106,7 +107,7 @@ extension SimulatedOperator {
         case .interface:
             if generator.oneIn(2) { applyFaultToLinks(of: leader, \.cutUntil, until: end) }
             if cluster.guardPlan.holdsAddress {
-                cluster.takeAddressNetworkDown(at: leader, until: end)
+                cluster.disconnectFloatingAddressNetwork(at: leader, until: end)
             }
         case .narrowPath:
             applyFaultToLinks(of: leader, \.narrowUntil, until: end)
@@ -134,7 +135,7 @@ extension SimulatedOperator {
     /// is suspended.
     private mutating func suspendMachine(_ index: Int, for duration: Int64) {
         let durations = (0..<3).map { _ in max(0, duration - generator.number(in: 0...5_000)) }
-        cluster.suspend(index, for: durations[0])
+        cluster.suspendDaemon(index, for: durations[0])
         _ = cluster.suspendGuard(of: index, for: durations[1])
         cluster.suspendShellProcess(of: index, for: durations[2])
         if generator.oneIn(2) { applyFaultToLinks(of: index, \.cutUntil, until: now + duration) }

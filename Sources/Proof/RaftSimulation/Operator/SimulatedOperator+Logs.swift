@@ -13,7 +13,7 @@ extension SimulatedOperator {
     /// A follower may have stale entries beyond the end of the leader's log, and it drops them only
     /// when a new entry conflicts with them. This method therefore proposes a command first.
     mutating func awaitLogConvergence() -> Bool {
-        if let leader = cluster.leader { cluster.propose(at: leader) }
+        if let leader = cluster.leader { cluster.proposeCommands(at: leader) }
         let haveConverged = cluster.run(within: Self.logConvergenceTimeout) { cluster in
             guard let leader = cluster.agreedLeader?.peer else { return false }
             let last = cluster.peers[leader].node.log.last

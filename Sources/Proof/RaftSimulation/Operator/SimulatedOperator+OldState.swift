@@ -71,10 +71,10 @@ extension SimulatedOperator {
         guard hasNoViolations, let after = cluster.agreedLeader, after.term > before.term,
             after.peer != victim, cluster.mayReplaceDisk(of: victim)
         else { return }
-        cluster.crash(victim, .host)
+        cluster.crashPeer(victim, .host)
         cluster.replaceDisk(of: victim)
         cluster.peers[victim].disk = snapshot
-        cluster.start(victim)
+        cluster.startDaemon(victim)
         cluster.run(for: .microseconds(Self.observationTime))
         if hasNoViolations, !peers[victim].server.peer.isRolledBack {
             cluster.reportViolation(

@@ -68,7 +68,7 @@ extension SimulatedOperator {
         cluster.expectDaemonExit(
             of: victim, after: grace.microseconds + cluster.longestHookDelay, stallCount)
         if generator.oneIn(2) {
-            cluster.schedule(
+            cluster.scheduleDaemonAction(
                 inIncarnationOf: victim,
                 after: generator.longTailedNumber(from: 1_000, doublings: 10),
                 Self.makeAction { $0.sendSecondStopSignal(victim, stallCount) })
@@ -98,14 +98,14 @@ extension SimulatedOperator {
         }
         cluster.peers[victim].guardProcess = nil
         cluster.killCommand(of: victim)
-        cluster.restart(victim)
+        cluster.restartPeer(victim)
     }
 
     /// Gives a machine a new address, reusing the address of a machine that is powered off if there
     /// is one.
     mutating func changeAddress(of victim: Int) {
         let gone = peers.indices.first { $0 != victim && cluster.isHostDown($0) }
-        cluster.network.addresses.move(victim, inPlaceOf: gone)
+        cluster.network.addresses.moveMachine(victim, inPlaceOf: gone)
         cluster.record(.custom(.move, "moves to \(cluster.network.addresses[victim])"), at: victim)
     }
 
@@ -129,7 +129,7 @@ extension SimulatedOperator {
         ]
         let envelope = Envelope(
             to: NodeID(at: victim), sequence: 1, message: generator.pick(messages))
-        let bytes = SimulationCodec.bytes(of: envelope, from: id)
+        let bytes = SimulationCodec.encodeInLegacyFormat(envelope, from: id)
         let foreignAddress = SocketAddress(
             .ipv4(0xC0A8_0100 | UInt32(generator.number(below: 256))), port: 7_001)
         switch generator.number(below: 4) {
@@ -141,8 +141,8 @@ extension SimulatedOperator {
             let speaker = (other + 1) % peers.count
             return IncomingDatagram(bytes, from: cluster.network.addresses[speaker])
         case 2:
-            let foreign = SimulationCodec.bytes(
-                of: envelope, from: id, in: SimulationCodec.clusterName + "2")
+            let foreign = SimulationCodec.encodeInLegacyFormat(
+                envelope, from: id, in: SimulationCodec.clusterName + "2")
             return IncomingDatagram(foreign, from: cluster.network.addresses[other])
         case _:
             let half = Array(bytes.prefix(generator.number(below: bytes.count)))
@@ -200,7 +200,7 @@ extension SimulatedOperator {
     }
 
     mutating func restart(_ index: Int, withFile file: SimulatedClusterFile) {
-        cluster.crash(index, .process)
+        cluster.crashPeer(index, .process)
         cluster.peers[index].file = file
         cluster.record(.custom(.configuration, "comes back with the file \(file)"), at: index)
         cluster.scheduleRestart(of: index)

@@ -51,7 +51,7 @@ extension SimulatedOperator {
     /// longest such wait is added to `baseYieldTimeout`.
     private var yieldTimeout: Int64 {
         let delays = peers.indices.map {
-            peers[$0].server.remainingPreemptionDelay(at: cluster.clock($0)).microseconds
+            peers[$0].server.remainingPreemptionDelay(at: cluster.localTime(of: $0)).microseconds
         }
         return Self.baseYieldTimeout + (delays.max() ?? 0)
     }

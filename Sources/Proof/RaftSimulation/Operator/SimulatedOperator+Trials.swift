@@ -39,17 +39,17 @@ extension SimulatedOperator {
         let others = peers.indices.filter { $0 != leader }.shuffled(using: &generator)
         switch trial {
         case .firstStart: break
-        case .kill: cluster.crash(leader, .process)
-        case .silence: cluster.crash(leader, .host)
+        case .kill: cluster.crashPeer(leader, .process)
+        case .silence: cluster.crashPeer(leader, .host)
         case .restart:
-            cluster.crash(leader, .process)
+            cluster.crashPeer(leader, .process)
             cluster.scheduleRestart(of: leader, after: 200_000)
         case .restartAll:
-            for index in peers.indices { cluster.crash(index, .process) }
+            for index in peers.indices { cluster.crashPeer(index, .process) }
             for index in peers.indices { cluster.scheduleRestart(of: index, after: 1_000) }
         case .transfer: cluster.sendQuery(.transfer(to: nil), to: leader)
         case .transferAfterDeath:
-            cluster.crash(others[0], .process)
+            cluster.crashPeer(others[0], .process)
             cluster.run(for: .microseconds(generator.number(in: 1_000...250_000)))
             cluster.sendQuery(.transfer(to: nil), to: leader)
         case .higherTerm: depose(leader, by: others[0])
@@ -97,8 +97,8 @@ extension SimulatedOperator {
         cluster.network[leader, deaf].cutUntil = .never
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         for follower in followers where hasNoViolations {
-            cluster.crash(follower, .process)
-            cluster.start(follower)
+            cluster.crashPeer(follower, .process)
+            cluster.startDaemon(follower)
             cluster.run(for: settings.timing.electionTimeout.upperBound)
         }
     }
@@ -113,7 +113,7 @@ extension SimulatedOperator {
         }
         cluster.sendQuery(.transfer(to: NodeID(at: successor)), to: leader)
         cluster.run(within: Self.trialTimeout) { !$0.peers[leader].node.isLeader }
-        cluster.crash(successor, .host)
+        cluster.crashPeer(successor, .host)
     }
 
     /// Waits for the next election to be won, and returns how many microseconds that took.

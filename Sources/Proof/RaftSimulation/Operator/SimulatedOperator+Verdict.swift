@@ -106,7 +106,7 @@ extension SimulatedOperator {
         case .warming:
             cluster.peers[victim].keepsStandbyWarming = true
             guard peers[victim].isRunning else { break }
-            cluster.restart(victim, after: .host)
+            cluster.restartPeer(victim, after: .host)
         }
         cluster.run(for: .microseconds(max(2_000_000, 3 * settings.longestTimeout)))
     }

@@ -52,7 +52,7 @@ struct SimulatedCommand: Sendable {
     /// The main process's running descendants, or `nil` if there are none.
     ///
     /// The main process does not wait for them when it exits.
-    var descendants: Descendants?
+    var descendants: DescendantProcesses?
 
     /// Whether the main process has ended, so that only its descendants are left.
     var hasMainProcessEnded = false
@@ -64,7 +64,7 @@ struct SimulatedCommand: Sendable {
     var wasKilled = false
 
     /// The processes that the command's main process has started.
-    struct Descendants: Sendable {
+    struct DescendantProcesses: Sendable {
         /// How many microseconds the descendants take to exit after SIGTERM, or `nil` if they
         /// ignore the signal.
         var terminationDelay: Int64?

@@ -14,7 +14,7 @@ struct StepCost: Hashable, Sendable {
     let perKibibyte: Int64
 
     /// Returns the time that a step with this many inputs and this output takes, in microseconds.
-    func time(forInputs inputs: Int, _ output: ServiceOutput) -> Int64 {
+    func microseconds(forInputs inputs: Int, _ output: ServiceOutput) -> Int64 {
         let actions = output.actions.peer
         let items = inputs + output.immediateDatagrams.count + actions.datagrams.count
         let bytes = actions.applied.reduce(0) { $0 + $1.command.count }

@@ -55,7 +55,7 @@ struct Recorder: Sendable {
         add(Recording.Event(time: now, peer: index, cause: cause, state: state))
     }
 
-    private func cause(of input: ServiceInput, _ steps: [NodeStep]) -> Recording.Cause {
+    private func cause(of input: ServiceInput, _ steps: [NodeStep]) -> Recording.EventCause {
         if let datagramBeingRead { return .datagram(datagramBeingRead) }
         if case .peer(.tick) = input { return .input(.clock) }
         return switch steps.last?.event {
@@ -90,7 +90,9 @@ struct Recorder: Sendable {
     ///
     /// The result is the index of that error among the recorded datagrams, or `nil` if `datagram`
     /// is `nil`.
-    mutating func recordRefusal(of datagram: Int?, arrival: TrueTime, at now: TrueTime) -> Int? {
+    mutating func recordConnectionRefused(of datagram: Int?, arrival: TrueTime, at now: TrueTime)
+        -> Int?
+    {
         guard let refused = datagram.map({ recording.datagrams[$0] }) else { return nil }
         let bytes = Array(Recording.Datagram.refusal.utf8)
         return recordDatagram(

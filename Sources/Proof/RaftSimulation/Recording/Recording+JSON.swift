@@ -60,7 +60,7 @@ extension Recording {
         var before: [Int?: RecordedPeerState] = [:]
         let events = events.map { event in
             defer { if let state = event.state { before[event.peer] = state } }
-            return event.json(after: before[event.peer])
+            return event.json(withChangesSince: before[event.peer])
         }
         let timeouts = [timing.electionTimeout.lowerBound, timing.electionTimeout.upperBound]
         return jsonObject([
@@ -78,7 +78,7 @@ extension Recording {
 }
 
 extension Recording.Event {
-    fileprivate func json(after before: Recording.RecordedPeerState?) -> String {
+    fileprivate func json(withChangesSince before: Recording.RecordedPeerState?) -> String {
         var members: [JSONMember] = [
             ("at", "\(time.microseconds)"), ("peer", peer?.description),
             ("because", cause.kind.rawValue.quoted),
@@ -86,7 +86,7 @@ extension Recording.Event {
         if case .datagram(let number) = cause { members.append(("datagram", "\(number)")) }
         if case .world(let event) = cause { members += event.jsonMembers }
         members.append(("says", observations.isEmpty ? nil : jsonArray(observations.map(\.json))))
-        return jsonObject(members + [("state", state?.json(after: before))])
+        return jsonObject(members + [("state", state?.json(withChangesSince: before))])
     }
 }
 
@@ -124,7 +124,7 @@ extension ExternalEvent {
 extension Recording.RecordedPeerState {
     /// Returns a JSON object with the fields that differ from the previous state, or with all
     /// fields if `before` is `nil`.
-    fileprivate func json(after before: Recording.RecordedPeerState?) -> String {
+    fileprivate func json(withChangesSince before: Recording.RecordedPeerState?) -> String {
         guard let before else { return jsonObject(jsonMembers) }
         return jsonObject(
             zip(jsonMembers, before.jsonMembers).filter { $0.value != $1.value }.map(\.0))

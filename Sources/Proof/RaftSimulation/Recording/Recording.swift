@@ -44,7 +44,7 @@ package struct Recording: Hashable, Sendable {
         /// The index of the affected peer, or `nil` if the event affects the network.
         let peer: Int?
 
-        var cause: Cause
+        var cause: EventCause
 
         var observations: [Observation] = []
 
@@ -53,7 +53,7 @@ package struct Recording: Hashable, Sendable {
     }
 
     /// The reason why a recorded event happened.
-    enum Cause: Hashable, Sendable {
+    enum EventCause: Hashable, Sendable {
         /// The peer read the datagram, or the host's refusal notice, at this index in
         /// `Recording.datagrams`.
         case datagram(Int)
@@ -128,7 +128,7 @@ extension SimulatedCluster {
     }
 }
 
-extension Recording.Cause {
+extension Recording.EventCause {
     /// The kind of cause of a recorded event, whose raw value is the name that the web page uses.
     enum EventKind: String, Hashable, Sendable, CaseIterable {
         case datagram, clock, transfer, proposal

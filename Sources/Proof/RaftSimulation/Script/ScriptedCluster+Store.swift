@@ -9,13 +9,13 @@ extension ScriptedCluster {
     /// `token` is the fencing token with which the service was started. The store takes 2 ms to
     /// accept or refuse the write. Between different machines, the request and the reply each take
     /// another 6 ms.
-    mutating func put(
+    mutating func simulateStoreWrite(
         _ value: String, at key: String, token: UInt64, from peer: Int, to leader: Int
     ) {
         let arguments = #""args":{"term":\#(token),"key":"\#(key)","value":"\#(value)"}"#
         if peer != leader {
             let text = "'s service sends a write with token \(token)"
-            cluster.record(.custom(.write, text), at: index(peer))
+            cluster.record(.custom(.write, text), at: machineIndex(of: peer))
         }
         let call = send(arguments, from: peer, to: leader)
         cluster.trace.recorder?.recordDatagramRead(of: call)
@@ -28,7 +28,7 @@ extension ScriptedCluster {
             } else {
                 .custom(.written, "'s store has the write of the service")
             }
-        cluster.record(event, at: index(leader))
+        cluster.record(event, at: machineIndex(of: leader))
         let json = outcome.problem.map { String(decoding: $0.json, as: UTF8.self) } ?? "{}"
         _ = send(#""reply":\#(json)"#, from: leader, to: peer)
     }
@@ -38,7 +38,8 @@ extension ScriptedCluster {
         guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
         let request = StoreTransaction(term: token, changes: [.put(name, value: Array(value.utf8))])
         let command = cluster.nextProposalPrefix() + request.encoded
-        cluster.handle(.command(command, ticket: cluster.lastProposalNumber), at: index(peer))
+        cluster.handle(
+            .command(command, ticket: cluster.lastProposalNumber), at: machineIndex(of: peer))
     }
 
     /// Runs the cluster for this many milliseconds, and records the contents of each peer's store
@@ -50,7 +51,7 @@ extension ScriptedCluster {
                 let store = rebuildStore(of: peer).store
                 let pairs = store.keys().map { describeEntry($0, store.entries[$0]?.value ?? []) }
                 guard !pairs.isEmpty else { continue }
-                let peerIndex = index(peer)
+                let peerIndex = machineIndex(of: peer)
                 let now = cluster.now
                 cluster.trace.recorder?.recordStore(
                     content: pairs.joined(separator: ", "), of: peerIndex, at: now)
@@ -84,8 +85,8 @@ extension ScriptedCluster {
     private mutating func send(_ content: String, from sender: Int, to receiver: Int) -> Int? {
         guard sender != receiver else { return nil }
         let now = cluster.now
-        let from = index(sender)
-        let to = index(receiver)
+        let from = machineIndex(of: sender)
+        let to = machineIndex(of: receiver)
         let bytes = Array(#"{"rpc":"Put",\#(content)}"#.utf8)
         let call = cluster.trace.recorder?.recordDatagram(
             bytes, from: from, to: to, at: now, arrival: now + 6_000)
@@ -96,7 +97,8 @@ extension ScriptedCluster {
     /// Rebuilds a peer's store from the log entries that the peer has applied, and returns it with
     /// the outcome of the last transaction.
     private func rebuildStore(of peer: Int) -> (store: Store, outcome: StoreOutcome?) {
-        let applied = cluster.peers[index(peer)].server.peer.stateMachine?.ledger?.lastIndex ?? 0
+        let applied =
+            cluster.peers[machineIndex(of: peer)].server.peer.stateMachine?.ledger?.lastIndex ?? 0
         var store = Store()
         var outcome: StoreOutcome?
         for entry in node(peer).log.entries where entry.index.number <= applied {

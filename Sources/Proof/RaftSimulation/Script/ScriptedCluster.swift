@@ -75,10 +75,10 @@ struct ScriptedCluster: Sendable {
             .joined(separator: "\n")
     }
 
-    func node(_ peer: Int) -> RaftNode { cluster.peers[index(peer)].node }
+    func node(_ peer: Int) -> RaftNode { cluster.peers[machineIndex(of: peer)].node }
 
     /// Returns the machine index of the peer with this id.
-    func index(_ peer: Int) -> Int { id(peer).index }
+    func machineIndex(of peer: Int) -> Int { id(peer).index }
 
     private func id(_ peer: Int) -> NodeID { NodeID(UInt64(peer)) }
 
@@ -89,44 +89,44 @@ struct ScriptedCluster: Sendable {
 
 extension ScriptedCluster {
     /// Kills a peer's daemon, after which its host refuses datagrams for it.
-    mutating func kill(_ peer: Int) { cluster.crash(index(peer), .process) }
+    mutating func kill(_ peer: Int) { cluster.crashPeer(machineIndex(of: peer), .process) }
 
     /// Cuts the power of a peer's machine, which then no longer responds at all.
-    mutating func powerOff(_ peer: Int) { cluster.crash(index(peer), .host) }
+    mutating func powerOff(_ peer: Int) { cluster.crashPeer(machineIndex(of: peer), .host) }
 
     /// Restarts a daemon that is down, with the state that is on its disk.
-    mutating func start(_ peer: Int) { cluster.start(index(peer)) }
+    mutating func start(_ peer: Int) { cluster.startDaemon(machineIndex(of: peer)) }
 
     /// Gives a peer whose daemon is down an empty disk.
-    mutating func wipe(_ peer: Int) { cluster.replaceDisk(of: index(peer)) }
+    mutating func wipeDisk(of peer: Int) { cluster.replaceDisk(of: machineIndex(of: peer)) }
 
     /// Suspends a peer's daemon for a while, after which it reads the datagrams that have piled up.
     mutating func suspend(_ peer: Int, for duration: Duration) {
-        cluster.suspend(index(peer), for: duration.microseconds)
+        cluster.suspendDaemon(machineIndex(of: peer), for: duration.microseconds)
     }
 
     /// Freezes a peer's whole machine for a while, including the guard process and the service.
     mutating func freeze(_ peer: Int, for duration: Duration) {
         suspend(peer, for: duration)
-        _ = cluster.suspendGuard(of: index(peer), for: duration.microseconds)
+        _ = cluster.suspendGuard(of: machineIndex(of: peer), for: duration.microseconds)
     }
 
     /// Makes the next flush of a peer's disk take this long, which delays everything that has to
     /// wait for the flush.
     mutating func stallDisk(of peer: Int, for duration: Duration) {
-        cluster.peers[index(peer)].nextFlush = duration.microseconds
+        cluster.peers[machineIndex(of: peer)].nextFlush = duration.microseconds
     }
 
     /// Cuts the link between two peers in both directions.
-    mutating func cut(_ one: Int, _ other: Int) { cut([(one, other), (other, one)]) }
+    mutating func cutLink(_ one: Int, _ other: Int) { cutLinks([(one, other), (other, one)]) }
 
-    mutating func cut(from sender: Int, to receiver: Int) { cut([(sender, receiver)]) }
+    mutating func cutLink(from sender: Int, to receiver: Int) { cutLinks([(sender, receiver)]) }
 
     /// Cuts all links to and from a peer.
-    mutating func isolate(_ peer: Int) { cut(allLinks.filter { $0 == peer || $1 == peer }) }
+    mutating func isolate(_ peer: Int) { cutLinks(allLinks.filter { $0 == peer || $1 == peer }) }
 
     /// Restores all links.
-    mutating func heal() {
+    mutating func restoreAllLinks() {
         cluster.network.heal()
         cluster.trace.recorder?.recordEvent(.linksRestored, affecting: nil, at: cluster.now)
     }
@@ -134,8 +134,9 @@ extension ScriptedCluster {
     /// Leaves only the given pairs of peers connected, in both directions, and cuts all other
     /// links.
     mutating func cutAllLinks(except open: [(Int, Int)]) {
-        heal()
-        cut(allLinks.filter { pair in !open.contains { $0 == pair || $0 == (pair.1, pair.0) } })
+        restoreAllLinks()
+        cutLinks(
+            allLinks.filter { pair in !open.contains { $0 == pair || $0 == (pair.1, pair.0) } })
     }
 
     private var allLinks: [(Int, Int)] {
@@ -143,17 +144,17 @@ extension ScriptedCluster {
         return peers.flatMap { one in peers.filter { $0 != one }.map { (one, $0) } }
     }
 
-    private mutating func cut(_ pairs: [(Int, Int)]) {
-        let links = pairs.map { SIMD2(index($0), index($1)) }
+    private mutating func cutLinks(_ pairs: [(Int, Int)]) {
+        let links = pairs.map { SIMD2(machineIndex(of: $0), machineIndex(of: $1)) }
         for link in links { cluster.network[link.x, link.y].cutUntil = .never }
         cluster.trace.recorder?.recordEvent(.linksCut(links), affecting: nil, at: cluster.now)
     }
 
-    mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
+    mutating func propose(at peer: Int) { cluster.proposeCommands(at: machineIndex(of: peer)) }
 
     /// Keeps a peer from starting elections for a while, although it can still vote.
     mutating func delayElections(of peer: Int, for duration: Duration) {
-        cluster.handle(.event(.electionCooldown(for: duration)), at: index(peer))
+        cluster.handle(.event(.electionCooldown(for: duration)), at: machineIndex(of: peer))
     }
 
     /// Forges a pre-vote grant for a peer, so that it starts an election as if the pre-vote phase
@@ -167,29 +168,35 @@ extension ScriptedCluster {
 
     /// Asks a peer to hand over the leadership to `target` or, if `target` is `nil`, to a follower
     /// of its choice.
-    mutating func transfer(from peer: Int, to target: Int? = nil) {
-        cluster.sendQuery(.transfer(to: target.map(id)), to: index(peer))
+    mutating func transferLeadership(from peer: Int, to target: Int? = nil) {
+        cluster.sendQuery(.transfer(to: target.map(id)), to: machineIndex(of: peer))
     }
 
     /// Tells `peer` that the host of `other` has refused a datagram, whether or not that is true.
     mutating func reportConnectionRefused(to peer: Int, by other: Int) {
-        cluster.handle(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
+        cluster.handle(
+            .refused(by: cluster.network.addresses[machineIndex(of: other)]),
+            at: machineIndex(of: peer))
     }
 
     /// Applies a fault to the next datagram of this kind from `sender` to `receiver`.
-    mutating func interceptNext(
+    mutating func interceptNextDatagram(
         _ kind: DatagramKind, from sender: Int, to receiver: Int, _ fate: ScriptedPacketFault
     ) {
         cluster.network.rules.append(
-            PacketRule(kind: kind, sender: index(sender), receiver: index(receiver), fate: fate))
+            PacketRule(
+                kind: kind, sender: machineIndex(of: sender), receiver: machineIndex(of: receiver),
+                fate: fate))
     }
 
     /// Injects a message as if the sender had just sent it.
     mutating func deliver(_ message: Message, from sender: Int, to receiver: Int) {
-        let sequence = node(receiver).sequenceNumber(at: cluster.clock(index(receiver)))
+        let sequence = node(receiver).sequenceNumber(
+            at: cluster.localTime(of: machineIndex(of: receiver)))
         let envelope = Envelope(to: id(receiver), sequence: sequence, message: message)
-        let bytes = SimulationCodec.bytes(of: envelope, from: id(sender))
-        let source = cluster.network.addresses[index(sender)]
-        cluster.handle(.datagram(IncomingDatagram(bytes, from: source)), at: index(receiver))
+        let bytes = SimulationCodec.encodeInLegacyFormat(envelope, from: id(sender))
+        let source = cluster.network.addresses[machineIndex(of: sender)]
+        cluster.handle(
+            .datagram(IncomingDatagram(bytes, from: source)), at: machineIndex(of: receiver))
     }
 }

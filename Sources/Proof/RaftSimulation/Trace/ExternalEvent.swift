@@ -16,10 +16,10 @@ enum ExternalEvent: Hashable, Sendable {
     case commandStarted(Term)
     case commandEnded
     /// Any other event, described by a kind (for the `Recording`) and a text (for the `Trace`).
-    case custom(Recording.Cause.EventKind, String)
+    case custom(Recording.EventCause.EventKind, String)
 
     /// The event's kind in a recording, and its text in a trace.
-    var kindAndText: (kind: Recording.Cause.EventKind, words: String) {
+    var kindAndText: (kind: Recording.EventCause.EventKind, words: String) {
         switch self {
         case .started(let isEmpty): (.started, isEmpty ? "starts with an empty disk" : "starts")
         case .killed: (.killed, "is killed")
