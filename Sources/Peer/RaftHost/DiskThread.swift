@@ -203,7 +203,7 @@ private final class DiskJobRunner: @unchecked Sendable {
     private func save(record: [UInt8], settingLogAside: Bool) -> DiskThread.SaveResult {
         do throws(StorageError) {
             return .recordSaved(
-                copy: try storage.save(record: record, settingLogAside: settingLogAside))
+                copy: try storage.saveMembershipRecord(record, settingLogAside: settingLogAside))
         } catch {
             return .recordFailed(error)
         }

@@ -63,7 +63,7 @@ extension DataDirectory {
     /// check restores it. That is no worse than losing the file just after the save.
     mutating func restoreFiles(afterAppending: Bool = false) {
         if afterAppending, let logFile,
-            (try? isIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector))
+            (try? isFileIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector))
                 == true
         {
             return
@@ -86,13 +86,13 @@ extension DataDirectory {
         if try status(of: .identity)?.size != IdentityFileFormat.size(with: membershipRecord) {
             lost.append(.identity)
         }
-        if try !isIntact(
+        if try !isFileIntact(
             .state, stateFile.handle, StateFileFormat.size, stateFile.truncationDetector)
         {
             lost.append(.state)
         }
         if let logFile,
-            try !isIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector)
+            try !isFileIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector)
         {
             lost.append(.log)
         }
@@ -101,7 +101,7 @@ extension DataDirectory {
 
     /// Returns whether an open file is still at its path and has not been truncated below `size`
     /// bytes.
-    private func isIntact(
+    private func isFileIntact(
         _ name: FileName, _ file: OpenFile, _ size: Int, _ detector: TruncationDetector
     ) throws(SystemError) -> Bool {
         guard !detector.wasTruncated, let found = try status(of: name) else { return false }
@@ -125,13 +125,15 @@ extension DataDirectory {
             try opener.files.status(of: opener.path)?.id == opener.directory.status().id
         }
         if !isAtPath {
-            guard try opener.read(.state) == nil else { throw .moved(directory: opener.path) }
+            guard try opener.openAndReadFile(.state) == nil else {
+                throw .moved(directory: opener.path)
+            }
             opener = try DirectoryOpener(opener.path, of: opener.owner, in: opener.files)
             try withStorageErrors { () throws(SystemError) in
                 try DirectoryPath(opener.path).flushParents(in: opener.files)
             }
         }
-        if let found = try opener.read(.identity) {
+        if let found = try opener.openAndReadFile(.identity) {
             let header = FileHeader(kind: .identity, owner: opener.owner)
             _ = try header.version(in: found.bytes[...], of: opener.path(of: .identity))
         }

@@ -160,9 +160,10 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         newDisk: UInt64? = nil
     ) throws(StorageError) -> Self {
         let opener = try DirectoryOpener(path, of: owner, in: files)
-        let isNew = try opener.read(.identity) == nil
+        let isNew = try opener.openAndReadFile(.identity) == nil
         if isNew { try opener.createFiles() }
-        return try opener.load(isNew: isNew, keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
+        return try opener.loadDataDirectory(
+            isNew: isNew, keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
     }
 
     /// Saves a change of the term, the vote, the snapshot or the log, and waits until it is
@@ -180,7 +181,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         let previousRevision = stateFile.newest
         let spaceError: SystemError?
         do throws(SystemError) {
-            spaceError = try write(durableChange)
+            spaceError = try writeStateAndLog(durableChange)
         } catch {
             throw recordWriteFailure(error)
         }
@@ -205,8 +206,8 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ///
     /// - Returns: The path of the copy, or `nil` if no copy was requested or the log is empty.
     @discardableResult
-    package mutating func save(
-        record membershipRecord: [UInt8], settingLogAside: Bool = false
+    package mutating func saveMembershipRecord(
+        _ membershipRecord: [UInt8], settingLogAside: Bool = false
     ) throws(StorageError) -> String? {
         if let saveBlocker { throw saveBlocker }
         let copy = settingLogAside ? try copyLog() : nil
@@ -236,7 +237,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ///
     /// - Returns: The error if the disk has no space for the log, or `nil` if everything was
     ///   written.
-    private mutating func write(
+    private mutating func writeStateAndLog(
         _ durableChange: DurableChange
     ) throws(SystemError) -> SystemError? {
         let state = durableChange.state ?? state
@@ -248,7 +249,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
             state != self.state || isDrained != self.isDrained || promiseDuration != nil
             || isPaused != nil
         if changesStateFile || isRepair {
-            try stateFile.write(
+            try stateFile.writeRevision(
                 state, isDrained: isDrained, promiseDuration: promiseDuration, isPaused: isPaused,
                 log: logExtent)
         }
@@ -270,7 +271,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         }
         guard let entries = change.log else { return nil }
         let directory = opener.directory
-        return try logFile?.append(entries, in: directory)
+        return try logFile?.appendChange(entries, in: directory)
     }
 
     /// How many bytes of the log are on the disk.
@@ -285,7 +286,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// entries extend beyond it.
     mutating func saveLogSizeIfGrown() throws(SystemError) {
         guard logExtent.end > stateFile.newest.log.size else { return }
-        try stateFile.write(state, isDrained: isDrained, log: logExtent)
+        try stateFile.writeRevision(state, isDrained: isDrained, log: logExtent)
     }
 
     /// Renames the damaged log to `log.damaged`.

@@ -64,7 +64,7 @@ struct LogFile<Handle: File> {
             bytes = LogFileFormat(owner: owner).initialContents
             layout = LogLayout(version1For: owner)
         } else {
-            let header = LogLayout.header(for: snapshot, after: precedingBytes, of: owner)
+            let header = LogLayout.encodeHeader(for: snapshot, after: precedingBytes, of: owner)
             bytes = header.bytes
             layout = header.layout
         }
@@ -77,7 +77,7 @@ struct LogFile<Handle: File> {
             bytes = []
             written = layout.firstBatchOffset
         }
-        LogBatch.append(log.entries, to: &bytes, after: written, layout)
+        LogBatch.appendBatches(log.entries, to: &bytes, after: written, layout)
         usedSize = written + bytes.count
         capacity = usedSize
         if layout.hasPreallocatedSpace {
@@ -116,7 +116,7 @@ struct LogFile<Handle: File> {
     ///
     /// - Returns: The error if the disk has no space for the batch, in which case the file is left
     ///   unchanged, or `nil` on success.
-    mutating func append(
+    mutating func appendChange(
         _ change: LogChange, in directory: some Directory
     ) throws(SystemError) -> SystemError? {
         let changesNothing = change.entries.isEmpty && change.start > log.last.index

@@ -19,7 +19,7 @@ struct StateFile<Handle: File> {
     ///
     /// If `promiseDuration` or `isPaused` is `nil`, the previous value is kept. `newDisk` becomes
     /// the disk id only if the file does not have an id yet.
-    mutating func write(
+    mutating func writeRevision(
         _ state: DurableState, isDrained: Bool, promiseDuration: Duration? = nil,
         isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogByteLengths
     ) throws(SystemError) {
@@ -219,7 +219,7 @@ struct StateFileFormat {
     ///
     /// - Throws: ``StorageError`` if the file has the wrong size or belongs to another peer, or if
     ///   a slot has no readable copy.
-    func recover(
+    func recoverNewestRevision(
         _ bytes: [UInt8], of file: String
     ) throws(StorageError) -> (newest: StateRevision, unreadable: [Int]) {
         guard bytes.count == Self.size else {

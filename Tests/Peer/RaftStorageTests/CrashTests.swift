@@ -52,7 +52,7 @@ struct CrashTests {
         ) {
             let files = SimulatedFiles(disk: disk)
             var storage = try DataDirectory.open(path, of: owner, in: files, newDisk: 8)
-            for record in records { try storage.save(record: record) }
+            for record in records { try storage.saveMembershipRecord(record) }
             return (storage.membershipRecord, storage.diskID)
         }
         var generator = SplitMix64(seed: 3)

@@ -18,14 +18,14 @@ struct DamageTests {
 
     @Test("the newest state is recovered whichever single bit of the state file is flipped")
     func flippedState() throws {
-        let newest = try Self.state.recover(Self.stateBytes, of: "state").newest
+        let newest = try Self.state.recoverNewestRevision(Self.stateBytes, of: "state").newest
         #expect(newest.state.term == Term(7))
         let copies = [0, 2048, 4096, 6144]
         for offset in copies.flatMap({ $0..<($0 + StateRevision.size) }) {
             for bit in 0..<8 {
                 var bytes = Self.stateBytes
                 bytes[offset] ^= 1 << bit
-                let read = try Self.state.recover(bytes, of: "state")
+                let read = try Self.state.recoverNewestRevision(bytes, of: "state")
                 #expect(read.newest == newest)
                 #expect(read.unreadable == [offset / 2048 * 2048])
             }
@@ -35,11 +35,11 @@ struct DamageTests {
     @Test("damage to the padding between the copies in the state file is ignored")
     func flippedPadding() throws {
         var bytes = Self.stateBytes
-        let newest = try Self.state.recover(bytes, of: "state").newest
+        let newest = try Self.state.recoverNewestRevision(bytes, of: "state").newest
         for offset in bytes.indices where offset % 2048 >= StateRevision.size {
             bytes[offset] ^= 0xFF
         }
-        let read = try Self.state.recover(bytes, of: "state")
+        let read = try Self.state.recoverNewestRevision(bytes, of: "state")
         #expect(read.newest == newest)
         #expect(read.unreadable == [])
     }
@@ -53,7 +53,7 @@ struct DamageTests {
                 var bytes = Self.stateBytes
                 for copy in [slot, slot + 2048] { bytes[copy + 104] ^= UInt8(bits.upperBound) }
                 #expect(throws: StorageError.damaged(file: "state", offset: slot, .revision)) {
-                    try Self.state.recover(bytes, of: "state")
+                    try Self.state.recoverNewestRevision(bytes, of: "state")
                 }
             }
         }
@@ -63,11 +63,12 @@ struct DamageTests {
     func prefixesOfState() {
         for size in 0..<StateFileFormat.size {
             #expect(throws: StorageError.damaged(file: "state", offset: 0, .size(size))) {
-                try Self.state.recover(Array(Self.stateBytes.prefix(size)), of: "state")
+                try Self.state.recoverNewestRevision(
+                    Array(Self.stateBytes.prefix(size)), of: "state")
             }
         }
         #expect(throws: StorageError.damaged(file: "state", offset: 0, .size(8193))) {
-            try Self.state.recover(Self.stateBytes + [0], of: "state")
+            try Self.state.recoverNewestRevision(Self.stateBytes + [0], of: "state")
         }
     }
 
@@ -80,7 +81,7 @@ struct DamageTests {
             Self.state.initialContents.prefix(StateFileFormat.slotSize)
             + Self.state.encodeSlot(with: record)
         #expect(throws: StorageError.damaged(file: "state", offset: 4096, .revision)) {
-            try Self.state.recover(Array(slots), of: "state")
+            try Self.state.recoverNewestRevision(Array(slots), of: "state")
         }
     }
 
@@ -92,7 +93,7 @@ struct DamageTests {
             for _ in 0..<Int.random(in: 1...200, using: &generator) {
                 state[Int.random(in: state.indices, using: &generator)] = generator.next()
             }
-            _ = try? Self.state.recover(state, of: "state")
+            _ = try? Self.state.recoverNewestRevision(state, of: "state")
         }
     }
 }

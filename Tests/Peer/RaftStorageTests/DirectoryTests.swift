@@ -212,7 +212,7 @@ struct DirectoryTests {
         /// Where the last record of a log ends.
         func end(_ image: DiskImage) throws -> Int {
             let log = try #require(image.contents(of: "\(path)/log"))
-            return try LogFileFormat(owner: owner).recover(log, of: "log", savedEnd: 0).end
+            return try LogFileFormat(owner: owner).recoverLog(log, of: "log", savedEnd: 0).end
         }
         let start = try end(disk([entries[0]]))
         let last = try end(image)

@@ -121,7 +121,7 @@ struct FormatTests {
     @Test("a snapshot in the log has the documented layout")
     func snapshot() {
         let last = LogPosition(term: Term(9), index: LogIndex(3))
-        let (bytes, layout) = LogLayout.encode(
+        let (bytes, layout) = LogLayout.encodeHeaderAndSnapshot(
             Snapshot(last: last, data: [0xAA, 0xBB]), after: 0x0102, of: owner)
         #expect(Array(bytes[..<8]) == Array("RAFTLOGS".utf8))
         #expect(Array(bytes[8..<12]) == [2, 0, 0, 0])

@@ -45,9 +45,11 @@ struct LogSample: Sendable, CustomTestStringConvertible {
             after: .zero,
             room: 0),
         LogSample(
-            "no snapshot", LogLayout.encode(nil, after: 500, of: owner), after: .zero, room: 900),
+            "no snapshot", LogLayout.encodeHeaderAndSnapshot(nil, after: 500, of: owner),
+            after: .zero, room: 900),
         LogSample(
-            "a snapshot", LogLayout.encode(base, after: 5_000, of: owner), after: base.last,
+            "a snapshot", LogLayout.encodeHeaderAndSnapshot(base, after: 5_000, of: owner),
+            after: base.last,
             room: 90),
     ]
 
@@ -63,7 +65,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
     func recover(
         _ bytes: some Sequence<UInt8>, promised: Int = 0
     ) throws(StorageError) -> LogFileFormat.RecoveredLog {
-        try LogFileFormat(owner: owner).recover(Array(bytes), of: "log", savedEnd: promised)
+        try LogFileFormat(owner: owner).recoverLog(Array(bytes), of: "log", savedEnd: promised)
     }
 }
 

@@ -41,7 +41,7 @@ struct RepairTests {
     func truncated(hasSnapshot: Bool) throws {
         let whole = disk(hasSnapshot: hasSnapshot)
         let log = try #require(whole.contents(of: "\(path)/log"))
-        let end = try LogFileFormat(owner: owner).recover(log, of: "log", savedEnd: 0).end
+        let end = try LogFileFormat(owner: owner).recoverLog(log, of: "log", savedEnd: 0).end
         // The last two records have 945 bytes each.
         let sizes =
             Array(stride(from: 0, to: log.count, by: 331)) + [end - 945, end, log.count - 1]

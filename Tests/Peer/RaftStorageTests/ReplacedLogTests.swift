@@ -42,7 +42,7 @@ struct ReplacedLogTests {
         func incarnation(_ disk: SimulatedDisk) throws {
             var storage = try open(disk)
             if storage.membershipRecord == nil {
-                try storage.save(record: [2], settingLogAside: true)
+                try storage.saveMembershipRecord([2], settingLogAside: true)
             }
             try storage.save(replacement)
         }
@@ -79,10 +79,13 @@ struct ReplacedLogTests {
         let call = try #require(whole.calls.firstIndex(of: "write log.replaced.new"))
         let disk = SimulatedDisk(image, (call, .fail(.noSpace)))
         var storage = try open(disk)
-        #expect(throws: StorageError.self) { try storage.save(record: [2], settingLogAside: true) }
+        #expect(throws: StorageError.self) {
+            try storage.saveMembershipRecord([2], settingLogAside: true)
+        }
         #expect(storage.membershipRecord == nil)
         #expect(copies(in: disk.image) == [])
-        #expect(try storage.save(record: [2], settingLogAside: true) == "\(path)/log.replaced")
+        #expect(
+            try storage.saveMembershipRecord([2], settingLogAside: true) == "\(path)/log.replaced")
     }
 
     @Test(
@@ -106,7 +109,7 @@ struct ReplacedLogTests {
     func noCopy() throws {
         for (disk, isAsked) in [(SimulatedDisk(), true), (SimulatedDisk(image), false)] {
             var storage = try open(disk)
-            #expect(try storage.save(record: [2], settingLogAside: isAsked) == nil)
+            #expect(try storage.saveMembershipRecord([2], settingLogAside: isAsked) == nil)
             #expect(storage.membershipRecord == [2])
             #expect(copies(in: disk.image) == [])
         }

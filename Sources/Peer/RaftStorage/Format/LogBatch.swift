@@ -106,7 +106,7 @@ extension LogBatch {
     /// Encodes these entries as one or more batches, and appends them to the buffer `file`.
     ///
     /// `written` is the number of bytes that precede this buffer in the log file.
-    static func append(
+    static func appendBatches(
         _ entries: [LogEntry], to file: inout [UInt8], after written: Int = 0, _ layout: LogLayout
     ) {
         for change in splitIntoChanges(entries) {

@@ -42,8 +42,9 @@ struct LogFileFormat {
     ///
     /// The file has no preallocated zeros, and the same log always produces the same bytes.
     func encodeBackup(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
-        var (bytes, layout) = LogLayout.encode(snapshot, after: Self.copyPosition, of: owner)
-        LogBatch.append(log.entries, to: &bytes, layout)
+        var (bytes, layout) = LogLayout.encodeHeaderAndSnapshot(
+            snapshot, after: Self.copyPosition, of: owner)
+        LogBatch.appendBatches(log.entries, to: &bytes, layout)
         return bytes
     }
 
@@ -83,10 +84,10 @@ struct LogFileFormat {
     ///
     /// - Throws: ``StorageError`` if the file is too short, or if a part is unreadable and an
     ///   interrupted last write does not explain it.
-    func recover(
+    func recoverLog(
         _ bytes: [UInt8], of file: String, savedEnd: Int, savedSize: Int = 0
     ) throws(StorageError) -> RecoveredLog {
-        let (layout, snapshot) = try LogLayout.decode(bytes, of: file, for: owner)
+        let (layout, snapshot) = try LogLayout.decodeHeaderAndSnapshot(bytes, of: file, for: owner)
         // The last byte of a batch is never zero, so all trailing zeros are preallocated space.
         let writtenSize =
             layout.hasPreallocatedSpace ? (bytes.lastIndex { $0 != 0 } ?? 0) + 1 : bytes.count
@@ -95,7 +96,7 @@ struct LogFileFormat {
         let bytes = Array(bytes.prefix(max(writtenSize, layout.firstBatchOffset)))
         var recovery = RecoveredLog(layout, snapshot, writtenSize: bytes.count)
         while recovery.end < bytes.count, let batch = try readBatch(after: recovery, bytes, file) {
-            guard replay(batch.batch, batch.entries, on: &recovery) else {
+            guard replayBatch(batch.batch, batch.entries, on: &recovery) else {
                 throw .damaged(file: file, offset: recovery.end, .entries)
             }
         }
@@ -128,7 +129,7 @@ struct LogFileFormat {
 
     /// Applies a batch to the recovered log, and returns false if its indexes or terms cannot
     /// follow the earlier batches.
-    private func replay(
+    private func replayBatch(
         _ batch: LogBatch, _ entries: [LogEntry], on recovery: inout RecoveredLog
     ) -> Bool {
         let next = recovery.log.last.index.next

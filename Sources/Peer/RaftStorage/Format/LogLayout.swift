@@ -45,15 +45,15 @@ struct LogLayout: Hashable {
     }
 
     /// Encodes a version 2 log file that holds only the snapshot, if any, and no entries.
-    static func encode(
+    static func encodeHeaderAndSnapshot(
         _ snapshot: Snapshot?, after precedingBytes: Int, of owner: DataDirectoryOwner
     ) -> (bytes: [UInt8], layout: LogLayout) {
-        let (header, layout) = header(for: snapshot, after: precedingBytes, of: owner)
+        let (header, layout) = encodeHeader(for: snapshot, after: precedingBytes, of: owner)
         return (header + (snapshot?.data ?? []), layout)
     }
 
     /// Encodes the part of a version 2 log file that precedes the snapshot's data.
-    static func header(
+    static func encodeHeader(
         for snapshot: Snapshot?, after precedingBytes: Int, of owner: DataDirectoryOwner
     ) -> (bytes: [UInt8], layout: LogLayout) {
         let data = snapshot?.data ?? []
@@ -80,7 +80,7 @@ struct LogLayout: Hashable {
     }
 
     /// Decodes and verifies the header and the snapshot at the beginning of a log file.
-    static func decode(
+    static func decodeHeaderAndSnapshot(
         _ bytes: [UInt8], of file: String, for owner: DataDirectoryOwner
     ) throws(StorageError) -> (layout: LogLayout, snapshot: Snapshot?) {
         let header = FileHeader(kind: .log, owner: owner)

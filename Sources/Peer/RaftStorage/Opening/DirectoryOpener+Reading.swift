@@ -7,7 +7,7 @@ extension DirectoryOpener {
     /// After a process was killed or a flush failed, some bytes may be readable from the page cache
     /// without being on the disk. The last batch of the log and the state are therefore written and
     /// flushed again.
-    func load(
+    func loadDataDirectory(
         isNew: Bool, keepingDamagedLog: Bool, newDisk: UInt64?
     ) throws(StorageError) -> DataDirectory<Files> {
         let record = try verifyOwnerAndReadMembership()
@@ -28,7 +28,7 @@ extension DirectoryOpener {
             log.file, recovery,
             capacity: recovery.layout.hasPreallocatedSpace ? log.bytes.count : recovery.end)
         try withStorageErrors { () throws(SystemError) in
-            try stateFile.write(
+            try stateFile.writeRevision(
                 newest.state, isDrained: newest.isDrained, newDisk: newDisk, log: logFile.extent)
             // A file left by an interrupted snapshot would occupy the space that the next snapshot
             // needs.
@@ -45,7 +45,8 @@ extension DirectoryOpener {
     func recoverState() throws(StorageError) -> (file: StateFile<OpenFile>, repairs: [RepairNote]) {
         let state = try readRequiredFile(.state)
         let image = StateFileFormat(owner: owner)
-        let (newest, unreadable) = try image.recover(state.bytes, of: path(of: .state))
+        let (newest, unreadable) = try image.recoverNewestRevision(
+            state.bytes, of: path(of: .state))
         return (
             StateFile(handle: state.file, format: image, newest: newest),
             unreadable.map { .damagedCopy(file: path(of: .state), offset: $0) }
@@ -59,7 +60,7 @@ extension DirectoryOpener {
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8], recovery: LogFileFormat.RecoveredLog)
     {
         let log = try readRequiredFile(.log, savedLogSize: revision.log.size)
-        let recovery = try LogFileFormat(owner: owner).recover(
+        let recovery = try LogFileFormat(owner: owner).recoverLog(
             log.bytes, of: path(of: .log), savedEnd: revision.logEnd, savedSize: revision.logSize)
         return (log.file, log.bytes, recovery)
     }
@@ -77,7 +78,7 @@ extension DirectoryOpener {
     private func readRequiredFile(
         _ name: FileName, savedLogSize: Int = 0
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8]) {
-        guard let found = try read(name, savedLogSize: savedLogSize) else {
+        guard let found = try openAndReadFile(name, savedLogSize: savedLogSize) else {
             throw .damaged(file: path(of: name), offset: 0, .missing)
         }
         return found

@@ -43,7 +43,7 @@ struct DirectoryOpener<Files: FileSystem> {
     /// - Returns: The open file and its contents, or `nil` if the file does not exist.
     /// - Throws: ``StorageError`` if the file cannot be read. A file that is larger than any valid
     ///   one is rejected without being loaded.
-    func read(
+    func openAndReadFile(
         _ name: FileName, savedLogSize: Int = 0
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8])? {
         guard
@@ -150,7 +150,7 @@ extension DirectoryOpener {
     /// If `state` shows that the peer has taken part in a cluster, somebody has removed `identity`.
     /// Initializing the directory again would erase the peer's term and vote.
     func throwIfIdentityFileWasLost() throws(StorageError) {
-        guard let state = try read(.state),
+        guard let state = try openAndReadFile(.state),
             try StateFileFormat(owner: owner).hasNonEmptyState(state.bytes, of: path(of: .state))
         else { return }
         throw .damaged(file: path(of: .identity), offset: 0, .missing)
@@ -235,7 +235,7 @@ extension DataDirectory {
     ) throws(StorageError) -> DataDirectoryStatus {
         let opener = try DirectoryOpener(at: path, of: owner, in: files)
         let didLock = try withStorageErrors(opener.directory.lock)
-        guard try opener.read(.identity) != nil else {
+        guard try opener.openAndReadFile(.identity) != nil else {
             if didLock { try opener.throwIfIdentityFileWasLost() }
             return didLock ? .blank : .inUse
         }
