@@ -34,7 +34,7 @@ struct ByteReader {
 
     /// Decodes a value from the bytes with the closure `read`, and returns `nil` if the bytes are
     /// malformed.
-    static func decode<Value>(
+    static func decodeValue<Value>(
         _ bytes: [UInt8], _ read: (inout ByteReader) throws -> Value
     ) -> Value? {
         var reader = ByteReader(bytes: bytes)

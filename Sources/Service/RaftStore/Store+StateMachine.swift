@@ -7,7 +7,7 @@ extension Store: StateMachine {
     /// The result is empty if the command is not a valid transaction.
     package mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
         guard let transaction = StoreTransaction(command) else { return [] }
-        return apply(transaction, at: position).encoded
+        return applyTransaction(transaction, at: position).encoded
     }
 
     /// Encodes the whole store.
@@ -35,7 +35,7 @@ extension Store: StateMachine {
 
     /// Restores a store from a snapshot, or returns `nil` if the bytes are not a valid snapshot.
     package init?(snapshot: [UInt8]) {
-        guard let store = ByteReader.decode(snapshot, Self.read) else { return nil }
+        guard let store = ByteReader.decodeValue(snapshot, Self.read) else { return nil }
         self = store
     }
 

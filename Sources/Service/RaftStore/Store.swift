@@ -65,22 +65,22 @@ package struct Store: Hashable, Sendable {
     ///   - transaction: The changes and their conditions.
     ///   - position: The index and term of the log entry that contains the transaction.
     /// - Returns: The outcome, which is the same on all peers.
-    package mutating func apply(
+    package mutating func applyTransaction(
         _ transaction: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
         self.position = position.index
         guard let token = transaction.idempotencyToken else {
-            return execute(transaction, at: position)
+            return executeTransaction(transaction, at: position)
         }
         if let outcome = outcomes.outcome(of: token) { return outcome }
-        let outcome = execute(transaction, at: position)
+        let outcome = executeTransaction(transaction, at: position)
         outcomes.recordOutcome(outcome, forToken: token.number, at: position.index)
         return outcome
     }
 
     /// Checks a transaction's term, its conditions and the store's size limit, and makes its
     /// changes if all checks pass.
-    private mutating func execute(
+    private mutating func executeTransaction(
         _ transaction: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
         if let term = transaction.term, term != position.term { return .fenced(position.term) }

@@ -25,7 +25,7 @@ extension StoreRequest {
 
     /// Decodes a request, or returns `nil` if it is malformed or exceeds a limit.
     package init?(_ bytes: [UInt8]) {
-        guard let request = ByteReader.decode(bytes, Self.read) else { return nil }
+        guard let request = ByteReader.decodeValue(bytes, Self.read) else { return nil }
         self = request
     }
 
@@ -78,7 +78,7 @@ extension StoreResponse {
 
     /// Decodes a response, or returns `nil` if it is malformed.
     package init?(_ bytes: [UInt8]) {
-        guard let response = ByteReader.decode(bytes, Self.read) else { return nil }
+        guard let response = ByteReader.decodeValue(bytes, Self.read) else { return nil }
         self = response
     }
 

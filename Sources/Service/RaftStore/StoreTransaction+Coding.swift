@@ -37,7 +37,7 @@ extension StoreTransaction {
     /// Decodes a command from the Raft log, or returns `nil` if it is not a valid transaction or
     /// exceeds a limit.
     package init?(_ command: [UInt8]) {
-        guard let transaction = ByteReader.decode(command, Self.read),
+        guard let transaction = ByteReader.decodeValue(command, Self.read),
             transaction.exceededLimit == nil, transaction.repeatedKey == nil
         else { return nil }
         self = transaction
@@ -99,7 +99,7 @@ extension StoreOutcome {
     /// Decodes the state machine's response to a command, or returns `nil` if the response is
     /// malformed.
     package init?(_ response: [UInt8]) {
-        guard let outcome = ByteReader.decode(response, Self.read) else { return nil }
+        guard let outcome = ByteReader.decodeValue(response, Self.read) else { return nil }
         self = outcome
     }
 

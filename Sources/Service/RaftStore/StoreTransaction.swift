@@ -15,7 +15,7 @@ package enum StoreChange: Hashable, Sendable {
 /// A condition on one key that must hold for a transaction to take effect.
 package struct StoreCondition: Hashable, Sendable {
     /// The state that a condition requires its key to be in.
-    package enum Expectation: Hashable, Sendable {
+    package enum ExpectedKeyState: Hashable, Sendable {
         /// The key has exactly this revision.
         ///
         /// A revision of zero means that the key does not exist.
@@ -27,9 +27,9 @@ package struct StoreCondition: Hashable, Sendable {
 
     package let key: StoreKey
 
-    package let expected: Expectation
+    package let expected: ExpectedKeyState
 
-    package init(_ key: StoreKey, _ expected: Expectation) {
+    package init(_ key: StoreKey, _ expected: ExpectedKeyState) {
         self.key = key
         self.expected = expected
     }

@@ -180,7 +180,7 @@ extension FakePeers.State {
         if case .change(let transaction) = request {
             index += 1
             let position = LogPosition(term: Term(term), index: LogIndex(index))
-            answer = .outcome(store.apply(transaction, at: position))
+            answer = .outcome(store.applyTransaction(transaction, at: position))
             lostReplies -= 1
             guard lostReplies < 0, !losesRepliesToChanges else { return nil }
         }

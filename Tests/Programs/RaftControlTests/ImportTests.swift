@@ -27,7 +27,7 @@ private final class LocalStore: StoreAccess {
     }
 
     private func apply(_ conditions: [StoreCondition], _ changes: [StoreChange]) -> StoreOutcome {
-        store.apply(
+        store.applyTransaction(
             StoreTransaction(term: nil, conditions: conditions, changes: changes),
             at: LogPosition(term: Term(1), index: store.position.next))
     }

@@ -99,13 +99,14 @@ struct StoreCommandTests {
                 for index in 0..<63 {
                     let change = StoreChange.put(StoreKey("full/\(index)")!, value: value)
                     let position = LogPosition(term: Term(4), index: LogIndex(UInt64(100 + index)))
-                    _ = state.store.apply(
+                    _ = state.store.applyTransaction(
                         StoreTransaction(term: nil, changes: [change]), at: position)
                 }
                 let rest = StoreLimits.storeBytes - state.store.size - 64 - 4
                 let last = StoreChange.put(StoreKey("last")!, value: Array(value.prefix(rest)))
                 let position = LogPosition(term: Term(4), index: LogIndex(200))
-                _ = state.store.apply(StoreTransaction(term: nil, changes: [last]), at: position)
+                _ = state.store.applyTransaction(
+                    StoreTransaction(term: nil, changes: [last]), at: position)
             }
             #expect(peers.run("put b 1").status == .full)
         }

@@ -179,7 +179,7 @@ struct StoreSocketTests {
         for index in UInt64(1)...20 {
             let key = try #require(StoreKey("\(index)"))
             let change = StoreChange.put(key, value: [UInt8](repeating: 120, count: 50_000))
-            _ = store.apply(
+            _ = store.applyTransaction(
                 StoreTransaction(term: nil, changes: [change]),
                 at: LogPosition(term: Term(3), index: LogIndex(index)))
         }

@@ -18,7 +18,8 @@ struct StoreRig {
         let request = StoreTransaction(
             idempotencyToken: once, term: term.map { Term($0) }, conditions: conditions,
             changes: changes)
-        return store.apply(request, at: LogPosition(term: Term(self.term), index: LogIndex(index)))
+        return store.applyTransaction(
+            request, at: LogPosition(term: Term(self.term), index: LogIndex(index)))
     }
 
     /// Returns the idempotency token for a new transaction.

@@ -103,7 +103,7 @@ extension ScriptedCluster {
         var outcome: StoreOutcome?
         for entry in node(peer).log.entries where entry.index.number <= applied {
             if let storeTransaction = entry.storeTransaction {
-                outcome = store.apply(storeTransaction, at: entry.position)
+                outcome = store.applyTransaction(storeTransaction, at: entry.position)
             }
         }
         return (store, outcome)
