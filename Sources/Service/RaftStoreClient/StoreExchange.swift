@@ -27,7 +27,7 @@ package struct StoreExchange: Sendable {
     }
 
     /// The reason why an exchange has ended without a response.
-    package enum Failure: Error, Hashable, Sendable {
+    package enum ExchangeError: Error, Hashable, Sendable {
         /// The peers have rejected the request with this reply.
         case refused(StoreReply)
         /// The timeout has expired.
@@ -70,7 +70,7 @@ package struct StoreExchange: Sendable {
     package private(set) var leader: Int?
 
     /// The response or the failure, or `nil` while the exchange is in progress.
-    package private(set) var result: Result<StoreResponse, Failure>?
+    package private(set) var result: Result<StoreResponse, ExchangeError>?
 
     /// Starts an exchange with a cluster that has the given number of peers.
     ///

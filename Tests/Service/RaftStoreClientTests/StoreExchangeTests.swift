@@ -70,7 +70,8 @@ struct StoreExchangeTests {
     )
     mutating func forbidden() throws {
         for (refusals, end) in [
-            (1, StoreExchange.Failure.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),
+            (1, StoreExchange.ExchangeError.noAnswer(isUndecided: false)),
+            (2, .refused(.forbidden)),
         ] {
             var exchange = try change()
             for request in exchange.takeDueDatagrams(at: instant(0)).prefix(refusals) {

@@ -57,17 +57,17 @@ final class DatagramStore: StoreAccess {
     {
         do {
             return try store.perform(operation)
-        } catch StoreExchange.Failure.refused(.forbidden) {
+        } catch StoreExchange.ExchangeError.refused(.forbidden) {
             throw StoreProblem(
                 .forbidden,
                 "without keys, the peers answer only programs on the peers' machines; run this there, or "
                     + "give the cluster a key file")
-        } catch StoreExchange.Failure.refused {
+        } catch StoreExchange.ExchangeError.refused {
             throw StoreProblem(
                 .busy,
                 "the peers have no store: they run the library RaftPeer, or the log of their raftd says "
                     + "why it cannot read its store")
-        } catch StoreExchange.Failure.noAnswer(let isUndecided) {
+        } catch StoreExchange.ExchangeError.noAnswer(let isUndecided) {
             guard isUndecided else {
                 throw try diagnoseTimeout(key == nil ? "no answer" : "nothing was changed")
             }

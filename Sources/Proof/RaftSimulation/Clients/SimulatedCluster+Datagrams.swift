@@ -74,7 +74,9 @@ extension SimulatedCluster {
         advanceDatagramExchange(of: client)
     }
 
-    private mutating func operationOutcome(of end: Result<StoreResponse, StoreExchange.Failure>)
+    private mutating func operationOutcome(
+        of end: Result<StoreResponse, StoreExchange.ExchangeError>
+    )
         -> StoreChecker.OperationOutcome
     {
         switch end {
