@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftStore
 
 // The JSON body of `POST /store`.
-extension HTTPStoreRequest.Write {
+extension HTTPStoreRequest.WriteRequest {
     /// Parses the conditions and changes in a JSON body of the form `{"if":[…],"do":[…]}`.
     ///
     /// - Throws: The first error in the body.

@@ -4,20 +4,20 @@ internal import RaftStore
 
 /// An HTTP request to the store, parsed into a read or a change.
 enum HTTPStoreRequest: Hashable, Sendable {
-    case read(HTTPStoreRequest.Read)
-    case change(HTTPStoreRequest.Write)
+    case read(HTTPStoreRequest.ReadRequest)
+    case change(HTTPStoreRequest.WriteRequest)
 }
 
 extension HTTPStoreRequest {
     /// An HTTP request that reads a value or lists keys, possibly after waiting for a change.
-    struct Read: Hashable, Sendable {
+    struct ReadRequest: Hashable, Sendable {
         /// The data that a read asks for, which is either one key's value or a listing of keys.
-        enum Target: Hashable, Sendable {
+        enum ReadTarget: Hashable, Sendable {
             case value(StoreKey)
             case listing(StoreKey.Prefix, withValues: Bool)
         }
 
-        let target: Target
+        let target: ReadTarget
 
         /// The revision that the client already has, if the read is a long poll.
         ///
@@ -60,7 +60,7 @@ extension HTTPStoreRequest {
 
 extension HTTPStoreRequest {
     /// An HTTP request that changes the store, with the conditions under which it may do so.
-    struct Write: Hashable, Sendable {
+    struct WriteRequest: Hashable, Sendable {
         /// The form of the HTTP response to a successful change, which depends on the request's
         /// method.
         enum ResponseStyle: Hashable, Sendable {
@@ -83,7 +83,7 @@ extension HTTPStoreRequest {
         /// `If-Match` and `If-None-Match` may allow several revisions of the key, but one attempt
         /// cannot test for all of them. If the conflict reveals a revision that the headers allow,
         /// the next attempt expects that revision.
-        func nextAttempt(after outcome: StoreOutcome) -> HTTPStoreRequest.Write? {
+        func nextAttempt(after outcome: StoreOutcome) -> HTTPStoreRequest.WriteRequest? {
             guard case .conflict(let key, let found) = outcome, let preconditions,
                 preconditions.allows(found)
             else { return nil }
@@ -125,17 +125,18 @@ extension HTTPStoreRequest {
         case .get, .head, .options:
             let query = try QueryString(
                 request.query, knowing: ["prefix", "values", "after", "wait"])
-            let prefix = StoreKey.Prefix(query.bytes("prefix") ?? [])
-            let subject = HTTPStoreRequest.Read.Target.listing(
-                prefix, withValues: try query.flag("values"))
+            let prefix = StoreKey.Prefix(query.decodedValue(of: "prefix") ?? [])
+            let subject = HTTPStoreRequest.ReadRequest.ReadTarget.listing(
+                prefix, withValues: try query.parseBoolean(named: "values"))
             return .read(
-                try parseReadRequest(subject, rawName: query.rawValue("prefix"), query, request))
+                try parseReadRequest(subject, rawName: query.rawValue(of: "prefix"), query, request)
+            )
         case .post:
             _ = try QueryString(request.query, knowing: [])
             guard request.ifMatch == nil, request.ifNoneMatch == nil else {
                 throw StoreProblem(.badRequest, #"the conditions of a POST belong into "if""#)
             }
-            return .change(try HTTPStoreRequest.Write(json: request.content))
+            return .change(try HTTPStoreRequest.WriteRequest(json: request.content))
         case .put, .delete: throw .methodNotAllowed(request, "/store takes GET and POST")
         }
     }
@@ -155,7 +156,7 @@ extension HTTPStoreRequest {
             let change = isPut ? StoreChange.put(key, value: request.content) : .delete(key)
             let preconditions = try Preconditions(changing: request)
             return .change(
-                HTTPStoreRequest.Write(
+                HTTPStoreRequest.WriteRequest(
                     style: isPut ? .put : .delete, conditions: preconditions.conditions(on: key),
                     changes: [change], preconditions: preconditions))
         case .post:
@@ -167,14 +168,16 @@ extension HTTPStoreRequest {
     ///
     /// `spelling` is the key or prefix before percent-decoding.
     private static func parseReadRequest(
-        _ target: HTTPStoreRequest.Read.Target, rawName spelling: Substring, _ query: QueryString,
+        _ target: HTTPStoreRequest.ReadRequest.ReadTarget, rawName spelling: Substring,
+        _ query: QueryString,
         _ request: Request
-    ) throws(StoreProblem) -> HTTPStoreRequest.Read {
-        let after = try query.revision("after")
-        let wait = try query.seconds("wait", upTo: HTTPStoreRequest.Read.longestWait)
-        return HTTPStoreRequest.Read(
+    ) throws(StoreProblem) -> HTTPStoreRequest.ReadRequest {
+        let after = try query.parseRevision(named: "after")
+        let wait = try query.parseSeconds(
+            named: "wait", upTo: HTTPStoreRequest.ReadRequest.longestWait)
+        return HTTPStoreRequest.ReadRequest(
             target: target, after: after,
-            wait: wait ?? .seconds(HTTPStoreRequest.Read.defaultWait),
+            wait: wait ?? .seconds(HTTPStoreRequest.ReadRequest.defaultWait),
             preconditions: Preconditions(reading: request),
             nameWithSpaces: spelling.contains("+")
                 ? try [UInt8](percentEncoded: String(spelling.map { $0 == "+" ? " " : $0 })) : nil)

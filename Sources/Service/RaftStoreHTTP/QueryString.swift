@@ -25,7 +25,7 @@ struct QueryString {
                 throw StoreProblem(.badRequest, "there is no parameter \(name.quoted) here")
             }
             rawValues[name] = parts.count > 1 ? parts[1] : ""
-            let value = try [UInt8](percentEncoded: rawValue(name))
+            let value = try [UInt8](percentEncoded: rawValue(of: name))
             guard values.updateValue(value, forKey: name) == nil else {
                 throw StoreProblem(.badRequest, "the parameter \(name) is there twice")
             }
@@ -33,17 +33,17 @@ struct QueryString {
     }
 
     /// Returns the percent-decoded value of a parameter, or `nil` if the parameter is missing.
-    func bytes(_ name: String) -> [UInt8]? { values[name] }
+    func decodedValue(of name: String) -> [UInt8]? { values[name] }
 
     /// Returns the value of a parameter before percent-decoding, or an empty string if the
     /// parameter is missing.
-    func rawValue(_ name: String) -> Substring { rawValues[name] ?? "" }
+    func rawValue(of name: String) -> Substring { rawValues[name] ?? "" }
 
     /// Parses a Boolean parameter, which must be `0` or `1`.
     ///
     /// A missing parameter is false.
-    func flag(_ name: String) throws(StoreProblem) -> Bool {
-        switch text(name) {
+    func parseBoolean(named name: String) throws(StoreProblem) -> Bool {
+        switch decodedText(of: name) {
         case nil, "0": return false
         case "1": return true
         case _: throw StoreProblem(.badRequest, "\(name) is 0 or 1")
@@ -51,8 +51,8 @@ struct QueryString {
     }
 
     /// Parses a parameter as a revision of the store, or returns `nil` if the parameter is missing.
-    func revision(_ name: String) throws(StoreProblem) -> LogIndex? {
-        guard let text = text(name) else { return nil }
+    func parseRevision(named name: String) throws(StoreProblem) -> LogIndex? {
+        guard let text = decodedText(of: name) else { return nil }
         guard let revision = LogIndex(revision: text) else {
             throw StoreProblem(.badRequest, "\(name) is a revision: a whole number")
         }
@@ -62,8 +62,8 @@ struct QueryString {
     /// Parses a parameter as a number of seconds, which may have a fraction.
     ///
     /// Returns `nil` if the parameter is missing.
-    func seconds(_ name: String, upTo longest: Int) throws(StoreProblem) -> Duration? {
-        guard let text = text(name) else { return nil }
+    func parseSeconds(named name: String, upTo longest: Int) throws(StoreProblem) -> Duration? {
+        guard let text = decodedText(of: name) else { return nil }
         let isNumber = text.utf8.allSatisfy { $0.isDigit || $0 == UInt8(ascii: ".") }
         guard isNumber, let seconds = Double(text), seconds <= Double(longest) else {
             throw StoreProblem(.badRequest, "\(name) is a number of seconds from 0 to \(longest)")
@@ -71,7 +71,7 @@ struct QueryString {
         return .microseconds(Int64(seconds * 1_000_000))
     }
 
-    private func text(_ name: String) -> String? {
+    private func decodedText(of name: String) -> String? {
         values[name].map { String(decoding: $0, as: UTF8.self) }
     }
 }

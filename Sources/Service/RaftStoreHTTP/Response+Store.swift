@@ -19,7 +19,7 @@ extension Response {
     }
 
     /// Creates the HTTP response for a change that was applied with this outcome.
-    init(_ outcome: StoreOutcome, to style: HTTPStoreRequest.Write.ResponseStyle) {
+    init(_ outcome: StoreOutcome, to style: HTTPStoreRequest.WriteRequest.ResponseStyle) {
         guard case .done(let revision) = outcome else {
             self.init(outcome.problem ?? .unknown, isAboutKey: style != .transaction)
             return
@@ -57,7 +57,7 @@ extension Response {
     ///
     /// The response normally carries the value. It is an error or 304 if the key is missing or a
     /// precondition fails (RFC 9110, §13.2.2).
-    init(_ key: StoreKey, in store: Store, for read: HTTPStoreRequest.Read) {
+    init(_ key: StoreKey, in store: Store, for read: HTTPStoreRequest.ReadRequest) {
         guard let entry = store.entries[key] else {
             var problem = StoreProblem.keyNotFound(key)
             if let other = read.nameWithSpaces.flatMap({ StoreKey($0) }),
@@ -82,7 +82,7 @@ extension Response {
 
     /// Creates the response for a key listing whose preconditions fail, or returns `nil` if the
     /// listing may be sent.
-    init?(insteadOfListingFor read: HTTPStoreRequest.Read) {
+    init?(insteadOfListingFor read: HTTPStoreRequest.ReadRequest) {
         switch read.preconditions.statusInsteadOfListing {
         case nil: return nil
         case .notModified?: self.init(.notModified)
@@ -92,7 +92,7 @@ extension Response {
     }
 
     /// Creates the 304 response for a read that waited for a change until its time ran out.
-    init(unchanged read: HTTPStoreRequest.Read) {
+    init(unchanged read: HTTPStoreRequest.ReadRequest) {
         self.init(.notModified)
         if case .value = read.target, let revision = read.after, revision > .zero {
             tag = "\(revision)"

@@ -63,7 +63,7 @@ extension StoreHTTPHandler {
         case .granted, .fenced: response = Response(.askedToEnd)
         }
         for case (let number, .lead) in requests.sortedByConnection {
-            respond(response, to: number, at: now)
+            queueResponse(response, to: number, at: now)
         }
     }
 

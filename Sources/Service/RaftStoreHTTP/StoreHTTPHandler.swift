@@ -9,9 +9,9 @@ package import RaftStore
 ///
 /// The handler does no I/O. Its caller owns the Unix socket and the clock, and drives it in a loop:
 ///
-/// 1. ``takeRequests(at:isFromCommand:)`` parses the new HTTP requests, and returns the proposals
+/// 1. ``parseWaitingRequests(at:isFromCommand:)`` parses the new HTTP requests, and returns the proposals
 ///    and reads to pass to `ServiceServer`.
-/// 2. ``handleResults(_:from:at:)`` turns the server's results into HTTP responses.
+/// 2. ``respondWithStoreResults(_:from:at:)`` turns the server's results into HTTP responses.
 /// 3. ``advance(to:)`` handles the requests that have timed out.
 /// 4. ``takeAnsweredConnections()`` tells the caller which connections have a response to send.
 ///
@@ -48,7 +48,7 @@ package struct StoreHTTPHandler: Sendable {
     private var isFromCommandCache: [Int: Bool] = [:]
 
     /// The requests that have not been answered yet, keyed by connection number.
-    var requests: [Int: PendingRequest] = [:]
+    var requests: [Int: PendingStoreRequest] = [:]
 
     /// The connection of each proposed change that has no result yet, keyed by the proposal's
     /// ticket.
@@ -64,7 +64,7 @@ package struct StoreHTTPHandler: Sendable {
     private var answeredConnections: [Int] = []
 
     /// The key listings whose clients have disconnected since the last call of
-    /// ``takeRequests(at:isFromCommand:)``.
+    /// ``parseWaitingRequests(at:isFromCommand:)``.
     private var withdrawnListings: [HTTPKeyListingRequest] = []
 
     /// How long a request waits for a result from the leader before it fails.
@@ -104,7 +104,7 @@ package struct StoreHTTPHandler: Sendable {
         }
     }
 
-    /// Whether `takeRequests` has work to do, such as a new request or a change to propose again.
+    /// Whether `parseWaitingRequests` has work to do, such as a new request or a change to propose again.
     private var hasWorkDue: Bool {
         if hasLeadStateChanged { return true }
         if !withdrawnListings.isEmpty || requests.values.contains(where: \.needsReadTicket) {
@@ -125,7 +125,7 @@ package struct StoreHTTPHandler: Sendable {
     ///   - isFromCommand: Returns whether the client on a connection is a process of the service,
     ///     which the guard process has started.
     /// - Returns: The inputs for this peer's `ServiceServer`.
-    package mutating func takeRequests(
+    package mutating func parseWaitingRequests(
         at now: Instant, isFromCommand: (Int) -> Bool = { _ in false }
     ) -> [ServiceInput] {
         var inputs = withdrawnListings.map(ServiceInput.withdrawn)
@@ -144,7 +144,7 @@ package struct StoreHTTPHandler: Sendable {
                 continue
             }
             if let refusal = Response(refusingContentOf: request) {
-                respond(refusal, to: number, at: now)
+                queueResponse(refusal, to: number, at: now)
                 continue
             }
             do throws(StoreProblem) {
@@ -166,7 +166,7 @@ package struct StoreHTTPHandler: Sendable {
                     inputs.append(propose(write, for: number, until: now + Self.leaderTimeout))
                 }
             } catch {
-                respond(Response(error), to: number, at: now)
+                queueResponse(Response(error), to: number, at: now)
             }
         }
         // A single confirmation from the leader serves all reads.
@@ -179,11 +179,13 @@ package struct StoreHTTPHandler: Sendable {
     /// Returns the transaction for a write, restricted to this handler's term.
     ///
     /// The transaction needs no idempotency token, because a stream socket delivers nothing twice.
-    private func transaction(for write: HTTPStoreRequest.Write) -> StoreTransaction {
+    private func transaction(for write: HTTPStoreRequest.WriteRequest) -> StoreTransaction {
         StoreTransaction(term: term, conditions: write.conditions, changes: write.changes)
     }
 
-    private mutating func propose(_ write: HTTPStoreRequest.Write, for number: Int, until: Instant)
+    private mutating func propose(
+        _ write: HTTPStoreRequest.WriteRequest, for number: Int, until: Instant
+    )
         -> ServiceInput
     {
         lastTicket += 1
@@ -216,19 +218,21 @@ package struct StoreHTTPHandler: Sendable {
     ///   - now: The current time.
     /// - Returns: The requests for key listings, whose results must be passed to
     ///   ``sendListings(_:at:)``.
-    package mutating func handleResults(
+    package mutating func respondWithStoreResults(
         _ results: [ClientResponse], from store: Store, at now: Instant
     ) -> [ServiceInput] {
         var inputs: [ServiceInput] = []
         for result in results {
             switch result.outcome {
             case .applied(_, let response):
-                completeChange(result.ticket, StoreOutcome(response), orFailWith: .unknown, at: now)
-            case .unknown: completeChange(result.ticket, nil, orFailWith: .unknown, at: now)
+                completeWriteRequest(
+                    result.ticket, StoreOutcome(response), orFailWith: .unknown, at: now)
+            case .unknown: completeWriteRequest(result.ticket, nil, orFailWith: .unknown, at: now)
             case .refused, .busy:
-                completeChange(result.ticket, nil, orFailWith: .busy, at: now)
+                completeWriteRequest(result.ticket, nil, orFailWith: .busy, at: now)
                 for (number, _) in pendingReads(withTicket: result.ticket) {
-                    respond(Response(term == nil ? .catchingUp : .fenced), to: number, at: now)
+                    queueResponse(
+                        Response(term == nil ? .catchingUp : .fenced), to: number, at: now)
                 }
             case .readable:
                 for (number, read) in pendingReads(withTicket: result.ticket) {
@@ -252,23 +256,23 @@ package struct StoreHTTPHandler: Sendable {
     ///
     /// After a revision conflict, the request's `If-Match` and `If-None-Match` headers may allow
     /// another attempt. The change is then queued for a retry instead.
-    private mutating func completeChange(
+    private mutating func completeWriteRequest(
         _ ticket: UInt64, _ outcome: StoreOutcome?, orFailWith problem: StoreProblem,
         at now: Instant
     ) {
         guard let number = connectionsByTicket.removeValue(forKey: ticket),
             case .change(let write, ticket, let until)? = requests[number]
         else { return }
-        guard let outcome else { return respond(Response(problem), to: number, at: now) }
+        guard let outcome else { return queueResponse(Response(problem), to: number, at: now) }
         if let retry = write.nextAttempt(after: outcome) {
             requests[number] = .retry(retry, until: until)
         } else {
-            respond(Response(outcome, to: write.style), to: number, at: now)
+            queueResponse(Response(outcome, to: write.style), to: number, at: now)
         }
     }
 
     /// Returns the pending reads that have this ticket, each with its connection number.
-    private func pendingReads(withTicket ticket: UInt64?) -> [(Int, HTTPStoreRequest.Read)] {
+    private func pendingReads(withTicket ticket: UInt64?) -> [(Int, HTTPStoreRequest.ReadRequest)] {
         server.waitingConnections.compactMap { number in
             guard case .read(let read, ticket, _)? = requests[number] else { return nil }
             return (number, read)
@@ -283,20 +287,20 @@ package struct StoreHTTPHandler: Sendable {
     /// - Returns: The input that asks `ServiceServer` for a key listing, or `nil` if none is
     ///   needed.
     private mutating func serveRead(
-        _ read: HTTPStoreRequest.Read, to number: Int, from store: Store, at now: Instant
+        _ read: HTTPStoreRequest.ReadRequest, to number: Int, from store: Store, at now: Instant
     ) -> ServiceInput? {
         guard read.isReady(in: store) else {
             requests[number] = .watch(read, until: now + read.wait)
-            if read.wait == .zero { respond(Response(unchanged: read), to: number, at: now) }
+            if read.wait == .zero { queueResponse(Response(unchanged: read), to: number, at: now) }
             return nil
         }
         switch read.target {
         case .value(let key):
-            respond(Response(key, in: store, for: read), to: number, at: now)
+            queueResponse(Response(key, in: store, for: read), to: number, at: now)
             return nil
         case .listing(let prefix, let withValues):
             if let response = Response(insteadOfListingFor: read) {
-                respond(response, to: number, at: now)
+                queueResponse(response, to: number, at: now)
                 return nil
             }
             lastTicket += 1
@@ -316,7 +320,7 @@ package struct StoreHTTPHandler: Sendable {
         for listing in listings {
             for case (let number, .listing(listing.request)) in requests.sortedByConnection {
                 let hasRoom = server.unsentBytes <= Self.maximumUnsentBytes
-                respond(
+                queueResponse(
                     hasRoom ? Response(.ok, .json, listing.json) : Response(.busy), to: number,
                     isStale: listing.request.isStale, at: now)
             }
@@ -327,7 +331,7 @@ package struct StoreHTTPHandler: Sendable {
     ///
     /// While the client is a standby without a term, every response carries the header `Raft-Stale:
     /// true`.
-    mutating func respond(
+    mutating func queueResponse(
         _ response: Response, to number: Int, isStale: Bool = false, at now: Instant
     ) {
         var response = response
@@ -352,9 +356,9 @@ package struct StoreHTTPHandler: Sendable {
         let late = requests.filter { $0.value.deadline.map { $0 <= now } ?? false }
         for (number, request) in late.sortedByConnection {
             switch request {
-            case .change: respond(Response(.unknown), to: number, at: now)
-            case .read: respond(Response(.stalled), to: number, at: now)
-            case .retry: respond(Response(.busy), to: number, at: now)
+            case .change: queueResponse(Response(.unknown), to: number, at: now)
+            case .read: queueResponse(Response(.stalled), to: number, at: now)
+            case .retry: queueResponse(Response(.busy), to: number, at: now)
             case .watch(var read, _):
                 // Responding that nothing has changed is a read like any other. The leader must
                 // confirm it, because another peer may have taken over.
@@ -379,10 +383,10 @@ package struct StoreHTTPHandler: Sendable {
     package mutating func failAllRequests(at now: Instant) {
         for number in server.waitingConnections {
             switch requests[number] {
-            case .change: respond(Response(.unknown), to: number, at: now)
-            case .read, .watch, .listing: respond(Response(.fenced), to: number, at: now)
-            case .lead: respond(Response(.askedToEnd), to: number, at: now)
-            case .retry, nil: respond(Response(.busy), to: number, at: now)
+            case .change: queueResponse(Response(.unknown), to: number, at: now)
+            case .read, .watch, .listing: queueResponse(Response(.fenced), to: number, at: now)
+            case .lead: queueResponse(Response(.askedToEnd), to: number, at: now)
+            case .retry, nil: queueResponse(Response(.busy), to: number, at: now)
             }
         }
     }

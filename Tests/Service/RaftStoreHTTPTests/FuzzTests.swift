@@ -74,7 +74,7 @@ struct FuzzTests {
                 let piece = bytes.prefix(1 + client.below(200))
                 bytes = bytes.dropFirst(piece.count)
                 rig.service.server.receive(Array(piece), from: number, at: rig.now)
-                rig.unanswered += rig.service.takeRequests(at: rig.now)
+                rig.unanswered += rig.service.parseWaitingRequests(at: rig.now)
                 rig.answer()
             }
             statuses.formUnion(rig.pass(.milliseconds(client.below(1_000))))

@@ -46,10 +46,10 @@ struct LeadTests {
         let second = rig.send("POST /lead")
         rig.service.respondToLeadRequests(with: .notYet, at: rig.now)
         rig.service.removeConnection(first)
-        #expect(rig.service.takeRequests(at: rig.now) == [])
+        #expect(rig.service.parseWaitingRequests(at: rig.now) == [])
         rig.service.removeConnection(second)
         #expect(rig.service.deadline == .zero)
-        #expect(rig.service.takeRequests(at: rig.now) == [.asksToLead(false, run: 9)])
+        #expect(rig.service.parseWaitingRequests(at: rig.now) == [.asksToLead(false, run: 9)])
     }
 
     @Test("a connection that waits in POST /lead is not evicted to make room for other connections")
@@ -106,7 +106,7 @@ struct LeadTests {
     mutating func busy() {
         let number = rig.send("GET /store/a")
         #expect(rig.unanswered == [.readStale(ticket: 10)])
-        _ = rig.service.handleResults(
+        _ = rig.service.respondWithStoreResults(
             [ClientResponse(ticket: 10, outcome: .busy)], from: rig.store, at: rig.now)
         #expect(rig.response(number)?.status == 503)
     }
@@ -117,9 +117,9 @@ struct LeadTests {
     mutating func asksAgain() {
         let number = rig.send("GET /store/a")
         grant()
-        _ = rig.service.handleResults(
+        _ = rig.service.respondWithStoreResults(
             [ClientResponse(ticket: 10, outcome: .readable)], from: rig.store, at: rig.now)
         #expect(rig.response(number) == nil)
-        #expect(rig.service.takeRequests(at: rig.now) == [.read(ticket: 12)])
+        #expect(rig.service.parseWaitingRequests(at: rig.now) == [.read(ticket: 12)])
     }
 }

@@ -35,7 +35,7 @@ struct StoreHTTPRig {
         lastConnection += 1
         service.server.openConnection(lastConnection, at: now)
         service.server.receive(bytes, from: lastConnection, at: now)
-        unanswered += service.takeRequests(at: now) { [isFromCommand] _ in isFromCommand }
+        unanswered += service.parseWaitingRequests(at: now) { [isFromCommand] _ in isFromCommand }
         return lastConnection
     }
 
@@ -51,11 +51,13 @@ struct StoreHTTPRig {
     mutating func answer() {
         while !unanswered.isEmpty {
             let answers = unanswered.compactMap { answer(to: $0) }
-            for case .list(let request) in service.handleResults(answers, from: store, at: now) {
+            for case .list(let request) in service.respondWithStoreResults(
+                answers, from: store, at: now)
+            {
                 let listing = FinishedKeyListing(request: request, json: request.json(from: store))
                 service.sendListings([listing], at: now)
             }
-            unanswered = service.takeRequests(at: now)
+            unanswered = service.parseWaitingRequests(at: now)
         }
     }
 

@@ -55,7 +55,7 @@ struct WaitingTests {
         ] as [(Instant, [Int?])] {
             rig.now = now
             rig.service.advance(to: now)
-            rig.unanswered += rig.service.takeRequests(at: now)
+            rig.unanswered += rig.service.parseWaitingRequests(at: now)
             rig.answer()
             #expect([defaultWait, shortWait, noWait].map { rig.response($0)?.status } == answers)
         }
@@ -70,11 +70,12 @@ struct WaitingTests {
         rig.answer()
         rig.service.advance(to: .seconds(1))
         #expect(rig.response(number) == nil)
-        guard case .read(let ticket)? = rig.service.takeRequests(at: .seconds(1)).first else {
+        guard case .read(let ticket)? = rig.service.parseWaitingRequests(at: .seconds(1)).first
+        else {
             return #expect(Bool(false), "the leader is asked again")
         }
         let refusal = ClientResponse(ticket: ticket, outcome: .refused(.notLeader(nil)))
-        _ = rig.service.handleResults([refusal], from: rig.store, at: .seconds(1))
+        _ = rig.service.respondWithStoreResults([refusal], from: rig.store, at: .seconds(1))
         #expect(rig.response(number)?.status == 409)
     }
 }
@@ -93,7 +94,7 @@ struct LeaderTests {
             case _: preconditionFailure("a client asks for nothing else")
             }
         }
-        _ = rig.service.handleResults(answers, from: rig.store, at: .zero)
+        _ = rig.service.respondWithStoreResults(answers, from: rig.store, at: .zero)
         return rig.response(number)
     }
 

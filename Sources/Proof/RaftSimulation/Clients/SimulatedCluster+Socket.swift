@@ -47,7 +47,7 @@ extension SimulatedCluster {
         let time = localTime(of: index)
         peers[index].storeService?.server.openConnection(connection, at: time)
         peers[index].storeService?.server.receive(request, from: connection, at: time)
-        let inputs = peers[index].storeService?.takeRequests(at: time) ?? []
+        let inputs = peers[index].storeService?.parseWaitingRequests(at: time) ?? []
         peers[index].loop.add(inputs)
         wakeDaemonForInput(index)
         sendResponses(at: index)
@@ -76,7 +76,7 @@ extension SimulatedCluster {
         }
         let node = peers[index].node
         let time = localTime(of: index)
-        _ = peers[index].storeService?.handleResults(answers, from: store, at: time)
+        _ = peers[index].storeService?.respondWithStoreResults(answers, from: store, at: time)
         let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
         if isOver { peers[index].storeService?.failAllRequests(at: time) }
         sendResponses(at: index)

@@ -93,7 +93,7 @@ extension SimulatedCluster {
     /// The `StoreChecker` verifies that such a write has no effect in a later term.
     private mutating func forwardRequests(ofStandbyOf index: Int, token: Term?) {
         let time = localTime(of: index)
-        for input in peers[index].standbySocket?.service.takeRequests(
+        for input in peers[index].standbySocket?.service.parseWaitingRequests(
             at: time,
             isFromCommand: {
                 _ in true

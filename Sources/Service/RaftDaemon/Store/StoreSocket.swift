@@ -93,7 +93,7 @@ final class StoreSocket {
             try acceptConnection(isAdmitted, at: now)
         }
         handler.advance(to: now)
-        let inputs = handler.takeRequests(at: now) {
+        let inputs = handler.parseWaitingRequests(at: now) {
             sockets.client(of: $0).map(isCommand) ?? false
         }
         try flushConnections(connectionNumbers + handler.takeAnsweredConnections(), at: now)
@@ -131,7 +131,7 @@ final class StoreSocket {
     ) -> [ServiceInput] {
         handler.respondToLeadRequests(with: lead, at: now)
         handler.sendListings(listings, at: now)
-        let inputs = handler.handleResults(results, from: store, at: now)
+        let inputs = handler.respondWithStoreResults(results, from: store, at: now)
         // If sending fails with a system error, a client that waits too long gets an error
         // response.
         try? flushConnections(handler.takeAnsweredConnections(), at: now)

@@ -2,18 +2,18 @@ internal import Raft
 internal import RaftService
 
 /// The state of an HTTP request to the store that has not been answered yet.
-enum PendingRequest {
+enum PendingStoreRequest {
     /// The change has been proposed, and is waiting for its log entry to be applied.
-    case change(HTTPStoreRequest.Write, ticket: UInt64, until: Instant)
+    case change(HTTPStoreRequest.WriteRequest, ticket: UInt64, until: Instant)
     /// The change had no effect, and will be proposed again in the next iteration of the event
     /// loop.
-    case retry(HTTPStoreRequest.Write, until: Instant)
+    case retry(HTTPStoreRequest.WriteRequest, until: Instant)
     /// The read is waiting for the leader to confirm that it may proceed.
     ///
     /// `ticket` is `nil` if the leader has not been asked yet.
-    case read(HTTPStoreRequest.Read, ticket: UInt64?, until: Instant)
+    case read(HTTPStoreRequest.ReadRequest, ticket: UInt64?, until: Instant)
     /// The read is waiting for the data to change (a long poll).
-    case watch(HTTPStoreRequest.Read, until: Instant)
+    case watch(HTTPStoreRequest.ReadRequest, until: Instant)
     /// The key listing is queued, or is being produced on another thread.
     case listing(HTTPKeyListingRequest)
     /// The service has asked to lead with `POST /lead`, and is waiting for its term.
@@ -44,8 +44,8 @@ enum PendingRequest {
     var isRetry: Bool { if case .retry = self { true } else { false } }
 }
 
-extension [Int: PendingRequest] {
+extension [Int: PendingStoreRequest] {
     /// The pending requests sorted by connection number, so that their order does not depend on the
     /// hash seed of the process.
-    var sortedByConnection: [(key: Int, value: PendingRequest)] { sorted { $0.key < $1.key } }
+    var sortedByConnection: [(key: Int, value: PendingStoreRequest)] { sorted { $0.key < $1.key } }
 }
