@@ -20,7 +20,7 @@ extension Cluster {
     ///   - condition: A closure that returns a result, or `nil` to keep waiting.
     /// - Returns: The result of `condition`, or `nil` if it produced none before the timeout.
     /// - Throws: The error that `condition` throws, or the error of a failed system call.
-    package func poll<Found>(
+    package func pollStateReports<Found>(
         for timeout: Duration, asking ids: [NodeID]? = nil,
         every interval: Duration = .milliseconds(5),
         until condition: (Reports) throws -> Found?
@@ -51,16 +51,16 @@ extension Cluster {
     /// - Throws: ``TimeoutError`` if there is no result in time. Its message includes `what` and
     ///   the state of each peer.
     @discardableResult
-    package func wait<Found>(
-        for what: String, upTo limit: Duration, until condition: (Reports) throws -> Found?
+    package func waitForCondition<Found>(
+        _ what: String, upTo limit: Duration, until condition: (Reports) throws -> Found?
     ) throws -> Found {
         var last = Reports()
-        let found = try poll(for: limit) { reports in
+        let found = try pollStateReports(for: limit) { reports in
             last = reports
             return try condition(reports)
         }
         if let found { return found }
-        throw Timeout("waited \(limit) for \(what)\n\(describe(last))")
+        throw TimeoutError("waited \(limit) for \(what)\n\(describe(last))")
     }
 
     /// Waits until the given peers agree on a leader and its term.
@@ -75,7 +75,7 @@ extension Cluster {
     ) throws -> LeaderAndTerm {
         let ids = ids ?? runningIDs
         let earlierTerm = term ?? .zero
-        return try wait(for: "a leader that peers \(ids) agree on", upTo: limit) { reports in
+        return try waitForCondition("a leader that peers \(ids) agree on", upTo: limit) { reports in
             let found = ids.compactMap { reports[$0] }.agreedLeader(quorum: ids.count)
             guard let found, found.term > earlierTerm else { return nil }
             return found
@@ -90,14 +90,14 @@ extension Cluster {
     ///
     /// - Throws: ``TimeoutError`` if some peer still may not vote when the time is up.
     package func waitUntilAllMayVote(upTo limit: Duration = .seconds(10)) throws {
-        try wait(for: "all peers to say that they may vote", upTo: limit) { reports in
+        try waitForCondition("all peers to say that they may vote", upTo: limit) { reports in
             runningIDs.allSatisfy { reports[$0]?.mayVote == true } ? true : nil
         }
     }
 
     /// Waits until every running peer has saved a membership record to its disk.
     package func waitUntilMembersAreSaved() throws {
-        try wait(for: "all peers to save the members", upTo: .seconds(20)) { reports in
+        try waitForCondition("all peers to save the members", upTo: .seconds(20)) { reports in
             let headers = runningIDs.map { reports[$0]?.configuration?.membershipHeader }
             return headers.allSatisfy { $0?.clusterID != nil && $0?.isUnsaved == false }
                 ? true : nil
@@ -107,7 +107,7 @@ extension Cluster {
     /// Polls the peers for the given duration, and passes their latest reports to `inspect` after
     /// each poll.
     package func watchReports(for duration: Duration, _ inspect: (Reports) throws -> Void) throws {
-        _ = try poll(for: duration) { reports -> Never? in
+        _ = try pollStateReports(for: duration) { reports -> Never? in
             try inspect(reports)
             return nil
         }
@@ -118,11 +118,11 @@ extension Cluster {
     ///
     /// - Throws: ``TimeoutError`` if the peer logs no such line in time.
     @discardableResult
-    package func wait(
-        for event: String, by id: NodeID, upTo limit: Duration = .seconds(15),
+    package func waitForLogEvent(
+        _ event: String, by id: NodeID, upTo limit: Duration = .seconds(15),
         where isWanted: (JSONLogLine) -> Bool = { _ in true }
     ) throws -> JSONLogLine {
-        try wait(for: "the event \(event) of peer \(id)", upTo: limit) { _ in
+        try waitForCondition("the event \(event) of peer \(id)", upTo: limit) { _ in
             self[id].lines(forEvent: event).last(where: isWanted)
         }
     }
@@ -136,7 +136,7 @@ extension Cluster {
             if let exit = try self[id].reap() { return exit }
             try processEvents(until: Instant.now + .milliseconds(1))
         }
-        throw Timeout("peer \(id) still runs after \(limit)")
+        throw TimeoutError("peer \(id) still runs after \(limit)")
     }
 
     /// Runs one iteration of the event loop, which advances the queries, reads the peers' logs, and
@@ -178,7 +178,7 @@ extension Cluster {
 }
 
 /// An error that indicates that an expected event did not happen in time.
-package struct Timeout: Error, CustomStringConvertible {
+package struct TimeoutError: Error, CustomStringConvertible {
     /// A message that says which event was expected, how long the wait lasted, and what state the
     /// cluster was in.
     package let description: String

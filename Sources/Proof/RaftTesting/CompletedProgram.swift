@@ -30,12 +30,12 @@ package struct CompletedProgram: Hashable, Sendable {
         // Read both pipes at the same time, so that the program never blocks on a full pipe.
         while output.isOpen || error.isOpen {
             guard Instant.now < end else {
-                throw Timeout(
+                throw TimeoutError(
                     "a program is still running, and has printed: \(output.text)\(error.text)")
             }
             let open = [output, error].filter { $0.isOpen }
             _ = try Poll.wait(for: open.map { $0.reader.rawValue }, until: end)
-            for capture in open { try capture.read() }
+            for capture in open { try capture.readAvailableOutput() }
         }
         self.output = output.text
         self.error = error.text
@@ -62,7 +62,7 @@ private final class OutputCapture {
     }
 
     /// Reads the bytes that are available in the pipe, without blocking.
-    func read() throws {
+    func readAvailableOutput() throws {
         switch try reader.read(maximumBytes: 65_536) {
         case .bytes(let more): bytes += more
         case .wouldBlock: break

@@ -91,18 +91,18 @@ package final class DatagramProxy {
     package func isolate(_ isolated: [NodeID]) {
         setQualityOfAllLinks(.perfect)
         for id in isolated {
-            cutIncoming(of: id)
-            cutOutgoing(of: id)
+            cutIncomingLinks(of: id)
+            cutOutgoingLinks(of: id)
         }
     }
 
     /// Makes the proxy drop every datagram that is sent to the given peer.
-    package func cutIncoming(of id: NodeID) {
+    package func cutIncomingLinks(of id: NodeID) {
         for standIn in standIns where standIn.route.to == id { standIn.quality = .cut }
     }
 
     /// Makes the proxy drop every datagram that the given peer sends.
-    package func cutOutgoing(of id: NodeID) {
+    package func cutOutgoingLinks(of id: NodeID) {
         for standIn in standIns where standIn.route.from == id { standIn.quality = .cut }
     }
 

@@ -28,21 +28,23 @@ extension Cluster {
     func waitForStableLeader() throws -> LeaderAndTerm {
         let duration = max(.seconds(1), timing.electionTimeout.upperBound)
         var agreement: (leadership: LeaderAndTerm, start: Instant)?
-        let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
+        let found = try pollStateReports(for: .seconds(30), every: .milliseconds(25)) {
             reports -> LeaderAndTerm? in
             let agreed = reports.values.agreedLeader(quorum: ids.count)
             if agreed != agreement?.leadership { agreement = agreed.map { ($0, .now) } }
             guard let agreement, Instant.now - agreement.start >= duration else { return nil }
             return agreement.leadership
         }
-        guard let found else { throw Timeout("the peers do not agree on a leader for \(duration)") }
+        guard let found else {
+            throw TimeoutError("the peers do not agree on a leader for \(duration)")
+        }
         return found
     }
 
     /// Waits for the given duration without querying any peer, while the proxy keeps forwarding
     /// datagrams.
     func idle(for duration: Duration) throws {
-        _ = try poll(for: duration, asking: []) { _ in nil as Never? }
+        _ = try pollStateReports(for: duration, asking: []) { _ in nil as Never? }
     }
 
     /// Brings back a peer that was sent the given signal, by resuming it after `SIGSTOP` and by
@@ -111,7 +113,7 @@ enum Fault: Equatable {
             // to the other peers.
             for guardian in withGuard ? cluster[id].guards : [] { try? guardian.send(signal) }
             cluster[id].send(signal)
-        case .incomingTrafficLoss: cluster.proxy?.cutIncoming(of: id)
+        case .incomingTrafficLoss: cluster.proxy?.cutIncomingLinks(of: id)
         }
     }
 

@@ -55,7 +55,8 @@ private func measureWithHighLatency(
         catchUps.append(
             try Duration {
                 try cluster[follower].start()
-                try cluster.wait(for: "the follower to have everything", upTo: .seconds(150)) {
+                try cluster.waitForCondition("the follower to have everything", upTo: .seconds(150))
+                {
                     guard let last = $0[leader]?.commitIndex else { return nil as Void? }
                     return $0[follower]?.commitIndex == last ? () : nil
                 }

@@ -110,12 +110,12 @@ struct FailoverBenchmark {
     /// Takes the leader down, and measures the time until the service has started in a later term.
     private func measureServiceFailover(from old: LeaderAndTerm) throws -> Round {
         guard try waitForServiceStart(where: { $0.term == old.term }) != nil else {
-            throw Timeout("the command does not run on \(old)")
+            throw TimeoutError("the command does not run on \(old)")
         }
         let faultTime = Instant.now
         fault.inject(into: old.leader, of: cluster)
         guard let start = try waitForServiceStart(where: { $0.term > old.term }) else {
-            throw Timeout("the command has not started again after \(old)")
+            throw TimeoutError("the command has not started again after \(old)")
         }
         return Round(
             duration: start.time - faultTime, termsUsed: start.term.number - old.term.number,
@@ -131,7 +131,7 @@ struct FailoverBenchmark {
     private func waitForServiceStart(where isWanted: (ServiceLaunch) -> Bool) throws
         -> ServiceLaunch?
     {
-        try cluster.poll(for: .seconds(30), asking: [], every: .milliseconds(10)) { _ in
+        try cluster.pollStateReports(for: .seconds(30), asking: [], every: .milliseconds(10)) { _ in
             cluster.latestServiceLaunches.filter(isWanted).min { $0.time < $1.time }
         }
     }
@@ -181,7 +181,9 @@ extension Cluster {
         let majority = ids.count / 2 + 1
         let start = Instant.now
         fault.inject(into: old.leader, of: self)
-        let round = try poll(for: .seconds(30), asking: survivors, every: .milliseconds(1)) {
+        let round = try pollStateReports(
+            for: .seconds(30), asking: survivors, every: .milliseconds(1)
+        ) {
             reports in
             let others = survivors.compactMap { reports[$0] }
             guard let new = others.agreedLeader(quorum: majority), new.term > old.term else {
@@ -191,7 +193,7 @@ extension Cluster {
                 duration: Instant.now - start, termsUsed: new.term.number - old.term.number,
                 cause: reports[new.leader]?.cause ?? "unknown")
         }
-        guard let round else { throw Timeout("nobody has replaced \(old) within 30 seconds") }
+        guard let round else { throw TimeoutError("nobody has replaced \(old) within 30 seconds") }
         return (round, start)
     }
 }

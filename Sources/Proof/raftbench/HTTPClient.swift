@@ -34,7 +34,7 @@ final class HTTPClient {
         try send(request)
         while true {
             guard try !Poll.wait(for: [connection.rawValue], until: responseDeadline)[0].isEmpty
-            else { throw Timeout("no answer within \(Self.responseTimeout)") }
+            else { throw TimeoutError("no answer within \(Self.responseTimeout)") }
             if let answer = try readResponse() { return answer.body }
         }
     }
@@ -44,14 +44,14 @@ final class HTTPClient {
     /// The cluster's proxy keeps forwarding datagrams during the wait.
     func measureLatency(of request: [UInt8], in cluster: Cluster) throws -> Duration {
         try send(request)
-        let latency = try cluster.poll(
+        let latency = try cluster.pollStateReports(
             for: Self.responseTimeout, asking: [], every: .milliseconds(1)
         ) {
             _ in
             try Poll.wait(for: [connection.rawValue], until: .now)[0].isEmpty
                 ? nil : readResponse()?.latency
         }
-        guard let latency else { throw Timeout("no answer within \(Self.responseTimeout)") }
+        guard let latency else { throw TimeoutError("no answer within \(Self.responseTimeout)") }
         return latency
     }
 
@@ -73,7 +73,7 @@ final class HTTPClient {
         while waiting > 0, !abandonsLastRequests || Instant.now < end {
             let states = try Poll.wait(for: descriptors, until: end + responseTimeout)
             guard states.contains(where: { !$0.isEmpty }) else {
-                throw Timeout("\(waiting) clients have no answer within \(responseTimeout)")
+                throw TimeoutError("\(waiting) clients have no answer within \(responseTimeout)")
             }
             for index in states.indices where !states[index].isEmpty {
                 guard let answer = try clients[index].readResponse() else { continue }
@@ -125,10 +125,10 @@ final class HTTPClient {
         defer { received = [] }
         // A 404 only means that the key does not exist, which is a valid result.
         guard 200..<300 ~= response.status || response.status == 404 else {
-            throw Timeout("the answer is \(String(decoding: received, as: UTF8.self))")
+            throw TimeoutError("the answer is \(String(decoding: received, as: UTF8.self))")
         }
         return (response.body, Instant.now - requestTime)
     }
 
-    private static let connectionClosedError = Timeout("the connection was closed")
+    private static let connectionClosedError = TimeoutError("the connection was closed")
 }

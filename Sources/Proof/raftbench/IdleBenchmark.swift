@@ -59,7 +59,7 @@ private struct IdleBenchmark {
     }
 
     private static func resourceUsage(of peer: PeerProcess) throws -> ResourceUsage {
-        guard let process = peer.processID else { throw Timeout("\(peer.id) does not run") }
+        guard let process = peer.processID else { throw TimeoutError("\(peer.id) does not run") }
         return try (
             ProcessStatistics(of: process), peer.guards.first.map { try ProcessStatistics(of: $0) }
         )

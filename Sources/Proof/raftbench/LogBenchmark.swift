@@ -187,7 +187,7 @@ struct LogBenchmark {
             cluster.wipe(follower)
             let start = Instant.now
             try cluster[follower].start()
-            try cluster.wait(for: "the follower to have everything", upTo: .seconds(60)) {
+            try cluster.waitForCondition("the follower to have everything", upTo: .seconds(60)) {
                 guard let last = $0[leader]?.commitIndex else { return nil as Void? }
                 return $0[follower]?.commitIndex == last ? () : nil
             }
@@ -225,7 +225,7 @@ struct LogBenchmark {
                 return line?.split(separator: " ").last.flatMap { Int($0) }
             }
         guard counts.count == running else {
-            throw Timeout("\(counts.count) of \(running) peers report their late heartbeats")
+            throw TimeoutError("\(counts.count) of \(running) peers report their late heartbeats")
         }
         return counts.reduce(0, +)
     }
@@ -238,7 +238,7 @@ struct LogBenchmark {
         var bytes: UInt64 = 0
         while bytes < 8 << 20 {
             for number in 0..<16 { try putLargeValue(number, using: client) }
-            bytes = try cluster.wait(for: "the follower's state", upTo: .seconds(10)) {
+            bytes = try cluster.waitForCondition("the follower's state", upTo: .seconds(10)) {
                 $0[follower]?.store?.logBytes
             }
         }
@@ -248,7 +248,7 @@ struct LogBenchmark {
             let before = cluster[follower].lines(forEvent: "listening").count
             let start = Instant.now
             try cluster[follower].start()
-            _ = try cluster.poll(for: .seconds(10), asking: []) { _ in
+            _ = try cluster.pollStateReports(for: .seconds(10), asking: []) { _ in
                 cluster[follower].lines(forEvent: "listening").count > before ? () : nil
             }
             durations.append(Instant.now - start)

@@ -69,7 +69,7 @@ extension Cluster {
     /// Waits until the service has started, and returns the path of the key-value store's socket on
     /// the peer that runs the service.
     func waitForStoreSocket() throws -> String {
-        try wait(for: "the command to start", upTo: .seconds(20)) { _ in
+        try waitForCondition("the command to start", upTo: .seconds(20)) { _ in
             latestServiceLaunches.max { $0.term < $1.term }?.socket
         }
     }

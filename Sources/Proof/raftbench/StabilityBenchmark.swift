@@ -69,7 +69,8 @@ struct StabilityBenchmark {
         self.options = options
         self.progress = progress
         initialLeader = try cluster.waitForStableLeader()
-        initialStartCount = try cluster.wait(for: "the command to start", upTo: .seconds(20)) {
+        initialStartCount = try cluster.waitForCondition("the command to start", upTo: .seconds(20))
+        {
             [cluster] _ in cluster.latestServiceLaunches.isEmpty ? nil : cluster.serviceLaunchCount
         }
         latestLeader = initialLeader
@@ -100,7 +101,8 @@ struct StabilityBenchmark {
         let end = Instant.now + duration
         while Instant.now < end {
             var latestReports: Cluster.Reports = [:]
-            _ = try cluster.poll(for: .milliseconds(100), every: .milliseconds(100)) { reports in
+            _ = try cluster.pollStateReports(for: .milliseconds(100), every: .milliseconds(100)) {
+                reports in
                 latestReports = reports
                 return nil as Never?
             }
@@ -123,7 +125,7 @@ struct StabilityBenchmark {
     /// to a second.
     private mutating func restartFollower(by signal: Signal) throws {
         let followers = cluster.ids.filter { $0 != latestLeader.leader }
-        guard let id = followers.randomElement() else { throw Timeout("there is no follower") }
+        guard let id = followers.randomElement() else { throw TimeoutError("there is no follower") }
         cluster[id].send(signal)
         try cluster.revive(id, after: signal)
         try pollForLeaderChanges(for: .milliseconds(Int.random(in: 50...1_000)))

@@ -54,7 +54,7 @@ struct StandbyBenchmark {
     /// The third runs a service that starts instantly, as a baseline.
     static func measure(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
         if let problem = LaunchConfiguration.launchProblem(ofProgram: "java") {
-            throw Timeout("java cannot be started: \(problem)")
+            throw TimeoutError("java cannot be started: \(problem)")
         }
         var runs = try [true, false].map { try StandbyBenchmark(options, usesStandby: $0) }
         var baseline = FailoverBenchmark(
@@ -89,7 +89,7 @@ struct StandbyBenchmark {
     ///
     /// - Returns: The leader with its term, and the process id of the service.
     private func waitUntilServiceIsReady() throws -> (LeaderAndTerm, ProcessID) {
-        let found = try cluster.poll(for: .seconds(120), every: .milliseconds(50)) {
+        let found = try cluster.pollStateReports(for: .seconds(120), every: .milliseconds(50)) {
             reports -> (LeaderAndTerm, ProcessID)? in
             guard let leadership = reports.values.agreedLeader(quorum: cluster.ids.count),
                 reports.values.allSatisfy({ $0.command?.standby != .warming }),
@@ -97,7 +97,7 @@ struct StandbyBenchmark {
             else { return nil }
             return (leadership, answer.process)
         }
-        guard let found else { throw Timeout("the Java service does not get ready") }
+        guard let found else { throw TimeoutError("the Java service does not get ready") }
         return found
     }
 
@@ -133,7 +133,7 @@ struct StandbyBenchmark {
         }
         while !hasSuccessorResponded() {
             guard Instant.now < faultTime + .seconds(120) else {
-                throw Timeout("the service does not answer again after \(old)")
+                throw TimeoutError("the service does not answer again after \(old)")
             }
             _ = try Poll.wait(
                 for: exitTime == nil ? [watch.descriptor] : [], until: .now + .milliseconds(1))

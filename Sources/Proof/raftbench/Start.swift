@@ -51,9 +51,10 @@ private func measureClusterStartups(_ options: Options, _ progress: ProgressIndi
 private func measureFirstElection(in cluster: Cluster) throws -> (duration: Duration, term: Term) {
     let start = Instant.now
     try cluster.startAll()
-    let found = try cluster.poll(for: .seconds(30), every: .milliseconds(1)) { reports in
+    let found = try cluster.pollStateReports(for: .seconds(30), every: .milliseconds(1)) {
+        reports in
         reports.values.agreedLeader(quorum: cluster.ids.count)
     }
-    guard let found else { throw Timeout("new peers have not agreed within 30 seconds") }
+    guard let found else { throw TimeoutError("new peers have not agreed within 30 seconds") }
     return (Instant.now - start, found.term)
 }

@@ -218,6 +218,6 @@ private final class EtcdCluster {
             }
             Poll.sleep(for: .milliseconds(50))
         }
-        throw Timeout("etcd has no leader: \(directory.read("log1").suffix(500))")
+        throw TimeoutError("etcd has no leader: \(directory.read("log1").suffix(500))")
     }
 }

@@ -43,7 +43,8 @@ extension RealProcesses {
                 try cluster[known.leader].kill()
                 let next = try cluster.waitForLeader(upTo: .seconds(5), after: known.term)
                 #expect(next.leader != known.leader)
-                let cause = try cluster.wait(for: "the election's cause", upTo: .seconds(5)) {
+                let cause = try cluster.waitForCondition("the election's cause", upTo: .seconds(5))
+                {
                     $0[next.leader]?.cause
                 }
                 #expect(cause == ElectionCause.timeout.rawValue)
@@ -124,10 +125,11 @@ extension RealProcesses {
         func deafLeader() throws {
             let cluster = try startedCluster(3, proxied: true)
             let first = try cluster.waitForLeader()
-            cluster.proxy?.cutIncoming(of: first.leader)
+            cluster.proxy?.cutIncomingLinks(of: first.leader)
             let second = try cluster.waitForLeader(
                 among: cluster.others(than: first.leader), after: first.term)
-            try cluster.wait(for: "the deaf leader to step down", upTo: .seconds(5)) { reports in
+            try cluster.waitForCondition("the deaf leader to step down", upTo: .seconds(5)) {
+                reports in
                 reports[first.leader].map { $0.isLeader ? nil : true } ?? nil
             }
             cluster.proxy?.setQualityOfAllLinks(.perfect)
@@ -142,12 +144,12 @@ extension RealProcesses {
         @Test(
             "a follower that receives no datagrams does not unseat the leader (pitfall 26)", .long)
         func deafFollower() throws {
-            try expectNobodyUnseated { proxy, follower in proxy.cutIncoming(of: follower) }
+            try expectNobodyUnseated { proxy, follower in proxy.cutIncomingLinks(of: follower) }
         }
 
         @Test("a follower that cannot send datagrams does not unseat the leader", .long)
         func muteFollower() throws {
-            try expectNobodyUnseated { proxy, follower in proxy.cutOutgoing(of: follower) }
+            try expectNobodyUnseated { proxy, follower in proxy.cutOutgoingLinks(of: follower) }
         }
 
         private func expectNobodyUnseated(_ disturb: (DatagramProxy, NodeID) -> Void) throws {

@@ -32,12 +32,14 @@ extension RealProcesses {
             let proxy = try #require(cluster.proxy)
             let old = try cluster.waitForLeader()
             try cluster[old.leader].kill()
-            let winner = try cluster.wait(for: "a peer to win", upTo: .seconds(10)) { reports in
+            let winner = try cluster.waitForCondition("a peer to win", upTo: .seconds(10)) {
+                reports in
                 reports.values.first { $0.isLeader && $0.term > old.term }
             }
             // The winner may have sent that report in the same step as its heartbeats, just ahead
             // of them. Its reply to a second query is certain to follow the heartbeats.
-            try cluster.wait(for: "the winner to answer again", upTo: .seconds(10)) { reports in
+            try cluster.waitForCondition("the winner to answer again", upTo: .seconds(10)) {
+                reports in
                 reports[winner.id]
             }
             for follower in cluster.others(than: winner.id) {

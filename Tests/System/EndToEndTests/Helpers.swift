@@ -97,7 +97,7 @@ extension Cluster {
     /// A leader may take an election timeout to notice that it has no majority.
     func expectNoLeader(for duration: Duration) throws {
         let count = runningIDs.count
-        try wait(for: "nobody to lead", upTo: .seconds(2)) { reports in
+        try waitForCondition("nobody to lead", upTo: .seconds(2)) { reports in
             reports.count == count && !reports.values.contains { $0.isLeader } ? true : nil
         }
         try watchReports(for: duration) { reports in

@@ -112,7 +112,7 @@ final class ServiceStage {
     /// Waits until the service has been started more than `count` times.
     @discardableResult
     func waitForRun(after count: Int) throws -> Run {
-        try cluster.wait(for: "run \(count + 1) of the command", upTo: .seconds(10)) { _ in
+        try cluster.waitForCondition("run \(count + 1) of the command", upTo: .seconds(10)) { _ in
             let runs = self.runs
             return runs.count > count ? runs.last : nil
         }
@@ -137,8 +137,8 @@ extension ServiceStage {
         case .terminate: cluster[victim].send(.terminate)
         case .stop: cluster[victim].send(.stop)
         case .isolate: cluster.proxy?.isolate([victim])
-        case .cutIncoming: cluster.proxy?.cutIncoming(of: victim)
-        case .cutOutgoing: cluster.proxy?.cutOutgoing(of: victim)
+        case .cutIncoming: cluster.proxy?.cutIncomingLinks(of: victim)
+        case .cutOutgoing: cluster.proxy?.cutOutgoingLinks(of: victim)
         }
         do {
             try waitForRun(after: count)
@@ -157,6 +157,8 @@ extension ServiceStage {
         try cluster.waitForLeader()
         let count = runs.count
         // The service may have been between two runs when the peers agreed on the leader.
-        _ = try cluster.poll(for: .milliseconds(700)) { _ in runs.count > count ? true : nil }
+        _ = try cluster.pollStateReports(for: .milliseconds(700)) { _ in
+            runs.count > count ? true : nil
+        }
     }
 }

@@ -25,7 +25,7 @@ final class SmallDisk: Sendable {
 
     private static func run(_ program: String, _ arguments: String...) throws {
         let run = try CompletedProgram(program, arguments)
-        guard run.exit == .status(0) else { throw Timeout("\(program): \(run.error)") }
+        guard run.exit == .status(0) else { throw TimeoutError("\(program): \(run.error)") }
     }
 
     deinit {

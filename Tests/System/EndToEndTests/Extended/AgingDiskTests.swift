@@ -26,7 +26,7 @@ extension RealProcesses {
             let cluster = try startedCluster(3)
             #expect(try run(cluster, "put", "key", "value").exit == .status(0))
             for id in cluster.ids { cluster.directory.remove("data-\(id)") }
-            try cluster.wait(for: "all peers to report it", upTo: .seconds(20)) { reports in
+            try cluster.waitForCondition("all peers to report it", upTo: .seconds(20)) { reports in
                 reports.values.count { $0.diskFault == .rewritten } == 3 ? true : nil
             }
             #expect(try run(cluster, "check").exit == .status(1))
@@ -53,13 +53,13 @@ extension RealProcesses {
             try cut.write(to: file)
 
             for id in [damaged, behind] { try cluster[id].start() }
-            try cluster.wait(for: "repairWaits", by: damaged) { line in
+            try cluster.waitForLogEvent("repairWaits", by: damaged) { line in
                 line.message.contains("waits for peer \(holder) (no answer")
             }
             #expect(try Data(contentsOf: file) == cut)
             try cluster[holder].start()
-            try cluster.wait(for: "logReplaced", by: damaged)
-            try cluster.wait(for: "its store", upTo: .seconds(20)) { reports in
+            try cluster.waitForLogEvent("logReplaced", by: damaged)
+            try cluster.waitForCondition("its store", upTo: .seconds(20)) { reports in
                 reports[damaged]?.store?.keys == 3 ? true : nil
             }
         }

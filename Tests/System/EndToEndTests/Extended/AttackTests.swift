@@ -181,7 +181,7 @@ extension RealProcesses {
                 with: old.leader.number, cluster: codec.cluster, ring: keys, using: &generator)
             let opening = session.sign(request)
             _ = socket.send(opening, to: address)
-            let challenge = try cluster.wait(for: "a challenge", upTo: .seconds(5)) { _ in
+            let challenge = try cluster.waitForCondition("a challenge", upTo: .seconds(5)) { _ in
                 try socket.receive(maximumBytes: Limits.datagramBytes)
             }
             #expect(session.receive(challenge.bytes) == .challenged)

@@ -81,7 +81,9 @@ extension RealProcesses {
             let codec = DatagramCodec(cluster: "test")
             let heartbeat = AppendEntries(
                 term: term.next, leader: other, previous: .zero, commit: .zero)
-            let file = try cluster.wait(for: "the state of peer \(other)", upTo: .seconds(10)) {
+            let file = try cluster.waitForCondition(
+                "the state of peer \(other)", upTo: .seconds(10)
+            ) {
                 $0[other]?.configuration
             }
             let bytes = try codec.encode(

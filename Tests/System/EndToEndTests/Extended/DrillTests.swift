@@ -26,7 +26,7 @@ extension RealProcesses {
                 let run = Result { try CompletedProgram(EndToEndTests.raftctl, arguments) }
                 outcome.withLock { $0 = run }
             }
-            return try cluster.wait(for: "raftctl", upTo: .seconds(20)) { _ in
+            return try cluster.waitForCondition("raftctl", upTo: .seconds(20)) { _ in
                 outcome.withLock { $0 }
             }.get()
         }
@@ -53,7 +53,7 @@ extension RealProcesses {
         private func expectConfigurationMismatch(
             _ cluster: Cluster, _ details: (here: String, there: String)
         ) throws {
-            try cluster.wait(for: "otherConfiguration", by: misconfigured) {
+            try cluster.waitForLogEvent("otherConfiguration", by: misconfigured) {
                 $0.stringField("detail") == details.here
             }
             let others = cluster.others(than: misconfigured)
@@ -63,7 +63,7 @@ extension RealProcesses {
                 #expect(try raftctl(cluster, "transfer", "--to", "1").exit == .status(0))
                 leadership = try cluster.waitForLeader(among: others, after: leadership.term)
             }
-            try cluster.wait(for: "otherConfiguration", by: leadership.leader) {
+            try cluster.waitForLogEvent("otherConfiguration", by: leadership.leader) {
                 $0.otherPeer == misconfigured && $0.stringField("detail") == details.there
             }
             let state = try raftctl(cluster, "state")
@@ -88,7 +88,7 @@ extension RealProcesses {
                 return lines.map { $0.contains(#""id": 3"#) ? $0.dropLast() : $0 }
                     .joined(separator: "\n")
             }
-            try cluster.wait(for: "otherLayout", by: misconfigured)
+            try cluster.waitForLogEvent("otherLayout", by: misconfigured)
             for one in minority {
                 for other in majority {
                     cluster.proxy?[.init(from: one, to: other)] = .cut
@@ -133,7 +133,7 @@ extension RealProcesses {
             let cluster = try Cluster(plan)
             try cluster.startAll()
             let leadership = try cluster.waitForLeader()
-            let line = try cluster.wait(for: event, by: leadership.leader)
+            let line = try cluster.waitForLogEvent(event, by: leadership.leader)
             #expect(line.stringField("command") == command[0])
             #expect(line.numberField("status") == (event == "commandEnded" ? 3 : nil))
             try cluster.watchReports(for: .milliseconds(800)) { _ in }
@@ -176,21 +176,23 @@ extension RealProcesses {
             let leadership = try cluster.waitForLeader()
             let followers = cluster.others(than: leadership.leader)
             cluster.proxy?.isolate([followers[0]])
-            try cluster.wait(for: "peerSilent", by: leadership.leader) {
+            try cluster.waitForLogEvent("peerSilent", by: leadership.leader) {
                 $0.otherPeer == followers[0] && $0.counts == [2, 3]
             }
-            try cluster.wait(for: "leaderSuspected", by: followers[0]) {
+            try cluster.waitForLogEvent("leaderSuspected", by: followers[0]) {
                 $0.numberField("leader") == leadership.leader.number
             }
             cluster.proxy?.isolate([])
-            try cluster.wait(for: "peerBack", by: leadership.leader) {
+            try cluster.waitForLogEvent("peerBack", by: leadership.leader) {
                 $0.otherPeer == followers[0] && $0.counts == [3, 3]
             }
             try cluster.expectUnchanged(leadership, for: .milliseconds(300))
             let last = try #require(cluster[followers[0]].logLines.last)
             #expect(last.event != "leaderSuspected", "\(last)")
             for id in followers { try cluster[id].kill() }
-            try cluster.wait(for: "leaderless", by: leadership.leader) { $0.counts == [1, 3] }
+            try cluster.waitForLogEvent("leaderless", by: leadership.leader) {
+                $0.counts == [1, 3]
+            }
         }
 
         @Test(
@@ -216,13 +218,13 @@ extension RealProcesses {
                 "peer \(other) does not answer within ",
                 "2 of 3 peers agree; the cluster cannot lose another peer\n",
             ]
-            try cluster.wait(for: "\(lines)", upTo: .seconds(5)) { _ in
+            try cluster.waitForCondition("\(lines)", upTo: .seconds(5)) { _ in
                 let state = try raftctl(cluster, "state").output
                 return lines.allSatisfy { state.contains($0) } ? true : nil
             }
             cluster[other].send(.resume)
             try cluster.waitUntilAllMayVote()
-            try cluster.wait(for: "one more that may be lost", upTo: .seconds(5)) { _ in
+            try cluster.waitForCondition("one more that may be lost", upTo: .seconds(5)) { _ in
                 let state = try raftctl(cluster, "state").output
                 return state.hasSuffix("; the cluster can lose 1 more peer\n") ? true : nil
             }
@@ -248,7 +250,7 @@ extension RealProcesses {
             let found = try #require(gap.flatMap { Int64($0) }, "\(text)")
             #expect(100..<duration ~= found, "it died within \(duration) ms, history says \(found)")
             try cluster[second.leader].kill()
-            try cluster.wait(for: "a row for now", upTo: .seconds(5)) { _ in
+            try cluster.waitForCondition("a row for now", upTo: .seconds(5)) { _ in
                 let rows = try raftctl(cluster, "history").output
                 return rows.contains("no leader now") ? true : nil
             }
@@ -263,7 +265,8 @@ extension RealProcesses {
             try cluster.waitUntilAllMayVote()
             for change in 0...2 {
                 if change > 0 { _ = try raftctl(cluster, "transfer", "--timeout", "5000") }
-                try cluster.wait(for: "the leader's command", upTo: .seconds(10)) { reports in
+                try cluster.waitForCondition("the leader's command", upTo: .seconds(10)) {
+                    reports in
                     let leader = reports.values.first(where: \.isLeader)
                     return leader?.command?.state == .running ? true : nil
                 }

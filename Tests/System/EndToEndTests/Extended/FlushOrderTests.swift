@@ -36,7 +36,7 @@ extension RealProcesses {
         func failedFlush() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 3))
             try cluster.peers[0].start()
-            try cluster.wait(for: "listening", by: NodeID(1))
+            try cluster.waitForLogEvent("listening", by: NodeID(1))
             let strace = try SystemCallTrace.attach(
                 to: try #require(cluster[NodeID(1)].processID), of: cluster,
                 inject: "fdatasync:error=ENOSPC",
@@ -59,7 +59,7 @@ extension RealProcesses {
         /// Kills a peer if it is still running, and reads its trace.
         private func trace(of id: NodeID, in cluster: Cluster) throws -> SystemCallTrace {
             try cluster[id].kill()
-            return try cluster.wait(for: "the end of the trace", upTo: .seconds(5)) { _ in
+            return try cluster.waitForCondition("the end of the trace", upTo: .seconds(5)) { _ in
                 let trace = SystemCallTrace(cluster.directory.read("data-\(id)-trace"))
                 return trace.isComplete ? trace : nil
             }

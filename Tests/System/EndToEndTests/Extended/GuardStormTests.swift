@@ -81,7 +81,7 @@ private final class GuardStorm {
     /// Restarts the peer if it has exited, and waits until the cluster has a leader that runs the
     /// service.
     private func repair(_ id: NodeID) throws {
-        _ = try cluster.poll(for: .milliseconds(100)) { _ -> Never? in
+        _ = try cluster.pollStateReports(for: .milliseconds(100)) { _ -> Never? in
             checkForOverlap()
             return nil
         }
@@ -93,7 +93,7 @@ private final class GuardStorm {
     }
 
     private func wait(for condition: () throws -> Bool?) throws {
-        try cluster.wait(for: "a run of the command", upTo: .seconds(15)) { _ in
+        try cluster.waitForCondition("a run of the command", upTo: .seconds(15)) { _ in
             checkForOverlap()
             return try condition()
         }

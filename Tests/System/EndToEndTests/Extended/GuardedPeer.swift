@@ -22,7 +22,7 @@ struct GuardedPeer {
 
     /// Waits until the service has written a process ID to this file, and returns the ID.
     func process(_ name: String) throws -> ProcessID {
-        try cluster.wait(for: name, upTo: .seconds(5)) { _ in
+        try cluster.waitForCondition(name, upTo: .seconds(5)) { _ in
             let text = cluster.directory.read(name)
             return text.hasSuffix("\n") ? CInt(text.dropLast()).flatMap(ProcessID.init) : nil
         }

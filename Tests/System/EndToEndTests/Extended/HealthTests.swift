@@ -19,7 +19,8 @@ extension RealProcesses {
         private func waitForCommand(
             _ state: CommandReport.State, of id: NodeID, in cluster: Cluster
         ) throws {
-            try cluster.wait(for: "a command that is \(state)", upTo: .seconds(15)) { reports in
+            try cluster.waitForCondition("a command that is \(state)", upTo: .seconds(15)) {
+                reports in
                 reports[id]?.command?.state == state ? true : nil
             }
         }
@@ -39,7 +40,7 @@ extension RealProcesses {
             try waitForCommand(.running, of: first.leader, in: cluster)
             try cluster.directory.write("", to: "sick-\(first.leader)")
             try waitForCommand(.failingCheck, of: first.leader, in: cluster)
-            let nextPeer = try cluster.wait(for: "another run", upTo: .seconds(15)) { _ in
+            let nextPeer = try cluster.waitForCondition("another run", upTo: .seconds(15)) { _ in
                 let runs = cluster.directory.read("runs").split(separator: "\n")
                 return runs.count > 1 ? UInt64(runs[1]).map { NodeID($0) } : nil
             }
@@ -66,7 +67,7 @@ extension RealProcesses {
                 let before = steps().count
                 let logged = peer.lines(forEvent: "listening").count
                 try peer.start()
-                try cluster.wait(for: "the clean-up to begin", upTo: .seconds(5)) { _ in
+                try cluster.waitForCondition("the clean-up to begin", upTo: .seconds(5)) { _ in
                     steps().count > before ? true : nil
                 }
                 try cluster.watchReports(for: .milliseconds(500)) { reports in
@@ -76,13 +77,13 @@ extension RealProcesses {
                 #expect(peer.lines(forEvent: "listening").count == logged)
                 try cluster.directory.write("", to: "go")
                 try waitForCommand(.running, of: peer.id, in: cluster)
-                try cluster.wait(for: "the command to write", upTo: .seconds(5)) { _ in
+                try cluster.waitForCondition("the command to write", upTo: .seconds(5)) { _ in
                     steps().last == "run" ? true : nil
                 }
                 #expect(steps().dropFirst(before) == ["begun", "ended", "run"], "life \(life)")
                 try peer.kill()
                 // The guard cleans up too, and then releases the lock and the address.
-                try cluster.wait(for: "the guard to clean up", upTo: .seconds(5)) { _ in
+                try cluster.waitForCondition("the guard to clean up", upTo: .seconds(5)) { _ in
                     steps().last == "ended" ? true : nil
                 }
                 cluster.directory.remove("go")
@@ -98,7 +99,7 @@ extension RealProcesses {
                 "echo run >>steps; exec sleep 1000")
             try cluster.startAll()
             func wait(for steps: String) throws {
-                try cluster.wait(for: steps, upTo: .seconds(10)) { _ in
+                try cluster.waitForCondition(steps, upTo: .seconds(10)) { _ in
                     cluster.directory.read("steps") == steps ? true : nil
                 }
             }
@@ -130,7 +131,7 @@ extension RealProcesses {
             let cluster = try cluster(of: 1, "--cleanup", "echo begun >>steps; exec sleep 1000")
             let peer = cluster.peers[0]
             try peer.start()
-            try cluster.wait(for: "the clean-up to begin", upTo: .seconds(5)) { _ in
+            try cluster.waitForCondition("the clean-up to begin", upTo: .seconds(5)) { _ in
                 cluster.directory.read("steps") == "begun\n" ? true : nil
             }
             peer.send(.terminate)

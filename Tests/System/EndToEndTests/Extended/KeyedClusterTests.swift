@@ -11,7 +11,7 @@ extension Cluster {
     func reload(_ id: NodeID, until event: String) throws -> JSONLogLine {
         let count = self[id].lines(forEvent: event).count
         self[id].send(.hangUp)
-        return try wait(for: "peer \(id) to log \(event)", upTo: .seconds(5)) { _ in
+        return try waitForCondition("peer \(id) to log \(event)", upTo: .seconds(5)) { _ in
             let lines = self[id].lines(forEvent: event)
             return lines.count > count ? lines.last : nil
         }
@@ -113,7 +113,7 @@ extension RealProcesses {
                 return try #require(line?.split(separator: " ").last.flatMap { Int($0) })
             }
             let before = try rejections()
-            try cluster.wait(for: "a rejected datagram", upTo: .seconds(30)) { _ in
+            try cluster.waitForCondition("a rejected datagram", upTo: .seconds(30)) { _ in
                 try rejections() > before ? true : nil
             }
             #expect(try person.leader(of: leadership.leader) == leadership.leader)
@@ -145,7 +145,7 @@ extension RealProcesses {
             let before = cluster.others(than: old.leader).map { ($0, suspicions(of: $0)) }
             try cluster[old.leader].kill()
             let next = try cluster.waitForLeader(after: old.term)
-            let cause = try cluster.wait(for: "its cause", upTo: .seconds(5)) {
+            let cause = try cluster.waitForCondition("its cause", upTo: .seconds(5)) {
                 $0[next.leader]?.cause
             }
             #expect(cause == "refused")

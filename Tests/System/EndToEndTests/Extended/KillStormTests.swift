@@ -79,7 +79,7 @@ private struct KillStorm {
 
     private mutating func leader() throws -> NodeID? {
         let cluster = cluster
-        return try cluster.poll(for: .milliseconds(600)) { reports in
+        return try cluster.pollStateReports(for: .milliseconds(600)) { reports in
             recordTraffic(reports)
             return reports.values.agreedLeader(quorum: 3)?.leader
         }
@@ -97,7 +97,7 @@ private struct KillStorm {
         for duration: Duration, until isAwaited: (CapturedDatagram) -> Bool = { _ in false }
     ) throws -> Bool {
         let cluster = cluster
-        return try cluster.poll(for: duration) { reports in
+        return try cluster.pollStateReports(for: duration) { reports in
             recordTraffic(reports).contains(where: isAwaited) ? true : nil
         } ?? false
     }

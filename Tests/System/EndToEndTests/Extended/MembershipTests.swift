@@ -61,7 +61,7 @@ extension RealProcesses {
             try start(members, among: members)
             _ = try stop(old, among: members)
             try start([old], among: ids(1...5))
-            try cluster.wait(for: "the verdict to name peer 5", upTo: .seconds(30)) { _ in
+            try cluster.waitForCondition("the verdict to name peer 5", upTo: .seconds(30)) { _ in
                 try person.run("state", on: members[0]).output.contains("peer 5 has other ids")
                     ? true : nil
             }

@@ -20,7 +20,8 @@ extension RealProcesses {
             for peer in cluster.peers.prefix(4) { try peer.start() }
             try cluster.waitForLeader()
             for id in returning {
-                try cluster.wait(for: "peer \(id) to save its members", upTo: .seconds(10)) { _ in
+                try cluster.waitForCondition("peer \(id) to save its members", upTo: .seconds(10)) {
+                    _ in
                     cluster.directory.read("data-\(id)/peers").isEmpty ? nil : true
                 }
                 try cluster[id].kill()
@@ -28,7 +29,7 @@ extension RealProcesses {
             }
             for id in returning { try cluster[id].start() }
             for id in returning {
-                let line = try cluster.wait(for: "otherMembers", by: id)
+                let line = try cluster.waitForLogEvent("otherMembers", by: id)
                 #expect(line.message.contains("1, 2, 3, 4, 5"))
             }
             try cluster.watchReports(for: .seconds(2)) { reports in
@@ -53,7 +54,8 @@ extension RealProcesses {
                 try cluster.configure(id, peers: three)
                 try cluster[id].start()
             }
-            let before = try cluster.wait(for: "the leader of three", upTo: .seconds(10)) { _ in
+            let before = try cluster.waitForCondition("the leader of three", upTo: .seconds(10)) {
+                _ in
                 cluster.peers.prefix(3).allSatisfy { peer in
                     !(peer.lines(forEvent: "following") + peer.lines(forEvent: "leadershipWon"))
                         .isEmpty

@@ -69,7 +69,7 @@ extension RealProcesses {
             try cluster.waitUntilAllMayVote()
             func begin() throws -> LeaderAndTerm {
                 let leadership = try cluster.waitForLeader()
-                try cluster.wait(for: "the command", upTo: .seconds(5)) { _ in
+                try cluster.waitForCondition("the command", upTo: .seconds(5)) { _ in
                     cluster.directory.read("ready") == "\(leadership.term)\n" ? true : nil
                 }
                 return leadership
@@ -138,7 +138,7 @@ extension RealProcesses {
             cluster[leadership.leader].send(.stop)
             let next = try cluster.waitForLeader(
                 among: cluster.others(than: leadership.leader), after: leadership.term)
-            try cluster.wait(for: "a detail of the election", upTo: .seconds(5)) { _ in
+            try cluster.waitForCondition("a detail of the election", upTo: .seconds(5)) { _ in
                 cluster[next.leader].logLines.first { $0.level == "debug" }
             }
             cluster[leadership.leader].send(.resume)
@@ -208,7 +208,8 @@ extension RealProcesses {
             let expected = ConfigurationDigest(
                 cluster.configuration.membership, plan.timing,
                 addresses: Dictionary(uniqueKeysWithValues: addresses), isPreempting: isPreempting)
-            let digests = try cluster.wait(for: "all reports", upTo: .seconds(10)) { reports in
+            let digests = try cluster.waitForCondition("all reports", upTo: .seconds(10)) {
+                reports in
                 reports.count == 3 ? reports.values.map(\.configuration) : nil
             }
             #expect(digests.map { $0?.safety } == Array(repeating: expected.safety, count: 3))
@@ -227,7 +228,7 @@ extension RealProcesses {
             plan.arguments = ["--on-exit", "resign", "--", "/bin/bash", "-c", script]
             let cluster = try Cluster(plan)
             try cluster.startAll()
-            let runs = try cluster.wait(for: "a run on peer 3", upTo: .seconds(10)) { _ in
+            let runs = try cluster.waitForCondition("a run on peer 3", upTo: .seconds(10)) { _ in
                 let runs = cluster.directory.read("runs")
                 return runs.hasSuffix("\n") ? runs : nil
             }

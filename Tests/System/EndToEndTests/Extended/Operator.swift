@@ -71,7 +71,7 @@ final class Operator {
     /// Also expects that the term has not decreased since the last call.
     @discardableResult
     func settle(on id: NodeID) throws -> LeaderAndTerm {
-        let found = try cluster.wait(for: "all peers to agree", upTo: .seconds(30)) { _ in
+        let found = try cluster.waitForCondition("all peers to agree", upTo: .seconds(30)) { _ in
             try Self.leadership(in: state(on: id))
         }
         #expect(found.term >= lastTerm)
@@ -90,7 +90,7 @@ final class Operator {
     /// Waits until a peer knows a leader, and returns that leader.
     @discardableResult
     func leader(of id: NodeID) throws -> NodeID {
-        try cluster.wait(for: "peer \(id) to know a leader", upTo: .seconds(30)) { _ in
+        try cluster.waitForCondition("peer \(id) to know a leader", upTo: .seconds(30)) { _ in
             try state(on: id).first { $0.id == id.number }?.leader.map { NodeID($0) }
         }
     }

@@ -75,7 +75,7 @@ extension RealProcesses {
             let cluster = try Cluster(plan)
             try cluster.startAll()
             let leader = try cluster.waitForLeader().leader
-            let ended = try cluster.wait(for: "commandEnded", by: leader) { _ in true }
+            let ended = try cluster.waitForLogEvent("commandEnded", by: leader) { _ in true }
             #expect(ended.numberField("status") == 3)
             #expect(!cluster[leader].log.contains("healthy{"))
         }

@@ -159,7 +159,7 @@ extension RealProcesses {
             #expect(other.output.contains("\(belongs), not to peer 2 of"), "\(other.output)")
             for id in cluster.ids { try cluster[id].kill() }
             // The guard process releases the directory only after it has announced raftd's death.
-            try cluster.wait(for: "nobody to use the directory", upTo: .seconds(5)) { _ in
+            try cluster.waitForCondition("nobody to use the directory", upTo: .seconds(5)) { _ in
                 let stopped = try check(1)
                 let idle = "✓ data directory \(data): that of peer 1 of cluster test\n"
                 return stopped.exit == .status(0) && stopped.output.contains(idle) ? true : nil

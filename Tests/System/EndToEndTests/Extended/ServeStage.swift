@@ -26,7 +26,7 @@ final class ServeStage {
             + "--here \(leadership.leader) --listen 127.0.0.1:0 --timeout 20000"
         let directory = cluster.directory
         server = try ChildProcess(.forShellCommand("\(serve) >\(directory.file("served"))"))
-        address = try cluster.wait(for: "the server's address", upTo: .seconds(20)) { _ in
+        address = try cluster.waitForCondition("the server's address", upTo: .seconds(20)) { _ in
             let words = directory.read("served").split(separator: "/")
             return words.count == 3 ? SocketAddress(text: String(words[1])) : nil
         }
@@ -56,7 +56,8 @@ final class ServeStage {
     /// not caused an election.
     func expectUnharmed() throws {
         // The server may have opened some files to query the peers.
-        try cluster.wait(for: "the server to close its connections", upTo: .seconds(20)) { _ in
+        try cluster.waitForCondition("the server to close its connections", upTo: .seconds(20)) {
+            _ in
             openFiles <= baseline.files + 8 ? true : nil
         }
         #expect(try memory("VmHWM") - baseline.memory < 16_384)
@@ -92,7 +93,9 @@ final class WebConnection {
         let end = Instant.now + .seconds(20)
         var text = ""
         while !isEnough(text) {
-            guard try isReadable(until: end) else { throw Timeout("the server has sent: \(text)") }
+            guard try isReadable(until: end) else {
+                throw TimeoutError("the server has sent: \(text)")
+            }
             guard case .bytes(let bytes) = try socket.read(maximumBytes: 1 << 16) else { break }
             text += String(decoding: bytes, as: UTF8.self)
         }

@@ -98,11 +98,11 @@ extension RealProcesses {
             let cluster = try Cluster(plan)
             try cluster.startAll()
             let leader = try cluster.waitForLeader().leader
-            try cluster.wait(for: "the command", upTo: .seconds(5)) {
+            try cluster.waitForCondition("the command", upTo: .seconds(5)) {
                 $0[leader]?.command?.state == .running ? true : nil
             }
             cluster[leader].send(.terminate)
-            try cluster.wait(for: "signalReceived", by: leader) {
+            try cluster.waitForLogEvent("signalReceived", by: leader) {
                 $0.stringField("signal") == "SIGTERM"
             }
             cluster[leader].send(.terminate)
@@ -219,7 +219,7 @@ extension RealProcesses {
             let second = try stage.waitForRun(after: 1)
             #expect(second.term > first.term)
             for process in machine.reversed() { try process.send(.resume) }
-            try stage.cluster.wait(for: "the old command's end", upTo: .seconds(5)) { _ in
+            try stage.cluster.waitForCondition("the old command's end", upTo: .seconds(5)) { _ in
                 machine[2].exists ? nil : true
             }
             #expect(Set(stage.accepted) == [first.term, second.term])

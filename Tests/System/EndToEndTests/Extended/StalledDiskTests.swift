@@ -38,7 +38,7 @@ extension RealProcesses {
             _ = consume follower
             #expect(try run("put", "b", "3").exit == .status(0))
             #expect(try run("get", "a").output == "2")
-            try cluster.wait(for: "diskHung", by: leadership.leader)
+            try cluster.waitForLogEvent("diskHung", by: leadership.leader)
             let check = try run("check")
             #expect(check.exit == .status(1))
             #expect(check.output.contains(" hangs: see dmesg there"))

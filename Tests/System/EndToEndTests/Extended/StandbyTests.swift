@@ -51,7 +51,7 @@ private final class StandbyStage {
     /// Returns the process id, `RAFT_SOCKET`, `RAFT_STANDBY` and `RAFT_TERM` of a peer's latest
     /// standby.
     func standby(_ id: NodeID) throws -> [String] {
-        try cluster.wait(for: "the standby of peer \(id)", upTo: .seconds(10)) { _ in
+        try cluster.waitForCondition("the standby of peer \(id)", upTo: .seconds(10)) { _ in
             let words = cluster.directory.read("standby-\(id)").split { $0 == " " || $0 == "\n" }
             return words.count >= 3 ? words.map(String.init) : nil
         }
@@ -59,7 +59,7 @@ private final class StandbyStage {
 
     /// Waits for the run with this number, which counts from 1.
     func run(_ number: Int) throws -> Run {
-        try cluster.wait(for: "run \(number)", upTo: .seconds(20)) { _ in
+        try cluster.waitForCondition("run \(number)", upTo: .seconds(20)) { _ in
             let lines = cluster.directory.read("runs").split(separator: "\n")
             let found = lines.dropFirst(number - 1).first?.split(separator: " ") ?? []
             let words = found.compactMap { UInt64($0) }
@@ -69,7 +69,7 @@ private final class StandbyStage {
     }
 
     func wait(until id: NodeID, is standby: CommandReport.StandbyState) throws {
-        try cluster.wait(for: "peer \(id) to be \(standby)", upTo: .seconds(20)) {
+        try cluster.waitForCondition("peer \(id) to be \(standby)", upTo: .seconds(20)) {
             $0[id]?.command?.standby == standby ? true : nil
         }
     }
@@ -159,7 +159,7 @@ extension RealProcesses {
                 try stage.wait(until: id, is: standby)
             }
             try process.send(.kill)
-            try stage.cluster.wait(for: "commandEnded", by: id)
+            try stage.cluster.waitForLogEvent("commandEnded", by: id)
             try stage.wait(until: id, is: .ready)
             #expect(try stage.standby(id)[0] != "\(process)")
             try stage.cluster.stop(id)

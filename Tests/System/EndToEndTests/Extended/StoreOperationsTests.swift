@@ -95,7 +95,7 @@ extension StoreOperations {
     /// Waits until each client has had another write confirmed.
     fileprivate func expectChanges(on cluster: Cluster) throws {
         expectMore()
-        try cluster.wait(for: "a confirmed change of each client", upTo: .seconds(60)) { _ in
+        try cluster.waitForCondition("a confirmed change of each client", upTo: .seconds(60)) { _ in
             isConfirmed ? true : nil
         }
     }
@@ -103,7 +103,7 @@ extension StoreOperations {
     /// Stops the clients, and checks their results.
     fileprivate func expectLinearizable(on cluster: Cluster) throws {
         end()
-        try cluster.wait(for: "all clients to end", upTo: .seconds(30)) { _ in
+        try cluster.waitForCondition("all clients to end", upTo: .seconds(30)) { _ in
             isOver ? true : nil
         }
         for (key, operations) in operations {
@@ -151,8 +151,8 @@ extension Cluster {
 extension Cluster {
     /// Waits until a peer reports that its disk is full, or that it is no longer full.
     fileprivate func waitForFullDisk(_ isFull: Bool, of id: NodeID) throws {
-        try wait(
-            for: "the disk of peer \(id) to be \(isFull ? "full" : "usable")", upTo: .seconds(30)
+        try waitForCondition(
+            "the disk of peer \(id) to be \(isFull ? "full" : "usable")", upTo: .seconds(30)
         ) {
             $0[id]?.isDiskFull == isFull ? true : nil
         }

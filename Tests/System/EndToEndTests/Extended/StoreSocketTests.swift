@@ -33,8 +33,8 @@ extension RealProcesses {
                 Self.numbers(directory.read("acknowledged-\(term)")).last?.first ?? 0
             }
             for round in 1...3 {
-                let starts: [[Int]] = try stage.cluster.wait(
-                    for: "ten more numbers", upTo: .seconds(20)
+                let starts: [[Int]] = try stage.cluster.waitForCondition(
+                    "ten more numbers", upTo: .seconds(20)
                 ) {
                     _ in
                     let starts = Self.numbers(directory.read("starts"))
@@ -44,7 +44,7 @@ extension RealProcesses {
                 let leadership = try stage.cluster.waitForLeader()
                 #expect(UInt64(starts[round - 1][0]) == leadership.term.number)
                 try stage.cluster[leadership.leader].kill()
-                _ = try stage.cluster.wait(for: "another run", upTo: .seconds(10)) { _ in
+                _ = try stage.cluster.waitForCondition("another run", upTo: .seconds(10)) { _ in
                     Self.numbers(directory.read("starts")).count > round ? true : nil
                 }
                 let last = acknowledged(in: starts[round - 1][0])
@@ -70,7 +70,7 @@ extension RealProcesses {
                 """
             let stage = try ServiceStage(peers: 1, command: script)
             let directory = stage.cluster.directory
-            let path = try stage.cluster.wait(for: "the socket", upTo: .seconds(10)) { _ in
+            let path = try stage.cluster.waitForCondition("the socket", upTo: .seconds(10)) { _ in
                 directory.read("socket").split(separator: "\n").first.map(String.init)
             }
             #expect(directory.read("own") == "200")

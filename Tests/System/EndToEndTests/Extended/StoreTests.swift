@@ -98,13 +98,13 @@ extension RealProcesses {
             try cluster[leadership.leader].start()
             cluster.serve(for: duration / 4)
             // On a slow machine, this takes longer.
-            try cluster.wait(for: "confirmed and refused changes", upTo: .seconds(60)) { _ in
+            try cluster.waitForCondition("confirmed and refused changes", upTo: .seconds(60)) { _ in
                 let outcomes = appenders.flatMap { $0.outcomes.withLock { Array($0) } }.map { $0.1 }
                 let hasEnoughConfirmed = outcomes.count { $0 == .done } >= 10
                 return hasEnoughConfirmed && outcomes.contains(.refused) ? true : nil
             }
             for appender in appenders { appender.isOver.withLock { $0 = true } }
-            try cluster.wait(for: "all clients to end", upTo: .seconds(30)) { _ in
+            try cluster.waitForCondition("all clients to end", upTo: .seconds(30)) { _ in
                 appenders.allSatisfy { $0.isDone.withLock { $0 } } ? true : nil
             }
             // Wait until the last delayed datagram has arrived.
@@ -177,7 +177,7 @@ extension RealProcesses {
             try cluster.waitUntilAllMayVote()
             let first = try cluster.waitForLeader()
             let end = "the store has no key \"gone\"\n1\n"
-            try cluster.wait(for: "the first run", upTo: .seconds(20)) { _ in
+            try cluster.waitForCondition("the first run", upTo: .seconds(20)) { _ in
                 cluster[first.leader].log.contains(end) ? true : nil
             }
             #expect(cluster[first.leader].log.contains(#"{"error":"conflict","#))
@@ -185,7 +185,7 @@ extension RealProcesses {
             #expect(try run(cluster, "get", "cursor").output == "1")
             try cluster[first.leader].kill()
             let second = try cluster.waitForLeader(after: first.term)
-            try cluster.wait(for: "the second run", upTo: .seconds(20)) { _ in
+            try cluster.waitForCondition("the second run", upTo: .seconds(20)) { _ in
                 cluster[second.leader].log.contains(end) ? true : nil
             }
             #expect(try run(cluster, "get", "cursor").output == "2")
@@ -237,6 +237,6 @@ extension RealProcesses {
 extension Cluster {
     /// Keeps the cluster running for this duration.
     fileprivate func serve(for duration: Duration) {
-        _ = try? wait(for: "time to pass", upTo: duration) { _ in Int?.none }
+        _ = try? waitForCondition("time to pass", upTo: duration) { _ in Int?.none }
     }
 }

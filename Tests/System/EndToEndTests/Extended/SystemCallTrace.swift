@@ -39,7 +39,7 @@ struct SystemCallTrace {
                     Self.calls, "-e", "inject=\(fault)",
                     "-p", "\(process)",
                 ], diesWithParent: true))
-        try cluster.wait(for: "strace to attach", upTo: .seconds(10)) { _ in
+        try cluster.waitForCondition("strace to attach", upTo: .seconds(10)) { _ in
             let threads = FileUtilities.paths(matching: "/proc/\(process)/task/*/status")
             let isTraced = try threads.allSatisfy { thread in
                 let status = try FileUtilities.read(thread, atMost: 8_192)
