@@ -61,7 +61,7 @@ package struct MachineNames {
     /// Lists the peers for use in a sentence, as in `db-1 and db-3`.
     ///
     /// If the hosts have no names, the ids are used, as in `peers 1 and 3`.
-    package func names(_ ids: [NodeID]) -> String {
+    package func namesJoinedByAnd(_ ids: [NodeID]) -> String {
         usesHostNames ? joinedNames(ids, conjunction: "and") : ids.asPeers
     }
 
@@ -69,12 +69,12 @@ package struct MachineNames {
     ///
     /// The names are the same as in ``namesJoinedByAnd(_:)``.
     func namesJoinedByOr(_ ids: [NodeID]) -> String {
-        ids.map { names([$0]) }.joinedAsList(with: "or")
+        ids.map { namesJoinedByAnd([$0]) }.joinedAsList(with: "or")
     }
 
     /// Describes a leader and its term, as in `db-2 leads term 4` or `peer 2 leads term 4`.
     package func describe(_ leadership: LeaderAndTerm) -> String {
-        "\(names([leadership.leader])) leads term \(leadership.term)"
+        "\(namesJoinedByAnd([leadership.leader])) leads term \(leadership.term)"
     }
 
     /// Replaces ids such as `peer 2` with machine names such as `db-2` in a message that a peer has
@@ -88,7 +88,8 @@ package struct MachineNames {
         for word in sentence[..<end].split(separator: " ", omittingEmptySubsequences: false) {
             let digits = word.prefix(while: \.isNumber)
             if words.last == "peer", let number = UInt64(digits) {
-                words[words.count - 1] = names([NodeID(number)]) + word.dropFirst(digits.count)
+                words[words.count - 1] =
+                    namesJoinedByAnd([NodeID(number)]) + word.dropFirst(digits.count)
             } else {
                 words.append(String(word))
             }

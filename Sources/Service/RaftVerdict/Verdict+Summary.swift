@@ -85,10 +85,11 @@ extension Verdict: CustomStringConvertible {
         let candidates = view.serviceSuccessors.map(\.id)
         guard candidates.count < view.sparePeerCount else { return view.sparePeersDescription }
         guard !candidates.isEmpty else {
-            return "the service may not survive the loss of \(view.machines.names([leader.id]))"
+            return
+                "the service may not survive the loss of \(view.machines.namesJoinedByAnd([leader.id]))"
         }
         return "the cluster can lose \(pluralized(candidates.count, "more peer")), because only "
-            + "\(view.machines.names(candidates)) could run the service then"
+            + "\(view.machines.namesJoinedByAnd(candidates)) could run the service then"
     }
 
     /// A phrase that says where the service runs, or that it is down.
@@ -106,7 +107,7 @@ extension Verdict: CustomStringConvertible {
             } else {
                 "runs"
             }
-        return "\(name) \(state) on \(view.machines.names(serviceHosts))"
+        return "\(name) \(state) on \(view.machines.namesJoinedByAnd(serviceHosts))"
     }
 
     /// The peers on which the service is running.

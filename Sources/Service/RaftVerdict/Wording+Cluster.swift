@@ -18,7 +18,7 @@ extension ClusterView {
         guard sparePeerCount < spareVoterCount else { return phrase }
         return successors.isEmpty
             ? "\(phrase), because no other peer would lead"
-            : "\(phrase), because only \(machines.names(successors.map(\.id))) would lead then"
+            : "\(phrase), because only \(machines.namesJoinedByAnd(successors.map(\.id))) would lead then"
     }
 
     /// A remark in parentheses that says what is blocking a membership change.
@@ -117,7 +117,7 @@ extension ClusterView {
         guard reasons != [.noAnswer] else { return "" }
         let parts = reasons.map { reason in
             let affected = ids(unreachableBecause: reason)
-            return (affected.count < peers.count ? "\(machines.names(affected)): " : "")
+            return (affected.count < peers.count ? "\(machines.namesJoinedByAnd(affected)): " : "")
                 + text(of: reason)
         }
         return parts.isEmpty ? "" : " (\(parts.joined(separator: "; ")))"
@@ -133,12 +133,14 @@ extension ClusterView {
     package func describePeersNeededForMajority(among absent: [NodeID]) -> String {
         let missing = quorum - (members.count - absent.count)
         return missing == 1
-            ? machines.namesJoinedByOr(absent) : "\(missing) of \(machines.names(absent))"
+            ? machines.namesJoinedByOr(absent)
+            : "\(missing) of \(machines.namesJoinedByAnd(absent))"
     }
 
     /// Returns the message for peers that are all unreachable for the same reason.
     func unreachableSentence(for ids: [NodeID]) -> Verdict.Sentence {
-        let silence = "\(machines.names(ids)) \(ids.count == 1 ? "does" : "do") not answer"
+        let silence =
+            "\(machines.namesJoinedByAnd(ids)) \(ids.count == 1 ? "does" : "do") not answer"
         let reason = peers.first { $0.id == ids.first }?.unreachableReason ?? .noAnswer
         let isLoopback = machines.areLoopback(ids)
         let checkMachine = "check the power, the network and the firewall there"
@@ -178,12 +180,12 @@ extension ClusterView {
         let isLeaderNext = restarted + 1 >= quorum
         let next = ids.first { isLeaderNext ? $0 == leader : $0 != leader } ?? ids[0]
         let cause =
-            "\(machines.names(ids)) still need\(ids.count == 1 ? "s" : "") a restart for the"
+            "\(machines.namesJoinedByAnd(ids)) still need\(ids.count == 1 ? "s" : "") a restart for the"
         let absent = leader == nil ? [] : members.filter { report(of: $0) == nil }
         let step =
             absent.isEmpty
-            ? "restart raftd on \(machines.names([next])) next"
-            : "first bring back \(machines.names(absent))"
+            ? "restart raftd on \(machines.namesJoinedByAnd([next])) next"
+            : "first bring back \(machines.namesJoinedByAnd(absent))"
         guard ids.contains(where: { report(of: $0)?.restartKeys == nil }) else {
             return ("\(cause) new timing", step)
         }

@@ -21,7 +21,7 @@ extension Verdict {
     package func sentence(for finding: Finding) -> Sentence {
         let ids = finding.peers
         let detail = finding.detail.printable
-        let names = view.machines.names(ids)
+        let names = view.machines.namesJoinedByAnd(ids)
         let are = ids.count == 1 ? "is" : "are"
         let have = ids.count == 1 ? "has" : "have"
         let s = ids.count == 1 ? "s" : ""
@@ -214,8 +214,8 @@ extension Verdict {
             )
         case .pathCut:
             (
-                "the path between \(view.machines.names([ids[0]])) and "
-                    + "\(view.machines.names(Array(ids.dropFirst()))) is cut",
+                "the path between \(view.machines.namesJoinedByAnd([ids[0]])) and "
+                    + "\(view.machines.namesJoinedByAnd(Array(ids.dropFirst()))) is cut",
                 isLoopback
                     ? "check that they have the same keys"
                     : "check the firewalls, in both directions, and the keys"

@@ -133,6 +133,6 @@ extension CommandContext {
     /// Undrains the given peers, and returns the message to print.
     fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
         for id in ids { _ = try sendAndThrowIfRefused(.undrain, to: id, client) }
-        return "\(MachineNames(client.configuration).names(ids)) may lead"
+        return "\(MachineNames(client.configuration).namesJoinedByAnd(ids)) may lead"
     }
 }

@@ -177,11 +177,12 @@ struct Drain {
             return CommandError(
                 "\(subjectAndVerb) still drained (\(error)), and \(cause); \(recoveryAdvice)")
         }
-        let undone = "\(cause); the drain of \(machines.names(idsToUndrain)) was undone"
+        let undone = "\(cause); the drain of \(machines.namesJoinedByAnd(idsToUndrain)) was undone"
         guard let leader = try? bringServiceBack(to: host) else {
             return CommandError("\(undone), but the service does not work yet; see raftctl state")
         }
-        return CommandError("\(undone), and the service runs on \(machines.names([leader]))")
+        return CommandError(
+            "\(undone), and the service runs on \(machines.namesJoinedByAnd([leader]))")
     }
 
     /// Transfers leadership back to the peer `host`, and waits until the service works again.
@@ -224,7 +225,7 @@ struct Drain {
             let silent = ids.filter { view.report(of: $0) == nil }
             if silent.isEmpty { return view }
             guard .now < deadline else {
-                let reason = "there is no answer from \(machines.names(silent))"
+                let reason = "there is no answer from \(machines.namesJoinedByAnd(silent))"
                 throw CommandError("the service was not moved, because \(reason)")
             }
             Poll.sleep(for: Self.pollInterval)
@@ -250,7 +251,9 @@ extension Drain {
     private var machines: MachineNames { MachineNames(client.configuration) }
 
     /// The start of a message about the drained machines, such as "db1 is" or "db1 and db2 are".
-    private var subjectAndVerb: String { "\(machines.names(ids)) \(ids.count == 1 ? "is" : "are")" }
+    private var subjectAndVerb: String {
+        "\(machines.namesJoinedByAnd(ids)) \(ids.count == 1 ? "is" : "are")"
+    }
 
     /// The advice that tells the user how to bring the service back to the drained machine.
     private var recoveryAdvice: String {

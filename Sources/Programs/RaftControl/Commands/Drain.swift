@@ -52,7 +52,7 @@ extension Command {
             if reply.leader != id {
                 let machines = MachineNames(client.configuration)
                 return try context.printOutcomeAndLeader(
-                    "\(machines.names([id])) is drained", reply, machines)
+                    "\(machines.namesJoinedByAnd([id])) is drained", reply, machines)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
@@ -75,7 +75,7 @@ extension Command {
         let reply = try context.sendAndThrowIfRefused(.undrain, to: id, client)
         let machines = MachineNames(client.configuration)
         return try context.printOutcomeAndLeader(
-            "\(machines.names([id])) may lead", reply, machines)
+            "\(machines.namesJoinedByAnd([id])) may lead", reply, machines)
     }
 }
 

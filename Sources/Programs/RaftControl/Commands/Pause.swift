@@ -59,7 +59,7 @@ extension CommandContext {
         guard let leader = found?.leader else {
             throw CommandError(context.healthSummary(of: view))
         }
-        let name = view.machines.names([leader])
+        let name = view.machines.namesJoinedByAnd([leader])
         guard
             (try? withFreshDeadline.localPeerIDs(client, named: nil, suggesting: ""))?.contains(
                 leader) == true

@@ -52,7 +52,7 @@ extension Command {
         }
         let duration = (.now - start).inWords
         let leader = view.machines.describe(new)
-        let former = view.machines.names([old.leader])
+        let former = view.machines.namesJoinedByAnd([old.leader])
         try context.printLeader(new, client, as: "\(leader); \(former) handed over in \(duration)")
         context.warnIfLeaderWillBePreempted(new.leader, formerLeader: old.leader, client)
         return .done
@@ -120,7 +120,7 @@ extension ClusterView {
         guard current.report?.isPaused != true,
             let preferred = candidates.max(by: { $0.peer.priority < $1.peer.priority })
         else { return nil }
-        let name = machines.names([preferred.id])
+        let name = machines.namesJoinedByAnd([preferred.id])
         let subject = current.report?.command == nil ? "the leadership" : "the service"
         let direction = preferred.id == former ? "back to" : "to"
         let operand = machines.usesHostNames ? name.shellQuoted : "\(preferred.id)"

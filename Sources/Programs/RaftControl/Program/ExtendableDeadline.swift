@@ -66,7 +66,7 @@ struct ExtendableDeadline {
             extendingStates.contains(command.state), command.failing != .stuck
         else { return }
         let message =
-            "the service is \(command.state.rawValue) on \(view.machines.names([leader.id]))"
+            "the service is \(command.state.rawValue) on \(view.machines.namesJoinedByAnd([leader.id]))"
         if command.timeInState >= .seconds(2), printedMessages.insert(message).inserted {
             context.console.printNotice("waiting: \(message)")
         }

@@ -83,7 +83,7 @@ struct JoinProgress {
             members.machines.hasSharedHosts
             ? "MACHINE" : members.machines.name(of: next).shellQuoted
         return [
-            "Still to invite: \(members.machines.names(ids)). "
+            "Still to invite: \(members.machines.namesJoinedByAnd(ids)). "
                 + "Next: raftctl invite \(cluster) | ssh \(host) raftctl join"
         ]
     }

@@ -42,7 +42,7 @@ struct MembersStatus {
 
     var machines: MachineNames { MachineNames(file) }
 
-    private func machineName(_ id: NodeID) -> String { machines.names([id]) }
+    private func machineName(_ id: NodeID) -> String { machines.namesJoinedByAnd([id]) }
 
     /// The ids of the peers in the cluster file, which are to become the members.
     private var desiredMembers: [NodeID] { file.listedPeers.map(\.id).sorted() }
@@ -289,7 +289,8 @@ struct MembersStatus {
             columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)],
             rows: rows)
         let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
-        let names = machines.usesHostNames ? machines.names(members) : members.commaSeparated
+        let names =
+            machines.usesHostNames ? machines.namesJoinedByAnd(members) : members.commaSeparated
         let present = record == nil ? [] : ["the members are \(names)"]
         let done = paint("the members are \(names), as in \(fileName)", .good)
         // The leader may still report a step of the change that has just been completed.

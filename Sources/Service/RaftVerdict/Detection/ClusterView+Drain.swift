@@ -14,7 +14,9 @@ extension ClusterView {
         guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
         let otherPeers = peers.filter { !ids.contains($0.id) }
         let problems = otherPeers.compactMap { peer in
-            reasonNotInQuorum(peer).map { " (\(machines.names([peer.id])): \($0.sentence))" }
+            reasonNotInQuorum(peer).map {
+                " (\(machines.namesJoinedByAnd([peer.id])): \($0.sentence))"
+            }
         }
         let workingPeerCount = otherPeers.count - problems.count
         guard workingPeerCount < quorum else { return nil }
@@ -39,7 +41,7 @@ extension ClusterView {
         guard let command = leader.command,
             command.timeInState < CommandReport.probationPeriod || command.failing != nil
         else { return nil }
-        return "the service has only just started on \(machines.names([leader.id]))"
+        return "the service has only just started on \(machines.namesJoinedByAnd([leader.id]))"
     }
 }
 

@@ -44,7 +44,7 @@ extension ClusterView {
         let isMixed = mayBootstrap ? lacking.count < reports.count : !lacking.isEmpty
         guard isMixed else { return [] }
         let owners =
-            (lacking.isEmpty ? [] : [machines.names(lacking)])
+            (lacking.isEmpty ? [] : [machines.namesJoinedByAnd(lacking)])
             + (mayBootstrap ? ["this machine"] : [])
         return [Finding(.mixedBootstrap, lacking, detail: owners.joined(separator: " and of "))]
     }

@@ -77,7 +77,8 @@ extension ClusterView {
             .subtracting(
                 sameSide
             ).sorted()
-        let sides = "one on \(machines.names(sameSide)) and another on \(machines.names(otherSide))"
+        let sides =
+            "one on \(machines.namesJoinedByAnd(sameSide)) and another on \(machines.namesJoinedByAnd(otherSide))"
         return [Finding(.twoHistories, sameSide + otherSide, detail: sides)]
     }
 }

@@ -28,7 +28,7 @@ extension ClusterView {
             makeFindings(.catchingUp, groupedBy: \.catchUp?.remainingDescription),
             makeFindings(.noVote) { peer -> String? in
                 guard peer.mayVote == false, members.contains(peer.id) else { return nil }
-                return peer.awaitedPeers.isEmpty ? "" : machines.names(peer.awaitedPeers)
+                return peer.awaitedPeers.isEmpty ? "" : machines.namesJoinedByAnd(peer.awaitedPeers)
             },
             peers.compactMap { peer in
                 guard peer.report != nil, leaderReport != nil, members.contains(peer.id) else {

@@ -50,7 +50,7 @@ extension ClusterView {
         let groups = makeFindings(.addressesDiffer) { peer -> String? in
             mayLead(peer) ? peer.command.map { $0.addresses ?? "none" } : nil
         }
-        let all = groups.map { "\($0.detail) on \(machines.names($0.peers))" }
+        let all = groups.map { "\($0.detail) on \(machines.namesJoinedByAnd($0.peers))" }
         let differ = Finding(
             .addressesDiffer, groups.flatMap(\.peers), detail: all.joined(separator: "; "))
         return unfit.map { $0.escalatedToFault(if: successors.isEmpty) }

@@ -38,13 +38,13 @@ extension ClusterView {
             report.leaderAndTerm == agreedLeader && report.mayVote != false && !report.isDiskHung
                 && members.contains(report.id) && !uncounted.contains(report.id)
         }
-        func exclusionRank(_ report: StateReport) -> (cuts: Int, Int) {
+        func removalPriority(_ report: StateReport) -> (cuts: Int, Int) {
             (voters.count { report.isCutOff(from: $0) }, report.isWillingToLead ? 0 : 1)
         }
         while let worst = voters.filter({ !$0.isLeader }).max(by: {
-            exclusionRank($0) < exclusionRank($1)
+            removalPriority($0) < removalPriority($1)
         }),
-            exclusionRank(worst).cuts > 0
+            removalPriority(worst).cuts > 0
         {
             voters.removeAll { $0.id == worst.id }
         }

@@ -16,7 +16,7 @@ extension SetupOutcome {
     init(of id: NodeID, in file: ClusterConfiguration, on facts: MachineFacts, _ view: ClusterView?)
     {
         self.init(
-            paths: facts.paths, id: id, machineName: MachineNames(file).names([id]),
+            paths: facts.paths, id: id, machineName: MachineNames(file).namesJoinedByAnd([id]),
             isListed: file.peer(id) != nil)
         guard let peer = facts.peer else { return }
         wasPeerRunning = true
