@@ -12,7 +12,7 @@ extension DatagramCodec {
     ///   - maximumBytes: The length of the query, which the reply must not exceed.
     /// - Returns: The bytes to send.
     /// - Throws: ``WireError/tooLong(bytes:)`` if not even the first change fits.
-    package func encode(
+    package func encodeLeaderChangePage(
         _ changes: [LeaderChange], from: NodeID, sequence: UInt64, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
         func makeReply(_ page: LeaderChangePage) -> Datagram {
@@ -48,8 +48,8 @@ extension DatagramCodec {
     ///   - maximumBytes: The length of the query, which the reply must not exceed.
     /// - Returns: The bytes to send.
     /// - Throws: ``WireError/tooLong(bytes:)`` if not even one line fits.
-    package func encode(
-        metrics lines: [String], after: UInt64, from: NodeID, sequence: UInt64, maximumBytes: Int
+    package func encodeMetricsPage(
+        _ lines: [String], after: UInt64, from: NodeID, sequence: UInt64, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
         func makeReply(_ text: String, _ next: UInt64?) -> Datagram {
             .reply(.metrics(MetricsPage(text: text, next: next)), from: from, sequence: sequence)

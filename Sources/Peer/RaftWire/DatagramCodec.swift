@@ -93,7 +93,7 @@ extension DatagramCodec {
     /// and so more room. To make these entries fit, an AppendEntries request always omits the
     /// sender's membership version. If the datagram is still too large, the request also omits the
     /// fields that are only hints.
-    package func encode(
+    package func encodeRaftMessage(
         _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
         var configuration = configuration

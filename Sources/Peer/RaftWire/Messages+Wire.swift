@@ -18,7 +18,7 @@ extension RequestVote: WireObject {
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(term, "term")
         try fields.write(candidate, "candidateId")
-        try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
+        try fields.writeLogPosition(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfSet(isPreVote, "preVote")
         try fitness.write(to: &fields)
         fields.writeIfSet(isLeadershipTransfer, "handOver")
@@ -80,7 +80,7 @@ extension AppendEntries: WireObject {
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(term, "term")
         try fields.write(leader, "leaderId")
-        try fields.write(previous, "prevLogTerm", "prevLogIndex")
+        try fields.writeLogPosition(previous, "prevLogTerm", "prevLogIndex")
         try fields.write(entries, "entries")
         try fields.write(commit, "leaderCommit")
         fields.writeIfPresent(cause?.rawValue, "cause")
@@ -255,7 +255,7 @@ extension Probe.Reply: WireObject {
         try fields.write(term, "term")
         fields.write(isLeader, "isLeader")
         fields.write(isEmpty, "empty")
-        try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
+        try fields.writeLogPosition(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfSet(isLeaderless, "leaderless")
         try fields.writeIfPresent(rememberedTerm, "remembered")
         if rememberedSpan > .zero { try fields.write(rememberedSpan, "rememberedMilliseconds") }

@@ -17,7 +17,7 @@ struct PageTests {
         var received: [LeaderChange] = []
         var pages = 0
         while received.count < changes.count {
-            let bytes = try codec.encode(
+            let bytes = try codec.encodeLeaderChangePage(
                 Array(changes.dropFirst(received.count)), from: NodeID(1), sequence: 2,
                 maximumBytes: maximumBytes)
             #expect(bytes.count <= maximumBytes)
@@ -35,7 +35,8 @@ struct PageTests {
 
     @Test("a page of the history holds as many leader changes as fit")
     func fullPage() throws {
-        let bytes = try codec.encode(changes, from: NodeID(1), sequence: 2, maximumBytes: 1_200)
+        let bytes = try codec.encodeLeaderChangePage(
+            changes, from: NodeID(1), sequence: 2, maximumBytes: 1_200)
         guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
             Issue.record("no history")
             return
@@ -54,7 +55,7 @@ struct PageTests {
         var changes = changes
         for index in changes.indices where index % 2 == 1 { changes[index].leader = nil }
         for maximumBytes in stride(from: 500, through: 1_200, by: 50) {
-            let bytes = try codec.encode(
+            let bytes = try codec.encodeLeaderChangePage(
                 changes, from: NodeID(1), sequence: 2, maximumBytes: maximumBytes)
             guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
                 Issue.record("no history")
@@ -71,7 +72,8 @@ struct PageTests {
     func longChange() throws {
         var change = changes[0]
         change.downtimes = (1...8).map { ServiceDowntime(.failed, from: .seconds($0 * 10_000_000)) }
-        let bytes = try codec.encode([change], from: NodeID(1), sequence: 2, maximumBytes: 400)
+        let bytes = try codec.encodeLeaderChangePage(
+            [change], from: NodeID(1), sequence: 2, maximumBytes: 400)
         guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
             Issue.record("no history")
             return
@@ -82,7 +84,8 @@ struct PageTests {
 
     @Test("an empty history gives an empty page")
     func noHistory() throws {
-        let bytes = try codec.encode([], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
+        let bytes = try codec.encodeLeaderChangePage(
+            [], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
         let page = LeaderChangePage(changes: [], hasMore: false)
         #expect(
             try codec.decode(bytes) == .reply(.leaderChanges(page), from: NodeID(1), sequence: 2))
@@ -93,7 +96,8 @@ struct PageTests {
     )
     func noRoom() {
         #expect(throws: WireError.self) {
-            try codec.encode(changes, from: NodeID(1), sequence: 2, maximumBytes: 100)
+            try codec.encodeLeaderChangePage(
+                changes, from: NodeID(1), sequence: 2, maximumBytes: 100)
         }
     }
 
@@ -103,8 +107,8 @@ struct PageTests {
         var text = ""
         var next: UInt64? = 0
         while let after = next {
-            let bytes = try codec.encode(
-                metrics: lines, after: after, from: NodeID(1), sequence: 2, maximumBytes: 1_200)
+            let bytes = try codec.encodeMetricsPage(
+                lines, after: after, from: NodeID(1), sequence: 2, maximumBytes: 1_200)
             guard case .reply(.metrics(let page), _, _) = try codec.decode(bytes) else {
                 Issue.record("no metrics")
                 return
@@ -119,8 +123,8 @@ struct PageTests {
         "an offset past the last line of the metrics gives an empty final page",
         arguments: [2, Limits.maximumNumber])
     func behindTheEnd(_ after: UInt64) throws {
-        let bytes = try codec.encode(
-            metrics: ["one", "two"], after: after, from: NodeID(1), sequence: 2,
+        let bytes = try codec.encodeMetricsPage(
+            ["one", "two"], after: after, from: NodeID(1), sequence: 2,
             maximumBytes: 1_200)
         let page = MetricsPage(text: "", next: nil)
         #expect(try codec.decode(bytes) == .reply(.metrics(page), from: NodeID(1), sequence: 2))

@@ -76,7 +76,7 @@ extension RaftServer {
             enqueueReply(bytes, to: client, promisesNothing: true, &step)
             return nil
         case .leaderChanges(let number):
-            bytes = try? codec.encode(
+            bytes = try? codec.encodeLeaderChangePage(
                 leaderHistory.changes(after: number, at: step.now), from: node.id,
                 sequence: client.sequence, maximumBytes: client.maximumReplyBytes)
             enqueueReply(bytes, to: client, promisesNothing: true, &step)
@@ -116,8 +116,8 @@ extension RaftServer {
         _ metrics: PrometheusText, afterLine line: UInt64, to client: ReplyRecipient,
         _ step: inout ServerStep
     ) {
-        let bytes = try? codec.encode(
-            metrics: metrics.lines, after: line, from: node.id, sequence: client.sequence,
+        let bytes = try? codec.encodeMetricsPage(
+            metrics.lines, after: line, from: node.id, sequence: client.sequence,
             maximumBytes: client.maximumReplyBytes)
         enqueueReply(bytes, to: client, promisesNothing: true, &step)
     }

@@ -56,7 +56,7 @@ extension RaftServer {
             return nil
         }
         do throws(WireError) {
-            let bytes = try codec.encode(
+            let bytes = try codec.encodeRaftMessage(
                 envelope, from: node.id, advertisedConfiguration, maximumBytes: maximumMessageBytes)
             counters.countSentMessage(envelope.message)
             let signed = authentication.sign(bytes, to: envelope.to, at: step.now)

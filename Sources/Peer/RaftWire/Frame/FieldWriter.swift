@@ -33,7 +33,7 @@ struct FieldWriter {
     }
 
     /// Writes a log position as two fields, one for its term and one for its index.
-    mutating func write(
+    mutating func writeLogPosition(
         _ position: LogPosition, _ term: String, _ index: String
     ) throws(WireError) {
         try write(position.term, term)
@@ -77,7 +77,7 @@ struct FieldWriter {
         if let duration { try write(duration, field) }
     }
 
-    mutating func write(
+    mutating func writeNestedObject(
         _ field: String, with write: (inout FieldWriter) throws(WireError) -> Void
     ) throws(WireError) {
         json.open("{", field)
@@ -86,7 +86,7 @@ struct FieldWriter {
     }
 
     mutating func write(_ object: some WireObject, _ field: String) throws(WireError) {
-        try write(field) { fields throws(WireError) in try object.write(to: &fields) }
+        try writeNestedObject(field) { fields throws(WireError) in try object.write(to: &fields) }
     }
 
     mutating func write(_ elements: [some WireObject], _ field: String) throws(WireError) {

@@ -102,7 +102,9 @@ extension Datagram {
         case .query(let query, let sequence):
             try frame.write(sequence, "seq")
             frame.write(query.rpc.name, "rpc")
-            try frame.write("args") { fields throws(WireError) in try query.write(to: &fields) }
+            try frame.writeNestedObject("args") { fields throws(WireError) in
+                try query.write(to: &fields)
+            }
         case .reply(let reply, let from, let sequence):
             try frame.write(from, "from")
             try frame.write(sequence, "seq")

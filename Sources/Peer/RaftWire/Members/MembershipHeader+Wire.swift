@@ -45,7 +45,7 @@ extension FieldReader {
 extension FieldWriter {
     mutating func writeIfPresent(_ foreignPeer: ForeignPeer?) throws(WireError) {
         guard let foreignPeer else { return }
-        try write("stranger") { fields throws(WireError) in
+        try writeNestedObject("stranger") { fields throws(WireError) in
             fields.write(foreignPeer.kind.rawValue, "kind")
             try fields.write(foreignPeer.id, "id")
             fields.write(foreignPeer.address, "address")

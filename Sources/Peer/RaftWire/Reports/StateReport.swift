@@ -312,7 +312,7 @@ extension StateReport: ReplyBody {
         try fields.writeOrNull(leader, "leader")
         try fields.writeOrNull(votedFor, "votedFor")
         try fields.write(commitIndex, "commitIndex")
-        try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
+        try fields.writeLogPosition(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfPresent(cause, "cause")
         try fields.writeIfPresent(lease, "lease")
         fields.writeIfSet(reportsLeaseHeld, "holdsLease")

@@ -81,13 +81,13 @@ extension StoreDatagram: WireObject {
 }
 
 extension StoreReply: ReplyBody {
-    private enum Status: String {
+    private enum ReplyStatus: String {
         case answer, incomplete, pending, unknownQuestion, notLeader, busy, undecided, forbidden,
             noStore
     }
 
     init(_ fields: FieldReader) throws(WireError) {
-        let status: Status = try fields.enumCase("status")
+        let status: ReplyStatus = try fields.enumCase("status")
         switch status {
         case .answer: self = .response(try PayloadPiece(fields))
         case .incomplete: self = .incomplete
@@ -110,7 +110,7 @@ extension StoreReply: ReplyBody {
         }
     }
 
-    private var status: Status {
+    private var status: ReplyStatus {
         switch self {
         case .response: .answer
         case .incomplete: .incomplete
