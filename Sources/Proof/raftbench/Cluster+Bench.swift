@@ -76,7 +76,7 @@ final class AutoKilledProcess {
 let raftbenchPath = pathOfBuiltProgram("raftbench")
 
 /// A failure that a benchmark inflicts on the leader in order to cause a failover.
-enum Fault: Equatable {
+enum LeaderFault: Equatable {
     /// A signal is sent to the leader's `raftd`.
     ///
     /// If `withGuard` is `true`, the signal also goes to the guard, the helper process that

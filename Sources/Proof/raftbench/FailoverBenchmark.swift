@@ -49,16 +49,16 @@ extension Benchmark {
 /// runs the service.
 struct FailoverBenchmark {
     let cluster: Cluster
-    let fault: Fault
+    let fault: LeaderFault
 
     /// Whether a round lasts until the service has started on the new leader, instead of ending
     /// with the election.
     let waitsForService: Bool
 
-    private(set) var rounds: [Round] = []
+    private(set) var rounds: [FailoverMeasurement] = []
 
     /// The measurements of a single failover.
-    struct Round {
+    struct FailoverMeasurement {
         /// The time from the fault until a new leader was elected.
         ///
         /// If `waitsForService` is set, the time runs until the service has started on the new
@@ -90,7 +90,7 @@ struct FailoverBenchmark {
         try progress.runRounds(options.rounds) {
             for index in runs.indices { try runs[index].runRound() }
         }
-        return zip(runs, options.variants).map { $0.report(of: $1) }
+        return zip(runs, options.variants).map { $0.makeReport(for: $1) }
     }
 
     /// Takes the leader down at a random moment between two heartbeats, measures the failover, and
@@ -108,7 +108,7 @@ struct FailoverBenchmark {
     }
 
     /// Takes the leader down, and measures the time until the service has started in a later term.
-    private func measureServiceFailover(from old: LeaderAndTerm) throws -> Round {
+    private func measureServiceFailover(from old: LeaderAndTerm) throws -> FailoverMeasurement {
         guard try waitForServiceStart(where: { $0.term == old.term }) != nil else {
             throw TimeoutError("the command does not run on \(old)")
         }
@@ -117,7 +117,7 @@ struct FailoverBenchmark {
         guard let start = try waitForServiceStart(where: { $0.term > old.term }) else {
             throw TimeoutError("the command has not started again after \(old)")
         }
-        return Round(
+        return FailoverMeasurement(
             duration: start.time - faultTime, termsUsed: start.term.number - old.term.number,
             cause: "started"
         )
@@ -136,7 +136,7 @@ struct FailoverBenchmark {
         }
     }
 
-    func report(of variant: ClusterVariant) -> Report {
+    func makeReport(for variant: ClusterVariant) -> Report {
         let sample = DurationSample(rounds.map(\.duration))
         let termsUsed = rounds.map(\.termsUsed).reduce(0, +)
         // Every term beyond the first of each round had no leader, or lost its leader at once.
@@ -175,8 +175,8 @@ extension Cluster {
     /// The peers are polled every millisecond, which is therefore the resolution of the
     /// measurement.
     func measureFailover(
-        from old: LeaderAndTerm, causedBy fault: Fault
-    ) throws -> (round: FailoverBenchmark.Round, start: Instant) {
+        from old: LeaderAndTerm, causedBy fault: LeaderFault
+    ) throws -> (round: FailoverBenchmark.FailoverMeasurement, start: Instant) {
         let survivors = ids.filter { $0 != old.leader }
         let majority = ids.count / 2 + 1
         let start = Instant.now
@@ -187,9 +187,9 @@ extension Cluster {
             reports in
             let others = survivors.compactMap { reports[$0] }
             guard let new = others.agreedLeader(quorum: majority), new.term > old.term else {
-                return nil as FailoverBenchmark.Round?
+                return nil as FailoverBenchmark.FailoverMeasurement?
             }
-            return FailoverBenchmark.Round(
+            return FailoverBenchmark.FailoverMeasurement(
                 duration: Instant.now - start, termsUsed: new.term.number - old.term.number,
                 cause: reports[new.leader]?.cause ?? "unknown")
         }

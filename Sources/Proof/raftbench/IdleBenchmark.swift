@@ -65,9 +65,11 @@ private struct IdleBenchmark {
         )
     }
 
-    var reports: [Report] { ids.indices.map { report(of: ids[$0], before[$0], after[$0]) } }
+    var reports: [Report] { ids.indices.map { makeReport(for: ids[$0], before[$0], after[$0]) } }
 
-    private func report(of id: NodeID, _ before: ResourceUsage, _ after: ResourceUsage) -> Report {
+    private func makeReport(for id: NodeID, _ before: ResourceUsage, _ after: ResourceUsage)
+        -> Report
+    {
         let processorTime = after.peer.processorMicroseconds - before.peer.processorMicroseconds
         let wakeUps = after.peer.voluntarySwitches - before.peer.voluntarySwitches
         let guardian = before.guardian.flatMap { first in

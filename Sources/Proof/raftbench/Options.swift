@@ -8,7 +8,7 @@ struct Options {
     let benchmark: Benchmark
     let peers: Int
     let rounds: Int
-    let fault: Fault
+    let fault: LeaderFault
     let isJSON: Bool
     /// The cluster configurations to compare, of which the first is the baseline.
     let variants: [ClusterVariant]
@@ -36,7 +36,7 @@ struct Options {
         self.benchmark = benchmark
         peers = try arguments.integerValue(of: .peers, in: benchmark.minimumPeers...101, default: 3)
         rounds = try arguments.integerValue(of: .rounds, in: 1...100_000, default: 50)
-        fault = try arguments.fault(among: benchmark.signals)
+        fault = try arguments.selectedFault(among: benchmark.signals)
         isJSON = arguments.has(.json)
         variants =
             [ClusterVariant()] + (arguments.has(.compare) ? [ClusterVariant(isProbing: false)] : [])
@@ -79,7 +79,7 @@ extension ParsedArguments {
         try number(flag, in: range).map { Int($0) } ?? fallback
     }
 
-    fileprivate func fault(among signals: [Signal]) throws(UsageError) -> Fault {
+    fileprivate func selectedFault(among signals: [Signal]) throws(UsageError) -> LeaderFault {
         let flag = Flag.signalFlag(choices: signals)
         if has(.deaf) {
             guard has(flag) || has(.withGuard) else { return .incomingTrafficLoss }

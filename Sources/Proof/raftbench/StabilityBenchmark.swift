@@ -56,7 +56,7 @@ struct StabilityBenchmark {
         return try options.variants.map { variant in
             var benchmark = try StabilityBenchmark(variant, options, progress)
             try benchmark.run()
-            return benchmark.report(of: variant)
+            return benchmark.makeReport(for: variant)
         }
     }
 
@@ -131,7 +131,7 @@ struct StabilityBenchmark {
         try pollForLeaderChanges(for: .milliseconds(Int.random(in: 50...1_000)))
     }
 
-    private func report(of variant: ClusterVariant) -> Report {
+    private func makeReport(for variant: ClusterVariant) -> Report {
         let duration = Instant.now - start
         let terms = highestTerm.number - initialLeader.term.number
         var conditions = ["\(options.peers) peers", "\(duration.components.seconds) s"]

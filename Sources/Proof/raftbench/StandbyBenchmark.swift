@@ -69,7 +69,7 @@ struct StandbyBenchmark {
                 try runs[index].runRound()
             }
         }
-        return runs.map(\.report) + [baseline.report(of: ClusterVariant())]
+        return runs.map(\.report) + [baseline.makeReport(for: ClusterVariant())]
     }
 
     private init(_ options: Options, usesStandby: Bool) throws {
