@@ -46,15 +46,15 @@ extension Preflight {
     /// After a power cut, no machine would have that address until a leader is elected, and no
     /// leader could be elected without the name server.
     private mutating func checkNameServerDependency(on floating: FloatingAddress) {
-        func words(_ path: String) -> [String] {
+        func wordsInFile(_ path: String) -> [String] {
             let text = String(systemBytes: (try? FileUtilities.read(path, atMost: 1 << 24)) ?? [])
             return text.split(whereSeparator: \.isNewline)
                 .flatMap { $0.prefix { !"#;".contains($0) }.split(whereSeparator: \.isWhitespace) }
                 .map { $0.lowercased() }
         }
-        let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].flatMap(words)
+        let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].flatMap(wordsInFile)
         guard servers.contains(where: floating.isMentioned) else { return }
-        let known = words("/etc/hosts")
+        let known = wordsInFile("/etc/hosts")
         let names = runOptions.configuration.peers.map(\.address).filter {
             $0.isName && !known.contains($0.host.lowercased())
         }
