@@ -33,7 +33,7 @@ enum DistanceCommand {
     /// time.
     ///
     /// The result is whether every run ended with a leader.
-    static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
+    static func measureLeaderlessTimes(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
         let sizes = try arguments.parseList(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
         let trials = try arguments.parseList(trial, LeadershipTrial.init(rawValue:))
         let roundTrips = try arguments.parseList(roundTrip, parseMicroseconds)

@@ -46,7 +46,7 @@ enum ExploreCommand {
 
     /// Runs the exploration, prints its results, and returns the exit status.
     static func run(_ arguments: ParsedArguments) throws(UsageError) -> CInt {
-        let timeLimit = try arguments.seconds(seconds) ?? 600
+        let timeLimit = try arguments.parseSeconds(seconds) ?? 600
         let memoryLimit = try arguments.decimal(memory, upTo: 1_000_000) ?? 8
         let bounds = try parseBounds(arguments)
         let line = ProgressLine()
@@ -85,11 +85,11 @@ enum ExploreCommand {
         -> Explorer.Bounds
     {
         var bounds = Explorer.Bounds.standard
-        bounds.peers = try arguments.count(peers, in: 1...7) ?? bounds.peers
-        bounds.terms = try arguments.count(terms, in: 1...12) ?? bounds.terms
-        bounds.crashes = try arguments.count(crashes, in: 0...15) ?? 0
-        bounds.wipes = try arguments.count(wipes, in: 0...1) ?? 0
-        bounds.entries = try arguments.count(entries, in: 0...4) ?? 0
+        bounds.peers = try arguments.parseCount(peers, in: 1...7) ?? bounds.peers
+        bounds.terms = try arguments.parseCount(terms, in: 1...12) ?? bounds.terms
+        bounds.crashes = try arguments.parseCount(crashes, in: 0...15) ?? 0
+        bounds.wipes = try arguments.parseCount(wipes, in: 0...1) ?? 0
+        bounds.entries = try arguments.parseCount(entries, in: 0...4) ?? 0
         bounds.isProbing = arguments.has(probing)
         bounds.transfersLeadership = arguments.has(transfers) || arguments.has(handOver)
         bounds.startsWithEmptyDisks = arguments.has(fresh)

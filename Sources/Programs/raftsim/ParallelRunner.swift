@@ -13,7 +13,7 @@ import RaftSimulation
 /// If a worker dies, the summary is marked as incomplete and `run()` throws, so that a crash cannot
 /// pass for a run without violations.
 struct ParallelRunner {
-    let options: Options
+    let options: SimulationOptions
     let seeds: Range<UInt64>
     var finishedCount = 0
     var failedSeeds: [UInt64] = []

@@ -29,7 +29,7 @@ enum Program {
         switch arguments.command {
         case ExploreCommand.syntax.name: try ExploreCommand.run(arguments)
         case DistanceCommand.syntax.name:
-            try DistanceCommand.measure(arguments) ? success : violation
+            try DistanceCommand.measureLeaderlessTimes(arguments) ? success : violation
         case _: try runWithoutSubcommand(arguments) ? success : violation
         }
     }
@@ -37,10 +37,10 @@ enum Program {
     /// Runs the task that the flags select when there is no subcommand, and returns whether it
     /// succeeded.
     private static func runWithoutSubcommand(_ arguments: ParsedArguments) throws -> Bool {
-        func options() throws -> Options { try Options(arguments) }
-        if let seeds = try arguments.range(.worker) {
+        func options() throws -> SimulationOptions { try SimulationOptions(arguments) }
+        if let seeds = try arguments.parseRange(.worker) {
             try options().runWorker(seeds: seeds)
-        } else if let seeds = try arguments.range(.seeds) {
+        } else if let seeds = try arguments.parseRange(.seeds) {
             var runs = ParallelRunner(options: try options(), seeds: seeds)
             return try runs.run()
         } else if let seed = try arguments.number(.seed, in: 0...UInt64.max) {

@@ -2,7 +2,7 @@ import RaftPOSIX
 import RaftPage
 import RaftSimulation
 
-extension Options {
+extension SimulationOptions {
     /// Writes a web page for each lesson and an index page to a directory.
     ///
     /// The result is `false` if the narration of a lesson does not match its recorded runs.

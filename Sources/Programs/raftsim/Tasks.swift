@@ -4,7 +4,7 @@ import RaftSimulation
 
 // The tasks of `raftsim` that need no subcommand. The exception is `--seeds`, which
 // `ParallelRunner` implements.
-extension Options {
+extension SimulationOptions {
     /// Runs one seed, writes the requested output, and returns `true` if there was no violation.
     func runSeed(_ seed: UInt64) throws -> Bool {
         let simulation = simulation(of: seed)

@@ -17,7 +17,7 @@ final class WorkerProcess {
     var descriptor: CInt { reader.rawValue }
 
     /// Starts another instance of `raftsim` as a worker for these seeds.
-    init(_ options: Options, _ seeds: Range<UInt64>) throws(SystemError) {
+    init(_ options: SimulationOptions, _ seeds: Range<UInt64>) throws(SystemError) {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
         reader = pipe.takeReader()

@@ -5,7 +5,7 @@ import RaftSimulation
 /// The command-line options of `raftsim` when it is run without a subcommand.
 ///
 /// They determine which simulation runs for each seed.
-struct Options {
+struct SimulationOptions {
     /// The cluster sizes, which successive seeds cycle through.
     let sizes: ClosedRange<Int>
 
@@ -33,11 +33,11 @@ struct Options {
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
         sizes = try arguments.clusterSizes()
-        jobs = try arguments.count(.jobs, in: 1...1_024) ?? 1
-        seconds = try arguments.seconds(.seconds) ?? 20
-        pace = try arguments.count(.pace, in: 1...64) ?? 1
-        clients = try arguments.count(.clients, in: 0...64)
-        burst = try arguments.count(.burst, in: 1...1_024)
+        jobs = try arguments.parseCount(.jobs, in: 1...1_024) ?? 1
+        seconds = try arguments.parseSeconds(.seconds) ?? 20
+        pace = try arguments.parseCount(.pace, in: 1...64) ?? 1
+        clients = try arguments.parseCount(.clients, in: 0...64)
+        burst = try arguments.parseCount(.burst, in: 1...1_024)
         hasStandbys = arguments.has(.standby)
         hasResources = arguments.has(.resources)
         isFixed = arguments.has(.fixed)
@@ -46,7 +46,7 @@ struct Options {
         hasDefects = arguments.has(.defects)
         timeout = try arguments.durationValue(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
-        changes = try arguments.count(.changes, in: 1...100)
+        changes = try arguments.parseCount(.changes, in: 1...100)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
         pagePath = arguments.value(.page)
@@ -66,14 +66,14 @@ struct Options {
 }
 
 extension ParsedArguments {
-    func count(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> Int? {
+    func parseCount(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> Int? {
         try number(flag, in: range).map { Int($0) }
     }
 
     /// Parses a flag whose value is a duration, and returns it in seconds.
     ///
     /// The result is `nil` if the flag is absent.
-    func seconds(_ flag: Flag) throws(UsageError) -> Double? {
+    func parseSeconds(_ flag: Flag) throws(UsageError) -> Double? {
         let allowed = Duration.microseconds(1)...Duration.seconds(1_000_000)
         return try durationValue(flag, in: allowed, unit: .seconds).map { $0 / .seconds(1) }
     }
@@ -82,12 +82,12 @@ extension ParsedArguments {
     /// single size.
     fileprivate func clusterSizes() throws(UsageError) -> ClosedRange<Int> {
         guard value(.peers) != "all" else { return 1...7 }
-        let size = try count(.peers, in: 1...101) ?? 5
+        let size = try parseCount(.peers, in: 1...101) ?? 5
         return size...size
     }
 
     /// Parses a half-open range (`0..1000`, `0..<1000`) or a closed one (`0-999`, `0...999`).
-    func range(_ flag: Flag) throws(UsageError) -> Range<UInt64>? {
+    func parseRange(_ flag: Flag) throws(UsageError) -> Range<UInt64>? {
         guard let text = value(flag) else { return nil }
         for (separator, extra) in [("..<", UInt64(0)), ("...", 1), ("..", 0), ("-", 1)] {
             let ends = text.split(separator: separator, omittingEmptySubsequences: false)
@@ -117,7 +117,7 @@ extension ParsedArguments {
     }
 }
 
-extension Options {
+extension SimulationOptions {
     /// Returns the simulation for a seed, adjusted by these options.
     func simulation(of seed: UInt64) -> Simulation {
         let peers = sizes.lowerBound + Int(seed % UInt64(sizes.count))
@@ -159,15 +159,17 @@ extension Options {
 
     /// Returns the command-line arguments for all options that influence the course of a run.
     func commandLineFlags(peers: String, seconds: Double, without: [FaultKind]) -> [String] {
-        func list(_ kinds: [FaultKind]) -> String? {
+        func commaSeparated(_ kinds: [FaultKind]) -> String? {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }
         let values: KeyValuePairs<Flag, String?> = [
             .peers: peers,
             .seconds: changes == nil && !hasHiccups && !hasDefects ? "\(seconds)" : nil,
             .changes: changes?.description, .pace: pace == 1 ? nil : "\(pace)",
-            .clients: clients?.description, .burst: burst?.description, .with: list(requiredFaults),
-            .without: list(without), .electionTimeout: timeout.map { "\($0.milliseconds)ms" },
+            .clients: clients?.description, .burst: burst?.description,
+            .with: commaSeparated(requiredFaults),
+            .without: commaSeparated(without),
+            .electionTimeout: timeout.map { "\($0.milliseconds)ms" },
         ]
         let switches: KeyValuePairs<Flag, Bool> = [
             .standby: hasStandbys, .fixed: isFixed, .verdict: checksVerdict,
