@@ -25,8 +25,8 @@ extension Explorer {
             return node.handle(event, at: now, using: &generator)
         }
 
-        /// Processes a message that carries its sender's membership header, as `RaftNode.receiveMessage`
-        /// does.
+        /// Processes a message that carries its sender's membership header, as
+        /// `RaftNode.receiveMessage` does.
         var receive:
             @Sendable (inout RaftNode, Message, NodeID, MembershipHeader, UInt64, Instant) -> Output =
                 {

@@ -21,8 +21,8 @@ package import Raft
 /// 2. The check's exit arrives in `handleTaskEnd`, which has the schedule count the failure. If the
 ///    check times out instead, `HealthCheckSchedule.advance(at:)` counts the failure, and
 ///    `superviseRunningService` kills the check.
-/// 3. `applyHealthCheckResult` reports each counted failure to `raftd`. When the limit is reached (by
-///    default, 3 in a row), it calls `beginGracefulStop`, which asks the service to stop.
+/// 3. `applyHealthCheckResult` reports each counted failure to `raftd`. When the limit is reached
+///    (by default, 3 in a row), it calls `beginGracefulStop`, which asks the service to stop.
 /// 4. If the service is still running after ``GuardPlan/stopGrace``, `enforcePhaseDeadlines` kills
 ///    it.
 /// 5. When no process is left, `handleAllDescendantsExited` removes the floating addresses and

@@ -9,8 +9,8 @@ package import RaftStore
 ///
 /// The handler does no I/O. Its caller owns the Unix socket and the clock, and drives it in a loop:
 ///
-/// 1. ``parseWaitingRequests(at:isFromCommand:)`` parses the new HTTP requests, and returns the proposals
-///    and reads to pass to `ServiceServer`.
+/// 1. ``parseWaitingRequests(at:isFromCommand:)`` parses the new HTTP requests, and returns the
+///    proposals and reads to pass to `ServiceServer`.
 /// 2. ``respondWithStoreResults(_:from:at:)`` turns the server's results into HTTP responses.
 /// 3. ``advance(to:)`` handles the requests that have timed out.
 /// 4. ``takeAnsweredConnections()`` tells the caller which connections have a response to send.
@@ -104,7 +104,8 @@ package struct StoreHTTPHandler: Sendable {
         }
     }
 
-    /// Whether `parseWaitingRequests` has work to do, such as a new request or a change to propose again.
+    /// Whether `parseWaitingRequests` has work to do, such as a new request or a change to propose
+    /// again.
     private var hasWorkDue: Bool {
         if hasLeadStateChanged { return true }
         if !withdrawnListings.isEmpty || requests.values.contains(where: \.needsReadTicket) {

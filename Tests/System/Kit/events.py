@@ -76,7 +76,7 @@ def reasons():
     found = {}
     for text in sources("Raft/**/*.swift", "Service/RaftGuard/**/*.swift"):
         for match in re.finditer(
-                r"enum (Kind|Reason|ElectionCause): String.*?\{(.*?)\n *(?:\}|var |public var )", text, re.S):
+                r"enum (Kind|Reason|RunEndReason|ElectionCause): String.*?\{(.*?)\n *(?:\}|var |public var )", text, re.S):
             owner = match[1] if match[1] in REASONS else \
                 re.findall(r"^(?:public |package )?(?:extension|struct|enum) (\w+)", text[:match.start()], re.M)[-1]
             if owner in REASONS:

@@ -57,8 +57,8 @@ extension RaftServer {
         return serviceStateQuery?.reply
     }
 
-    /// Stores a datagram if it is the leader's reply to ``queryLeaderForServiceState(_:)``, and returns
-    /// whether it was.
+    /// Stores a datagram if it is the leader's reply to ``queryLeaderForServiceState(_:)``, and
+    /// returns whether it was.
     mutating func receiveServiceStateReply(_ datagram: IncomingDatagram) -> Bool {
         guard let open = serviceStateQuery, peers.peer(at: datagram.source) == open.leader,
             let (_, report) = open.query.decodeReply(in: datagram, codec)

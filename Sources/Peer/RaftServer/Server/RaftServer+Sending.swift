@@ -98,8 +98,8 @@ extension RaftServer {
         peers.endpoint(of: peer, at: now)
     }
 
-    /// Returns the key and the session that ``makeTimeoutNowDatagram(to:lease:at:)`` would sign with, or
-    /// `nil` if there are no keys.
+    /// Returns the key and the session that ``makeTimeoutNowDatagram(to:lease:at:)`` would sign
+    /// with, or `nil` if there are no keys.
     ///
     /// When the result changes, earlier orders for that peer are no longer valid.
     package func signingKeyAndSession(with peer: NodeID) -> SigningKeyAndSession? {

@@ -9,8 +9,8 @@ internal import RaftServer
 /// `raftsim --stories` writes each lesson as a web page. The runs are simulated whenever a lesson
 /// is created, so they always show the current algorithm.
 ///
-/// To build a lesson, script a `ScriptedCluster` and pass it to `addScriptedRun(_:as:edit:)`. Then call
-/// `narrate(_:_:_:_:view:notes:)` for each step of the narration, which is called a passage. A
+/// To build a lesson, script a `ScriptedCluster` and pass it to `addScriptedRun(_:as:edit:)`. Then
+/// call `narrate(_:_:_:_:view:notes:)` for each step of the narration, which is called a passage. A
 /// passage has a `SceneFinder` that locates its moment in the run, a sentence for the reader, and
 /// the `LessonAssertion` values on which that sentence relies.
 ///
