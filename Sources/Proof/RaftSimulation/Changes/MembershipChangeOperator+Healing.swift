@@ -24,7 +24,8 @@ extension MembershipChangeOperator {
             if runCluster(
                 withinMilliseconds: 2_500, until: { $0.cluster.hasFullyAdopted($0.targetFile) })
             {
-                cluster.checker.latestService = cluster.checker.serviceIndex(ofMachine: members[0])
+                cluster.checker.latestClusterChain = cluster.checker.clusterChainIndex(
+                    ofMachine: members[0])
                 return
             }
             guard hasNoViolations else { return }

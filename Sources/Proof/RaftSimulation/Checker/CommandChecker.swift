@@ -29,15 +29,17 @@ struct CommandChecker: Sendable {
     /// The lease expiry that each peer has most recently promised to its guard process.
     private var promisedLeaseEnds: [Int: Instant] = [:]
 
-    /// For each peer, the index of the service that it most recently led, where a missing entry
-    /// means 0.
+    /// For each peer, the index of the cluster chain in which it most recently led, where a missing
+    /// entry means 0.
     ///
-    /// A run begins with service 0. Another bootstrap begins a separate service, and so does a
-    /// recovery that may lose entries (see `TrackedCluster`). Commands of separate services may run
-    /// at the same time.
-    var services: [Int: Int] = [:]
+    /// A cluster chain is a series of clusters that are linked by lossless recoveries (see
+    /// `TrackedCluster`). A run begins with chain 0. Another bootstrap begins a separate chain, and
+    /// so does a recovery that may lose entries. Commands in separate chains may run at the same
+    /// time.
+    var clusterChains: [Int: Int] = [:]
 
-    /// The latest fencing token of each service, together with the peer whose command received it.
+    /// The latest fencing token of each cluster chain (clusters linked by lossless recoveries),
+    /// together with the peer whose command received the token.
     private var tokens: [Int: LeaderIndexAndTerm] = [:]
 
     /// The time at which each peer learned that its command had ended without being asked to.
@@ -158,8 +160,8 @@ struct CommandChecker: Sendable {
             notCleanedUp.insert(index)
         }
         lateCleanups.remove(index)
-        let service = services[index] ?? 0
-        if let token = tokens[service] {
+        let clusterChain = clusterChains[index] ?? 0
+        if let token = tokens[clusterChain] {
             let isOlder = term < token.term
             let isReusedByOtherPeer = term == token.term && index != token.peer
             if isOlder || isReusedByOtherPeer {
@@ -168,10 +170,11 @@ struct CommandChecker: Sendable {
                     "its command gets term \(term) after peer \(other)'s got \(token.term)")
             }
         }
-        tokens[service] = LeaderIndexAndTerm(peer: index, term: term)
+        tokens[clusterChain] = LeaderIndexAndTerm(peer: index, term: term)
         let end = promisedLeaseEnds[index] ?? .zero
         leaseEnds[index] = end
-        if let other = leaseEnds.keys.filter({ $0 != index && sharesService($0, index) }).min() {
+        if let other = leaseEnds.keys.filter({ $0 != index && sharesClusterChain($0, index) }).min()
+        {
             violations.append("its command starts while peer \(NodeID(at: other))'s still runs")
         } else if now >= end {
             violations.append("its command starts when its lease has ended")
@@ -179,19 +182,20 @@ struct CommandChecker: Sendable {
         return violations
     }
 
-    /// Returns whether two peers last led the same service, so that their commands must not
-    /// overlap.
-    private func sharesService(_ first: Int, _ second: Int) -> Bool {
-        services[first, default: 0] == services[second, default: 0]
+    /// Returns whether two peers last led in the same cluster chain (clusters linked by lossless
+    /// recoveries), so that their commands must not overlap.
+    private func sharesClusterChain(_ first: Int, _ second: Int) -> Bool {
+        clusterChains[first, default: 0] == clusterChains[second, default: 0]
     }
 
-    /// Carries the latest fencing token over from the service `earlier` to its replacement
-    /// `service`.
+    /// Carries the latest fencing token over from the cluster chain `earlier` to its replacement
+    /// `clusterChain`.
     ///
-    /// A recovery that may lose entries counts as a new service. Its fencing tokens must
-    /// nevertheless be higher than the old ones.
-    mutating func inheritFencingToken(of earlier: Int, in service: Int) {
-        tokens[service] = tokens[earlier]
+    /// A cluster chain is a series of clusters that are linked by lossless recoveries (see
+    /// `TrackedCluster`). A recovery that may lose entries begins a new chain, whose fencing tokens
+    /// must nevertheless be higher than the old ones.
+    mutating func inheritFencingToken(of earlier: Int, in clusterChain: Int) {
+        tokens[clusterChain] = tokens[earlier]
     }
 
     /// Records that a peer's command has ended, and checks that it did not outlive its lease.
@@ -252,7 +256,7 @@ extension CommandChecker {
         of resource: String, among holders: Set<Int>, by index: Int, at now: Instant
     ) -> [String] {
         guard holders.contains(index) else { return [] }
-        let others = holders.filter { $0 != index && sharesService($0, index) }
+        let others = holders.filter { $0 != index && sharesClusterChain($0, index) }
         guard let other = others.min() else {
             return checkLeaseOverrun(of: resource, index, at: now)
         }

@@ -15,12 +15,12 @@ struct LeaseChecker: Sendable {
     /// The latest time at which each peer's lease can end, by machine index.
     private(set) var ends: [TrueTime] = []
 
-    /// For each peer, the index of the service that it most recently led.
+    /// For each peer, the index of the cluster chain in which it most recently led.
     ///
-    /// A run begins with service 0. Another bootstrap begins a separate service, and so does a
-    /// recovery that may lose entries (see `TrackedCluster`). Leases of separate services may
-    /// overlap.
-    private var services: [Int] = []
+    /// A cluster chain is a series of clusters that are linked by lossless recoveries (see
+    /// `TrackedCluster`). A run begins with chain 0. Another bootstrap begins a separate chain, and
+    /// so does a recovery that may lose entries. Leases in separate chains may overlap.
+    private var clusterChains: [Int] = []
 
     /// The time at which each peer was last seen without a lease.
     ///
@@ -42,17 +42,17 @@ struct LeaseChecker: Sendable {
     /// Starts tracking one more peer.
     mutating func addPeer() {
         ends.append(.zero)
-        services.append(0)
+        clusterChains.append(0)
         lastSeenWithoutLease.append(.zero)
         terms.append(.zero)
         advertisedEnds.append(.zero)
     }
 
-    /// Records that a peer now leads this service, and forgets any lease that the peer had in
-    /// another service.
-    mutating func assignPeer(_ index: Int, toService service: Int) {
-        if services[index] != service {
-            services[index] = service
+    /// Records that a peer now leads in this cluster chain (clusters linked by lossless
+    /// recoveries), and forgets any lease that the peer had in another chain.
+    mutating func assignPeer(_ index: Int, toClusterChain clusterChain: Int) {
+        if clusterChains[index] != clusterChain {
+            clusterChains[index] = clusterChain
             ends[index] = .zero
         }
     }
@@ -86,7 +86,7 @@ struct LeaseChecker: Sendable {
     {
         ends[holder] = max(ends[holder], end)
         return ends.indices.filter {
-            $0 != holder && ends[$0] > start && services[$0] == services[holder]
+            $0 != holder && ends[$0] > start && clusterChains[$0] == clusterChains[holder]
         }.prefix(1).map { other in
             "its lease begins at \(start), but peer \(NodeID(at: other))'s ends at \(ends[other])"
         }

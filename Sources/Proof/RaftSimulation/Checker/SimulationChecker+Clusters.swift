@@ -16,12 +16,12 @@ extension SimulationChecker {
     /// Returns the index in `clusters` of the cluster that a machine belongs to.
     func clusterIndex(ofMachine index: Int) -> Int { machines[index].clusterIndex }
 
-    /// Returns the index of the service that a machine belongs to.
+    /// Returns the index of the cluster chain that a machine belongs to.
     ///
-    /// The checker counts a cluster and its successors as one service, as long as no recovery
-    /// between them may have lost entries (see `TrackedCluster`).
-    func serviceIndex(ofMachine index: Int) -> Int {
-        clusters[clusterIndex(ofMachine: index)].service
+    /// A cluster chain is a series of clusters that are linked by lossless recoveries (see
+    /// `TrackedCluster`).
+    func clusterChainIndex(ofMachine index: Int) -> Int {
+        clusters[clusterIndex(ofMachine: index)].clusterChain
     }
 
     /// Returns the index of a cluster, followed by the indices of the clusters from which it was
@@ -61,7 +61,7 @@ extension SimulationChecker {
             }
         }
         let cluster = settings.changesMachines ? (inProgress ?? clusters.count) : 0
-        if cluster == clusters.count { clusters.append(TrackedCluster(service: cluster)) }
+        if cluster == clusters.count { clusters.append(TrackedCluster(clusterChain: cluster)) }
         clusters[cluster].bootstrapIDs = ids
         machines[index].clusterIndex = cluster
         machines[index].bootstrappedCluster = cluster
@@ -113,7 +113,8 @@ extension SimulationChecker {
         var violations: [String] = []
         if clusterIndicesByID[record.clusterID] == nil, let parent = record.ancestors.last {
             var recovered = TrackedCluster(
-                service: serviceIndex(ofMachine: index), parent: clusterIndicesByID[parent])
+                clusterChain: clusterChainIndex(ofMachine: index),
+                parent: clusterIndicesByID[parent])
             recovered.isLossless = record.phase == .regrouping
             clusterIndicesByID[record.clusterID] = clusters.count
             clusters.append(recovered)
@@ -180,17 +181,17 @@ extension SimulationChecker {
                 violations.append("it founds a cluster, although \(reason)")
             }
         }
-        latestService = clusters[own].service
-        leases.assignPeer(index, toService: latestService)
-        commands.services[index] = latestService
+        latestClusterChain = clusters[own].clusterChain
+        leases.assignPeer(index, toClusterChain: latestClusterChain)
+        commands.clusterChains[index] = latestClusterChain
         return violations
     }
 
     /// Checks and records the first leader of a cluster.
     ///
     /// If the cluster was created by a lossless recovery, the leader must have every entry that the
-    /// old cluster committed. The two clusters then count as one service (see `TrackedCluster`).
-    /// After any other recovery, the cluster counts as a new service.
+    /// old cluster committed. Clusters that are linked in this way form one cluster chain (see
+    /// `TrackedCluster`). After any other recovery, the cluster begins a new chain.
     private mutating func checkFirstLeader(of own: Int, _ leader: RaftNode) -> [String] {
         defer { clusters[own].firstLeader = (leader.durable.term, leader.log.last) }
         let earlier = ancestry(of: own).dropFirst()
@@ -201,12 +202,12 @@ extension SimulationChecker {
             clusters[$0].firstLeader != nil && ancestry(of: $0).dropFirst().contains(parent)
         }
         if clusters[own].isLossless, !isAlreadyContinued {
-            clusters[own].service = clusters[parent].service
+            clusters[own].clusterChain = clusters[parent].clusterChain
             return clusters[parent].entries.checkLeaderCompleteness(of: leader)
         }
-        clusters[own].service = own
+        clusters[own].clusterChain = own
         if !isAlreadyContinued {
-            commands.inheritFencingToken(of: clusters[parent].service, in: own)
+            commands.inheritFencingToken(of: clusters[parent].clusterChain, in: own)
         }
         return clusters[own].claimsNoLoss
             ? ["it says that nothing is lost, but other members have gone on without it"] : []

@@ -23,7 +23,7 @@ internal import RaftSafetyChecker
 /// reports the violation for. Peers are identified by their index in `SimulatedCluster.peers`.
 struct SimulationChecker: Sendable {
     /// Every cluster that has been bootstrapped or recovered in this run, in order of creation.
-    var clusters = [TrackedCluster(service: 0)]
+    var clusters = [TrackedCluster(clusterChain: 0)]
 
     /// The index in `clusters` for each cluster id.
     var clusterIndicesByID: [UInt64: Int] = [:]
@@ -31,11 +31,11 @@ struct SimulationChecker: Sendable {
     /// What the checker knows about the daemon on each machine, by machine index.
     var machines: [TrackedDaemon] = []
 
-    /// The index of the service that most recently elected a leader.
+    /// The index of the cluster chain that most recently elected a leader.
     ///
-    /// The checker counts a cluster and its successors as one service, as long as no recovery
-    /// between them may have lost entries (see `TrackedCluster`).
-    var latestService = 0
+    /// A cluster chain is a series of clusters that are linked by lossless recoveries (see
+    /// `TrackedCluster`).
+    var latestClusterChain = 0
 
     /// Whether a peer is handling an operator's request for a recovery right now.
     var isAskedToRecover = false
@@ -108,15 +108,16 @@ struct SimulationChecker: Sendable {
     )
         -> [String]
     {
-        let service = serviceIndex(ofMachine: index)
+        let clusterChain = clusterChainIndex(ofMachine: index)
         switch stateMachine {
         case .ledger(let ledger):
-            return clusters[service].clients.checkCommandsAndResponses(actions, by: ledger)
+            return clusters[clusterChain].clients.checkCommandsAndResponses(actions, by: ledger)
         case .store(let store):
             // A peer that has moved here from another cluster keeps its old store until it receives
             // a snapshot.
             guard clusters.count == 1 || !actions.peer.applied.isEmpty else { return [] }
-            return clusters[service].store.checkAppliedCommands(actions.peer.applied, by: store)
+            return clusters[clusterChain].store.checkAppliedCommands(
+                actions.peer.applied, by: store)
         case nil: return ["it has lost its state machine"]
         }
     }

@@ -7,15 +7,15 @@ internal import RaftWire
 ///
 /// A run can contain several clusters, and Raft's guarantees hold only within each of them. The
 /// guarantees about leases, fencing tokens and clients reach further: they also hold across a
-/// recovery that loses no entries. Clusters that are linked by such lossless recoveries are called
-/// one *service*. A cluster is identified by its index in `SimulationChecker.clusters`, and a
-/// service by the index of its first cluster.
+/// recovery that loses no entries. Clusters that are linked by such lossless recoveries form one
+/// *cluster chain*. A cluster is identified by its index in `SimulationChecker.clusters`, and a
+/// cluster chain by the index of its first cluster.
 ///
 /// Suppose that peers 1, 2 and 3 bootstrap cluster 0, and that peers 2 and 3 are then lost. If peer
-/// 1 recovers and may have missed committed entries, it begins cluster 1 and also service 1. A
-/// client's write that is missing from cluster 1 is then no violation. If the recovery is lossless
-/// instead, cluster 1 stays in service 0, and its first leader must have every entry that cluster 0
-/// committed.
+/// 1 recovers and may have missed committed entries, it begins cluster 1 and also cluster chain 1.
+/// A client's write that is missing from cluster 1 is then no violation. If the recovery is
+/// lossless instead, cluster 1 stays in cluster chain 0, and its first leader must have every entry
+/// that cluster 0 committed.
 struct TrackedCluster: Sendable {
     var elections = ElectionChecker()
     var entries: EntryChecker
@@ -30,10 +30,11 @@ struct TrackedCluster: Sendable {
     /// After a lossless recovery, the new cluster keeps using the old cluster's checker.
     var store = StoreChecker()
 
-    /// The index of the first cluster in this cluster's chain of lossless recoveries.
+    /// The cluster chain that this cluster belongs to, identified by the index of the chain's first
+    /// cluster.
     ///
-    /// The clusters of such a chain form one *service*, which this index identifies.
-    var service: Int
+    /// A cluster chain is a series of clusters that are linked by lossless recoveries.
+    var clusterChain: Int
 
     /// The index of the cluster from which this cluster was recovered, or `nil` if this cluster was
     /// bootstrapped.
@@ -59,8 +60,8 @@ struct TrackedCluster: Sendable {
     /// This is `nil` until the cluster has elected a leader.
     var firstLeader: (term: Term, last: LogPosition)?
 
-    init(service: Int, parent: Int? = nil) {
-        self.service = service
+    init(clusterChain: Int, parent: Int? = nil) {
+        self.clusterChain = clusterChain
         self.parent = parent
         entries = EntryChecker(isRecoveredCluster: parent != nil)
     }

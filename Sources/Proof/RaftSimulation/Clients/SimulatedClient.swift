@@ -22,12 +22,12 @@ struct SimulatedClient: Sendable {
         /// This is `nil` if the operation is unconditional.
         var expected: KeyState?
 
-        /// The index of the set of keys that this operation uses.
+        /// The index of the cluster chain whose keys this operation uses.
         ///
-        /// A recovery may lose committed writes, so the clients switch to fresh keys after such a
-        /// recovery. The checker calls each period between these recoveries a *service* (see
-        /// `TrackedCluster`).
-        var service = 0
+        /// A cluster chain is a series of clusters that are linked by lossless recoveries (see
+        /// `TrackedCluster`). Any other recovery may lose committed writes, so it begins a new
+        /// chain, and the clients switch to fresh keys.
+        var clusterChain = 0
 
         /// The time at which the client started the operation.
         var start = TrueTime.zero
@@ -81,19 +81,23 @@ struct SimulatedClient: Sendable {
     /// Returns the keys on which the clients operate.
     ///
     /// There are only three, so that the clients contend for them. After a recovery that may have
-    /// lost writes, nobody knows which values survived. Such a recovery therefore begins a new
-    /// `service` with fresh keys (see `TrackedCluster`).
-    static func keys(of service: Int) -> [StoreKey] {
-        ["a", "b/1", "cursor"].compactMap { StoreKey(service == 0 ? $0 : "\($0)-\(service)") }
+    /// lost writes, nobody knows which values survived. Each cluster chain (clusters linked by
+    /// lossless recoveries) therefore has its own keys.
+    static func keys(of clusterChain: Int) -> [StoreKey] {
+        ["a", "b/1", "cursor"].compactMap {
+            StoreKey(clusterChain == 0 ? $0 : "\($0)-\(clusterChain)")
+        }
     }
 
     /// Returns a random read, write or deletion.
     ///
     /// A written value begins with `number`, which makes it unique.
-    func randomOperation(_ number: Int, in service: Int, using generator: inout SeededGenerator)
+    func randomOperation(
+        _ number: Int, in clusterChain: Int, using generator: inout SeededGenerator
+    )
         -> Operation
     {
-        let key = generator.pick(Self.keys(of: service))
+        let key = generator.pick(Self.keys(of: clusterChain))
         let lastSeen = lastSeen[key]
         return switch generator.number(below: 16) {
         case 0..<6: Operation(key: key)

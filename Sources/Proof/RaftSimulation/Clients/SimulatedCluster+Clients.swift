@@ -28,7 +28,7 @@ extension SimulatedCluster {
         guard isFaulty || runsClientsWithoutFaults else { return }
         guard !areClientsIdle else { return scheduleNextOperation(of: client) }
         let operation = clients[client].randomOperation(
-            statistics[.operations], in: checker.latestService, using: &generators.clients)
+            statistics[.operations], in: checker.latestClusterChain, using: &generators.clients)
         if clients[client].isService, clients[client].leadership == nil {
             clients[client].leadership = pickRandomLeader()
             guard clients[client].leadership != nil else {
@@ -47,7 +47,7 @@ extension SimulatedCluster {
         statistics[.operations] += 1
         clients[client].operation = operation
         clients[client].operation?.start = now
-        clients[client].operation?.service = checker.latestService
+        clients[client].operation?.clusterChain = checker.latestClusterChain
         guard let leadership = clients[client].leadership else {
             return startDatagramExchange(of: client, in: nil)
         }
@@ -86,8 +86,9 @@ extension SimulatedCluster {
         _ outcome: StoreChecker.OperationOutcome, of client: Int, by index: Int? = nil
     ) {
         guard let operation = clients[client].operation else { return }
-        let service = index.map { checker.commands.services[$0] ?? 0 } ?? operation.service
-        let outcome = service == operation.service ? outcome : .unknown
+        let clusterChain =
+            index.map { checker.commands.clusterChains[$0] ?? 0 } ?? operation.clusterChain
+        let outcome = clusterChain == operation.clusterChain ? outcome : .unknown
         clients[client].operation = nil
         clients[client].connection = nil
         clients[client].exchange = nil
@@ -99,7 +100,7 @@ extension SimulatedCluster {
         default: break
         }
         reportViolations(
-            checker.clusters[operation.service].store.checkOperationOutcome(
+            checker.clusters[operation.clusterChain].store.checkOperationOutcome(
                 outcome, of: operation, at: now))
         scheduleNextOperation(of: client)
     }

@@ -154,8 +154,8 @@ extension SimulatedOperator {
     private mutating func startClientRead(at index: Int) {
         cluster.lastProposalNumber += 1
         cluster.statistics[.reads] += 1
-        let service = cluster.checker.serviceIndex(ofMachine: index)
-        cluster.checker.clusters[service].clients.recordReadStart(cluster.lastProposalTicket)
+        let clusterChain = cluster.checker.clusterChainIndex(ofMachine: index)
+        cluster.checker.clusters[clusterChain].clients.recordReadStart(cluster.lastProposalTicket)
         cluster.handle(.read(ticket: cluster.lastProposalTicket), at: index)
     }
 }

@@ -51,8 +51,8 @@ extension SimulatedOperator {
     mutating func verifyStore() {
         guard hasNoViolations, !cluster.clients.isEmpty else { return }
         if settings.timingFitsLatency, cluster.agreedLeader != nil {
-            for key in SimulatedClient.keys(of: cluster.checker.latestService) where hasNoViolations
-            {
+            for key in SimulatedClient.keys(of: cluster.checker.latestClusterChain)
+            where hasNoViolations {
                 readAndWait(key)
             }
         }
