@@ -20,8 +20,8 @@ private final class SharedUDPSocket {
 /// ``PeerQuery`` decides what to send and when, and this type does the I/O. It encodes and signs
 /// each request, sends it to every address at which the peer may be, and responds to the peer's
 /// challenges. It accepts a reply only if the reply comes from such an address and carries the
-/// right peer id. ICMP errors and failed name lookups become events too, so that a query need not
-/// wait for a peer that cannot reply.
+/// right peer id. ICMP errors and failed name lookups become events too, so that a query does not
+/// have to wait for a peer that cannot reply.
 ///
 /// For each IP version, the transport uses one socket for remote peers and one for the peers on
 /// this machine. It identifies a peer by its index in the configuration's list of peers.

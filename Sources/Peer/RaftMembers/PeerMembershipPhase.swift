@@ -110,8 +110,8 @@ package enum MembershipEvent: Hashable, Sendable {
 /// Computes membership changes and recoveries from a read-only view of the policy, the node and the
 /// context.
 ///
-/// ``MembersPolicy`` creates a planner for each decision, so that the many helper methods need not
-/// pass these three values around.
+/// ``MembersPolicy`` creates a planner for each decision, so that the many helper methods do not
+/// have to pass these three values around.
 struct MembershipPlanner {
     let policy: MembersPolicy
     let node: RaftNode

@@ -145,7 +145,7 @@ struct RunOptions {
         let local = "raft-data/\(configuration.cluster)/\(id?.description ?? "")"
         guard !FileUtilities.exists("\(local)/identity") else { return local }
         // A drop-in may add a directory for the service, and systemd sorts the directories by name,
-        // so the peer's directory need not be the first.
+        // so the peer's directory is not necessarily the first.
         let directories = Environment.inherited["STATE_DIRECTORY"]?.split(separator: ":") ?? []
         let own = directories.first { $0.contains(text: "/raft/") } ?? directories.first
         return own.map(String.init) ?? local

@@ -51,7 +51,7 @@ struct LinearizationSearch {
 
     /// The placeholder for any value that no response depends on.
     ///
-    /// The search need not tell such values apart.
+    /// The search does not have to tell such values apart.
     static let unobservedValue = -1
     /// The number that stands for a key that does not exist.
     private static let missingValue = 0
@@ -238,7 +238,7 @@ struct LinearizationSearch {
     ///
     /// Other pending writes may store values that no client ever sees. If the write at `index`
     /// requires no particular value, those writes are applied just before it. They are overwritten
-    /// at once, so the search need not consider them again.
+    /// at once, so the search does not have to consider them again.
     private func applyingWrite(_ index: Int, to state: State) -> State {
         var state = state
         if operations[index].requiredValue == nil {

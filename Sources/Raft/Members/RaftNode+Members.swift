@@ -146,8 +146,8 @@ extension RaftNode {
     /// Returns whether a cluster file with these peers can take effect without a restart.
     ///
     /// A peer without a membership record takes its members from the cluster file. A majority of
-    /// the old file need not overlap a majority of the new file. So once such a peer has entered a
-    /// term, it accepts only a file with the same ids.
+    /// the old file does not necessarily overlap a majority of the new file. So once such a peer
+    /// has entered a term, it accepts only a file with the same ids.
     package func canApplyClusterFile(_ file: Membership) -> Bool {
         if record != nil || file.members == membership.members { return true }
         return durable.isEmpty && file.contains(id)

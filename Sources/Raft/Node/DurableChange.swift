@@ -183,8 +183,8 @@ extension DurableChange {
         return self
     }
 
-    /// Returns a small stand-in for several unsaved `changes`, so that their entries need not be
-    /// kept in memory.
+    /// Returns a small stand-in for several unsaved `changes`, so that their entries do not have to
+    /// be kept in memory.
     ///
     /// The stand-in records only the first log index that the changes rewrite.
     static func placeholderWithoutEntries(

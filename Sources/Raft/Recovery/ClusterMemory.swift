@@ -41,9 +41,9 @@ extension ClusterMemory {
     /// Returns a mismatch if the configured members differ from the remembered members by more than
     /// one peer.
     ///
-    /// With such a difference, a majority of one set need not overlap a majority of the other, so
-    /// the peer must not vote. The result is `nil` if voting is safe, or if no members are
-    /// remembered.
+    /// With such a difference, a majority of one set does not necessarily overlap a majority of the
+    /// other, so the peer must not vote. The result is `nil` if voting is safe, or if no members
+    /// are remembered.
     ///
     /// Suppose that a cluster grew from three peers to five, and that peers 1 and 2 restart with
     /// the old cluster file. They are a majority of the three peers in that file, while peers 3, 4

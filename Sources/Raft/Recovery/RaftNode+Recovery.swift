@@ -252,9 +252,9 @@ extension RaftNode {
 /// A dangerous difference between the members in a peer's cluster file and the members that the
 /// peer remembers.
 ///
-/// If the two sets differ by more than one peer, a majority of one set need not overlap a majority
-/// of the other. The peer then stops voting, because its cluster file may be outdated. The cases
-/// say what allows it to vote again.
+/// If the two sets differ by more than one peer, a majority of one set does not necessarily overlap
+/// a majority of the other. The peer then stops voting, because its cluster file may be outdated.
+/// The cases say what allows it to vote again.
 package enum MembershipMismatch: Hashable, Sendable {
     /// The peer may vote again once all peers in its cluster file have replied.
     ///

@@ -157,8 +157,8 @@ extension GuardPlan {
     /// How long `raftd` waits for the guard to renew the floating addresses before it replaces the
     /// guard.
     ///
-    /// A guard that is suspended briefly need not be replaced, because it adds any expired address
-    /// again when it wakes up. So this timeout tolerates a suspension of up to one lease.
+    /// A guard that is suspended briefly does not have to be replaced, because it adds any expired
+    /// address again when it wakes up. So this timeout tolerates a suspension of up to one lease.
     var renewalTimeout: Duration {
         max(.seconds(Self.addressLifetime), Self.renewalInterval + electionTimeout)
     }

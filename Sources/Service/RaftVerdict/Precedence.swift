@@ -53,7 +53,8 @@ extension Finding.Code {
 }
 
 extension Finding {
-    /// Returns whether this finding is a cause of another finding, which then need not be shown.
+    /// Returns whether this finding is a cause of another finding, which then does not have to be
+    /// shown.
     fileprivate func explains(_ other: Finding) -> Bool {
         // Peers with different timings ignore each other, which looks like a cut path. The timing
         // explains the cut if the first peer and all the peers that it cannot reach are on opposite

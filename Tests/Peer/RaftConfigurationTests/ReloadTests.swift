@@ -29,7 +29,7 @@ struct ReloadTests {
     }
 
     @Test(
-        "a peer need not restart if the log level, probing, preemption, priorities or other peers change",
+        "a peer does not have to restart if the log level, probing, preemption, priorities or other peers change",
         arguments: [
             ("logLevel", #""debug""#), ("probing", "false"), ("preempt", "true"),
             ("peers", #"[{"id":2,"address":"b:1","priority":2},{"id":1,"address":"a:2"}]"#),

@@ -21,7 +21,7 @@ struct AppendEntriesBatch {
 
     /// The last fully decoded datagram, and how its sender was authenticated.
     ///
-    /// Later datagrams are compared with it, so that they need not be fully decoded.
+    /// Later datagrams are compared with it, so that they do not have to be fully decoded.
     private var template: (datagram: IncomingDatagram, proof: SenderProof)?
     /// A decoder that extracts just the entries from datagrams that otherwise match `template`.
     ///

@@ -59,8 +59,8 @@ struct CommandChecker: Sendable {
     /// The peers that could not run their cleanup, because they failed to start a guard process.
     ///
     /// A leader normally must finish its cleanup before it hands over the leadership, but these
-    /// peers need not. Otherwise, a machine that cannot start any more processes would keep the
-    /// service down.
+    /// peers do not have to. Otherwise, a machine that cannot start any more processes would keep
+    /// the service down.
     var lateCleanups: Set<Int> = []
 
     /// The number of commands that had to end because their lease was not renewed in time.

@@ -111,8 +111,8 @@ struct GuardDriver: ~Copyable {
     /// - Returns: Inputs that tell the server how the state of the service or the guard has
     ///   changed.
     mutating func advance(sparing spared: ProcessID?) -> [ServiceInput] {
-        // systemd's descriptor need not be watched, because the supervisor has a deadline every few
-        // milliseconds while it waits for systemd.
+        // systemd's descriptor does not have to be watched, because the supervisor has a deadline
+        // every few milliseconds while it waits for systemd.
         let events = resources.units?.receiveEvents().map(GuardSupervisor.Input.unit) ?? []
         return (readReports() + events + [.clockAdvanced]).flatMap {
             handleSupervisorInput($0, sparing: spared)

@@ -42,8 +42,8 @@ final class ClientRelay: Sendable {
 
     func end() { isOver.withLock { $0 = true } }
 
-    /// Sends the most recent datagrams of all clients again, to a peer that need not be their
-    /// original receiver.
+    /// Sends the most recent datagrams of all clients again, to a peer that is not necessarily
+    /// their original receiver.
     func replayAll(to peer: SocketAddress) throws {
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         for (index, bytes) in sent.withLock({ $0 }).enumerated() {
