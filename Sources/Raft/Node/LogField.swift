@@ -1,4 +1,6 @@
-/// A named value in a structured log line, which programs can read without parsing the message.
+/// A field of a diagnostic log line, not of the Raft log.
+///
+/// A field is a named value that programs can read without parsing the line's message.
 public struct LogField: Hashable, Sendable {
     /// The value of a log field, which is a number or a string.
     public enum Value: Hashable, Sendable {

@@ -115,7 +115,7 @@ struct MemoryTests {
     }
 
     @Test(
-        "a peer detects a disk rollback if another peer saw it in its newly reached term before it restarted"
+        "peer 1 detects a disk rollback if peer 2 saw peer 1 in the newly reached term before peer 1 restarted"
     )
     func ownAnswers() {
         for (duration, isProof) in [

@@ -102,9 +102,11 @@ struct LeaderChangeHistory: Hashable, Sendable {
 
     /// Returns whether the leader was heard within the last two heartbeat intervals.
     ///
-    /// Only then is the time of a TimeoutNow request a good estimate of when the leader stopped
-    /// working. A leader that has been silent for longer may have hung for a while before it was
-    /// killed.
+    /// When the leader's `raftd` is killed, its guard (the separate process that supervises the
+    /// service) sends a TimeoutNow request on its behalf, so that another peer starts an election
+    /// at once. The time of that request is a good estimate of when the leader stopped working, but
+    /// only if the leader was heard just before. A leader that has been silent for longer may have
+    /// hung for a while before it was killed.
     private func hasJustHeardLeader(_ timing: Timing, at now: Instant) -> Bool {
         now - lastLeaderContact <= timing.heartbeatInterval * 2
     }
