@@ -71,7 +71,7 @@ int csystem_open_process(int process) {
 #endif
 }
 
-int csystem_look_at_process(int process, struct csystem_process *found) {
+int csystem_process_status(int process, struct csystem_process *found) {
     char path[32], text[512];
     snprintf(path, sizeof path, "/proc/%d/stat", process);
     int file = open(path, O_RDONLY | O_CLOEXEC);

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-int csystem_tell_destinations(int descriptor, bool is_ipv6) {
+int csystem_report_destinations(int descriptor, bool is_ipv6) {
     int on = 1;
     return is_ipv6 ? setsockopt(descriptor, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof on)
                    : setsockopt(descriptor, IPPROTO_IP, IP_PKTINFO, &on, sizeof on);

@@ -7,7 +7,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-int csystem_look_at_file(int descriptor, const char *path, struct csystem_file *found) {
+int csystem_file_status(int descriptor, const char *path, struct csystem_file *found) {
     int base = path ? AT_FDCWD : descriptor, flags = path ? 0 : AT_EMPTY_PATH;
     struct statx part;
     if (statx(base, path ? path : "", flags, STATX_INO | STATX_SIZE | STATX_NLINK, &part) == 0) {

@@ -47,7 +47,7 @@ int csystem_connect_at(const char *path) {
         descriptor, connect(descriptor, (struct sockaddr *)&address, sizeof address) == 0);
 }
 
-int csystem_look_at_client(int connection, struct csystem_client *client) {
+int csystem_client_credentials(int connection, struct csystem_client *client) {
     struct ucred found;
     socklen_t length = sizeof found;
     if (getsockopt(connection, SOL_SOCKET, SO_PEERCRED, &found, &length) == -1) return -1;

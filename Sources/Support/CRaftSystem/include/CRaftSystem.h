@@ -47,7 +47,7 @@ struct csystem_process {
 };
 
 /// Reads the parent and the state of a process, or returns −1 if there is no such process.
-int csystem_look_at_process(int process, struct csystem_process *found);
+int csystem_process_status(int process, struct csystem_process *found);
 
 /// Creates a nonblocking, close-on-exec timerfd, which becomes readable at its deadline.
 ///
@@ -93,7 +93,7 @@ int csystem_next_delivery_failure(
 
 /// Makes the kernel report the destination address of each received datagram, which
 /// ``csystem_receive`` returns.
-int csystem_tell_destinations(int descriptor, bool is_ipv6);
+int csystem_report_destinations(int descriptor, bool is_ipv6);
 
 /// Receives one datagram, and returns its original length even if the buffer was too small.
 ///
@@ -153,7 +153,7 @@ struct csystem_file {
 ///
 /// This function avoids asking for the file's timestamps. Once they have been read, Linux gives the
 /// next write a fine-grained timestamp, so that write and its flush have to update the inode too.
-int csystem_look_at_file(int descriptor, const char *path, struct csystem_file *found);
+int csystem_file_status(int descriptor, const char *path, struct csystem_file *found);
 
 enum { csystem_most_inherited = 8 };
 
@@ -230,7 +230,7 @@ struct csystem_client {
 };
 
 /// Reads the credentials of the client at the other end of a Unix socket.
-int csystem_look_at_client(int connection, struct csystem_client *client);
+int csystem_client_credentials(int connection, struct csystem_client *client);
 
 /// Creates an epoll set, whose descriptor is readable whenever one of its members is ready.
 int csystem_ready_set(void);

@@ -81,7 +81,7 @@ extension FileStatus {
 
     init(of descriptor: CInt, at path: String) throws(SystemError) {
         var file = csystem_file()
-        try systemCall("fstat", path) { unsafe csystem_look_at_file(descriptor, nil, &file) }
+        try systemCall("fstat", path) { unsafe csystem_file_status(descriptor, nil, &file) }
         self.init(file)
     }
 }

@@ -25,7 +25,7 @@ package struct LocalFileSystem: FileSystem {
         var status = csystem_file()
         do {
             try systemCall("stat", path) {
-                unsafe csystem_look_at_file(-1, path.systemString, &status)
+                unsafe csystem_file_status(-1, path.systemString, &status)
             }
         } catch let error where error.number == .notFound {
             return nil

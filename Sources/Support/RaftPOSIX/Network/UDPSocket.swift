@@ -44,7 +44,7 @@ package struct UDPSocket: ~Copyable, Sendable {
         try bindSocket(opened.rawValue, to: address)
         if address.isWildcard {
             try systemCall("setsockopt", "IP_PKTINFO") {
-                csystem_tell_destinations(opened.rawValue, address.family == .ipv6)
+                csystem_report_destinations(opened.rawValue, address.family == .ipv6)
             }
         }
         self.localAddress = try RaftPOSIX.localAddress(of: opened.rawValue)

@@ -77,7 +77,9 @@ package struct UnixSocketClient: Hashable, Sendable {
     /// machine.
     package init?(of connection: borrowing FileDescriptor) {
         var found = csystem_client()
-        guard unsafe csystem_look_at_client(connection.rawValue, &found) == 0 else { return nil }
+        guard unsafe csystem_client_credentials(connection.rawValue, &found) == 0 else {
+            return nil
+        }
         process = ProcessID(rawValue: found.process)
         user = found.user
     }

@@ -97,7 +97,7 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
 
     private func readProcessInfo() -> csystem_process? {
         var found = csystem_process()
-        return unsafe csystem_look_at_process(rawValue, &found) == 0 ? found : nil
+        return unsafe csystem_process_status(rawValue, &found) == 0 ? found : nil
     }
 
     package var description: String { "\(rawValue)" }
