@@ -274,7 +274,8 @@ extension Progress {
     /// follower.
     func isResponsive(at now: Instant, _ timing: Timing) -> Bool {
         let window = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
-        return isLive(at: now, timing) && now < (lastAnsweredSendTime ?? .zero) + window
+        let lastAnswered = lastAnsweredSendTime ?? .zero
+        return isLive(at: now, timing) && now < lastAnswered + window
     }
 
     /// Returns whether the follower has the whole log, apart from entries that are in flight.
