@@ -126,7 +126,9 @@ class Start:
         return next(host for host in self.hosts if host.name == name)
 
     def type(self, host, section, holding=""):
-        return "".join(self.type_line(host, line) for line in self.manual.commands(section, holding))
+        printed = "".join(self.type_line(host, line) for line in self.manual.commands(section, holding))
+        self.manual.compare_output(section, printed, holding)
+        return printed
 
     def type_line(self, host, line):
         """Types a line; the test takes the part of ssh."""

@@ -32,7 +32,7 @@ class Walk(Start):
         # No Kubernetes runs here.
         elsewhere = (*SECTIONS[2:], "Run several services", "Kubernetes")
         self.manual = Manual(
-            lambda page, title: page not in ("ComingFrom.md", "Containers.md", "UnitAndAddress.md")
+            lambda page, title: page in ("Start.md", "Install.md", "Maintenance.md", "Security.md")
             and title not in elsewhere)
         self.init, *self.invitations = self.manual.commands("Start the cluster on three machines")
         self.file = json.loads(self.manual.block(BY_HAND, "json"))
