@@ -50,14 +50,14 @@ struct InitRequestTests {
     @Test(
         "raftctl init prints how long a machine may freeze without a service restart, and how long a failover takes",
         arguments: [
-            ("db3", "The service survives a pause of 2.0 s; it moves about 3.0 s"),
+            ("db3", "The service survives a stall of 2.0 s; it moves about 3.0 s"),
             (
                 "db3 --election-timeout 300ms",
-                "Even a short pause can restart the service; it moves about 300 ms"
+                "Even a short stall can restart the service; it moves about 300 ms"
             ),
             (
                 "",
-                "The service survives a pause of 2.0 s; with more machines, it would move about 3.0 s"
+                "The service survives a stall of 2.0 s; with more machines, it would move about 3.0 s"
             ),
         ])
     func timingInWords(_ words: String, _ sentence: String) throws {

@@ -123,7 +123,7 @@ struct InvitationTests {
         installed.record = nil
         other.clusterIDs = [9]
         other.version = .init()
-        #expect(installed.reasonToReject(other)?.contains("another history") == true)
+        #expect(installed.reasonToReject(other)?.contains("from another cluster") == true)
         installed.hasDropIn = false
         #expect(installed.reasonToReject(other) == nil)
     }

@@ -234,7 +234,7 @@ def leave_keeps_the_data(setup):
     check(not witness.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
     refuses(witness, "raftctl leave other", "no cluster other")
     witness.type("rm -r /etc/raft/* /var/lib/raft/jobs; raftctl init jobs db3 --port 7003 --election-timeout 300ms")
-    refuses(witness, "raftctl join", "another history", given=setup.invitation())
+    refuses(witness, "raftctl join", "from another cluster", given=setup.invitation())
     said = setup.first.type("raftctl leave jobs")
     check("no other one answers" in said, said)
 

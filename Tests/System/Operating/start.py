@@ -207,7 +207,7 @@ def three_commands(start):
     start.watch.hosts.append(start.hosts[0])
     said = start.type(start.hosts[0], "Start the cluster on three machines")
     for words in ("  raftctl invite web | ssh db3 raftctl join\n", "Still to invite: db3.",
-                  "survives a pause of 2.0 s"):
+                  "survives a stall of 2.0 s"):
         check(words in said, f"{words}: {said}")
     check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
     start.settles()

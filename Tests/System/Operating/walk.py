@@ -142,7 +142,7 @@ def five_machines(walk):
 def three_machines(walk):
     walk.lead_on(walk.host("db5"))
     said = walk.type(walk.first, "Remove machines")
-    check("type here: raftctl leave web" in said, said)
+    check("run here: raftctl leave web" in said, said)
     walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
         is_plain(gone, runs=False, places="/etc/systemd/system")

@@ -42,7 +42,8 @@ extension ClusterDirectory {
     /// conflicts between the clusters.
     private func runCheckCommand(_ context: CommandContext) throws -> ExitStatus {
         guard !context.isJSON else {
-            throw context.arguments.usageError("check --json is about one cluster: use --cluster")
+            throw context.arguments.usageError(
+                "check --json covers only one cluster: use --cluster")
         }
         let outcomes = try runConcurrently(context) { context in
             let client = try context.makeClient()

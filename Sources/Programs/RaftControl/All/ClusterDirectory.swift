@@ -5,7 +5,7 @@ internal import RaftConfiguration
 extension Flag {
     /// The flag that applies a command to every cluster on this machine.
     static let all = Flag(
-        "--all", "for every *.json in /etc/raft, or in the directory that --config names")
+        "--all", "apply to every cluster in /etc/raft, or in the directory that --config names")
 }
 
 /// The clusters whose files are in one directory, usually `/etc/raft`, for commands that run with

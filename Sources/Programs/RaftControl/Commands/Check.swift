@@ -12,18 +12,22 @@ extension Command {
     /// service.
     static let check = Command(
         syntax: CommandSyntax(
-            "check", "check the configuration, the names, the peers and the round trips",
+            "check", "check the health of the cluster and its service",
             explanation: """
-                Checks whether the configuration is valid, whether all names can be looked up,
-                whether all peers answer and agree, whether the paths from this machine carry
-                long datagrams and fit the timing, and whether the store has room.
-                It also checks whether the service runs, and whether it could move if its machine
-                were lost. Exits with 0 if everything is in order. A small cluster, a drain and a
-                coming upgrade are only warnings. Each finding has a line with its next step, and the
-                last line names the worst.
+                Checks the health of the cluster, and exits with 0 if everything is in order. It
+                prints each finding on a line with what to do next, and the last line names the
+                worst finding.
 
-                With --all, it also looks for clusters with the same name or port, and for priorities that
-                pile the services on one machine if another fails.
+                It checks that the configuration is valid, that all host names resolve, that all
+                peers answer and agree, and that the store has room. It tests whether the network
+                from this machine carries large datagrams and is fast enough for the cluster's
+                timing. It also checks that the service runs, and that it could move if its machine
+                were lost. A small cluster, a drained peer and an upcoming upgrade are only
+                warnings.
+
+                With --all, it also looks for clusters that share a name or a port, and for
+                priorities that would put too many services on one machine if another machine
+                failed.
                 """,
             flags: [.all], examples: ["raftctl check --timeout 2000", "raftctl check --json"])
     ) { context in

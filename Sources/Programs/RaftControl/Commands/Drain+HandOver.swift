@@ -258,7 +258,7 @@ extension Drain {
     /// The advice that tells the user how to bring the service back to the drained machine.
     private var recoveryAdvice: String {
         let raftctl = "raftctl --config \(context.configurationPath.shellQuoted)"
-        return "to run the service here, type: "
+        return "to run the service here, run: "
             + "\(raftctl) undrain \(ids[0]) && sleep 1 && \(raftctl) transfer --to \(ids[0])"
     }
 

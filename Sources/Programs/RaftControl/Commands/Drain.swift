@@ -14,24 +14,29 @@ extension Command {
     /// service to another machine.
     static let drain = Command(
         syntax: CommandSyntax(
-            "drain", "keep a peer from leading until undrain",
+            "drain", "move the service off a machine, and keep it off until undrain",
             explanation: """
-                Tells this machine's peer, or peer ID, not to lead until raftctl undrain, even after a
-                restart. If it leads, it hands over first. If no other peer wants to lead, it
-                continues to lead. A drained peer still votes.
+                Prepares a machine for maintenance. The peer hands over if it is the leader, and
+                does not lead again until you run raftctl undrain, even after a restart. A drained
+                peer still votes. Without ID, the command drains this machine's peer.
 
-                On the leader, it drains nothing if every successor is known to be unable to run the
-                service, and waits for a standby that is warming. After the hand-over, it waits until
-                the service has run elsewhere for 2 s, and has passed its check. If the service fails
-                on all other machines, it undoes the drain and brings the service back.
+                On the leader, drain first waits for a standby that is still warming up. After the
+                hand-over, it waits until the service has run on another machine for 2 s and has
+                passed its health check. Without --timeout, it allows as long as the service takes
+                to stop and start, and 30 s for a standby or a health check.
 
-                Without --timeout, it waits as long as the service takes to stop and start, and 30 s for
-                a standby or a check. Exits with 1 if the peer refuses or still leads, or if the service
-                fails. If the time runs out while the service is starting elsewhere, it exits with 0.
-                This needs the key file. If the cluster has no keys, run it on the peer's own machine.
+                If no other peer is willing to lead, the drained peer remains the leader. If every
+                other machine is known to be unable to run the service, nothing is drained. If the
+                service fails on all other machines after the hand-over, drain undoes itself and
+                brings the service back.
 
-                With --all, it exits with 0 only if this machine then leads nothing, each service works
-                elsewhere, and each cluster keeps its majority without this machine.
+                Exits with 1 if the peer refuses or still leads, or if the service fails. If the
+                time runs out while the service is still starting elsewhere, it exits with 0. With
+                --all, it exits with 0 only if this machine no longer leads any cluster, every
+                service works elsewhere, and every cluster has a majority without this machine.
+
+                This command needs the key file. If the cluster has no keys, run it on the peer's
+                own machine.
                 """,
             flags: [.all], operands: [.init("ID", isOptional: true)],
             examples: [
@@ -65,7 +70,8 @@ extension Command {
         syntax: CommandSyntax(
             "undrain", "let a drained peer lead again",
             explanation: """
-                Takes back raftctl drain, for this machine's peer or for peer ID.
+                Ends a raftctl drain, so that the peer may lead and run the service again. Without
+                ID, it applies to this machine's peer.
                 """,
             flags: [.all], operands: [.init("ID", isOptional: true)],
             examples: ["raftctl undrain 2"])

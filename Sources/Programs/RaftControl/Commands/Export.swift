@@ -4,7 +4,8 @@ internal import RaftStore
 
 extension Flag {
     fileprivate static let output = Flag(
-        "--output", .file, "write this file, whole or not at all; a hyphen is standard output")
+        "--output", .file,
+        "write to this file, replacing it only on success; - means standard output")
 }
 
 extension Command {
@@ -14,11 +15,12 @@ extension Command {
         syntax: CommandSyntax(
             "export", "print all keys and values of the cluster's store",
             explanation: """
-                Prints a JSON object on a line for each key, all as of one moment. A value that is not
-                UTF-8 is in value64, in Base64.
+                Prints a consistent copy of the store, with one JSON object per line for each key. A
+                value that is not valid UTF-8 is encoded in Base64, in the field value64.
 
-                For a backup, use --output. If the export fails, the old file stays as it was. Each line
-                then has the number of keys in exportedKeys, so raftctl import refuses a file that is cut.
+                For a backup, use --output. If the export fails, the old file stays as it was. With
+                --output, each line also records the total number of keys in exportedKeys, so that
+                raftctl import can refuse a truncated file.
                 """,
             flags: [.output],
             examples: ["raftctl export --output store.jsonl", "raftctl export | grep jobs/"])

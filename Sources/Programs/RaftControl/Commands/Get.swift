@@ -6,7 +6,8 @@ internal import RaftStore
 
 extension Flag {
     fileprivate static let defaultValue = Flag(
-        "--default", .required("VALUE"), "what to print if the key is not there", mayBeEmpty: true)
+        "--default", .required("VALUE"), "the value to print if the key does not exist",
+        mayBeEmpty: true)
     fileprivate static let watch = Flag(
         "--watch", "print a line whenever the value has changed, until interrupted")
 }
@@ -18,17 +19,19 @@ extension Command {
         syntax: CommandSyntax(
             "get", "print the value of a key in the cluster's store",
             explanation: """
-                Prints the value and nothing else, not even a line feed. If the key is not there, exits
-                with 1, or prints the value of --default. If no peer answers, exits with 75, even with
-                --default. A terminal shows invisible characters as escapes; a pipe gets the exact bytes.
+                Prints the value of KEY and nothing else, not even a newline. If the key does not
+                exist, it prints the value of --default, or exits with 1 if you gave none. If no
+                peer answers, it exits with 75, even with --default. On a terminal, invisible
+                characters appear as escapes; a pipe gets the exact bytes.
 
-                With --watch it prints the value on a line, and again after each change; of several quick
-                changes, at least the last. It exits with 0 on SIGINT, SIGTERM or SIGHUP, and when its
-                reader is gone.
+                With --watch, it prints the value on a line, and prints it again after each change.
+                If the value changes several times in quick succession, you may see only the last
+                one. It exits with 0 on SIGINT, SIGTERM or SIGHUP, or when the program that reads
+                its output has exited.
 
-                If the watched key is deleted, it says so on standard error. It then prints the value of
-                --default, or with --json a null, and otherwise nothing. If no peer answers for --timeout,
-                it says so on standard error too, and keeps asking.
+                If the watched key is deleted, it says so on standard error. It then prints the
+                value of --default, or null with --json, and otherwise nothing. If no peer answers
+                within --timeout, it says so on standard error too, and keeps trying.
                 """,
             flags: [.defaultValue, .watch], operands: [.init("KEY")],
             examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])

@@ -13,19 +13,22 @@ extension Command {
         syntax: CommandSyntax(
             "history", "show the changes of leader that the peers remember",
             explanation: """
-                Merges the changes of leader that the peers remember. Each line shows since when a
-                peer led and for how long, how long there was no leader before it, and why it was
-                elected. If there is no leader, the last line says since when. Times are in UTC, by
-                this machine's clock.
+                Shows the recent changes of leader, merged from what all peers remember. Each line
+                says when a peer became the leader, how long it led, how long there was no leader
+                before it, and why it was elected. If there is no leader now, the last line says
+                since when. Times are in UTC, by this machine's clock.
 
-                If the peers guard a command, SERVICE GAP is the time from its end to its next start,
-                without the time that it takes to stop and to get ready. The last eight gaps under
-                one leader have their own lines. Failures within 1 s of a start extend a gap.
+                If the cluster runs a service, SERVICE GAP is the time from the end of one run to
+                the start of the next. It does not include the time that the service takes to stop
+                and to get ready. Gaps under the same leader get their own lines, up to the last
+                eight. A failure within 1 s of a start counts as part of the previous gap.
 
-                A gap counts from the moment when the old leader, or its guard, ordered an election.
-                Without an order, as after a hang, it counts from the leader's last sign of life,
-                and is "at most" that long. A peer forgets everything when it restarts: a hyphen
-                means unknown, and "at least" that no peer saw the beginning.
+                A gap begins when the old leader, or the guard process that supervises its service,
+                asks for an election. If neither could ask, for example after a hang, the gap is
+                counted from the leader's last sign of life, and is marked "at most".
+
+                A peer forgets these events when it restarts. A hyphen means that a value is
+                unknown, and "at least" means that no peer saw the beginning.
                 """,
             examples: ["raftctl history"])
     ) { context in

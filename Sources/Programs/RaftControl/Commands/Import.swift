@@ -5,7 +5,8 @@ internal import RaftPOSIX
 internal import RaftStore
 
 extension Flag {
-    fileprivate static let overwrite = Flag("--overwrite", "replace keys that have another value")
+    fileprivate static let overwrite = Flag(
+        "--overwrite", "replace keys that already have a different value")
 }
 
 extension Command {
@@ -14,15 +15,15 @@ extension Command {
         syntax: CommandSyntax(
             "import", "write keys from a file into the cluster's store",
             explanation: """
-                Writes the keys and values of raftctl export, with new revisions, and says on standard
-                error how many it wrote. It skips keys that have the same value, so an interrupted import
-                can be repeated. Keys that are not in the file stay.
+                Restores keys and values from the output of raftctl export, and reports on standard
+                error how many it wrote. The keys get new revisions. Keys that already have the same
+                value are skipped, so you can repeat an interrupted import. Keys that are not in the
+                file are left alone. To read standard input, give a hyphen as FILE.
 
-                It checks the whole file before it writes anything. It exits with 64 if a line is invalid
-                or a file of export --output is cut, and with 73 if the keys do not fit. If a key has
-                another value, it exits with 1, except with --overwrite.
-
-                FILE may be a hyphen for standard input.
+                The whole file is checked before anything is written. The command exits with 64 if a
+                line is invalid or a file from export --output is truncated, and with 73 if the keys
+                do not fit into the store. If a key already has a different value, it exits with 1,
+                unless you give --overwrite.
                 """,
             flags: [.overwrite, .term, .unfenced], operands: [.init("FILE")],
             examples: ["raftctl import store.jsonl", "raftctl import store.jsonl --overwrite"])

@@ -12,13 +12,13 @@ internal import RaftWire
 extension Flag {
     static let port = Flag("--port", .required("N"), "the UDP port of all peers (default 7001)")
     static let witness = Flag(
-        "--witness", .required("MACHINE"), "a machine that votes, and never runs the service")
+        "--witness", .required("MACHINE"), "a machine that votes but never runs the service")
     static let prefer = Flag(
         "--prefer", .required("MACHINE"), "the machine that runs the service whenever it can")
     static let electionTimeout = Flag(
         "--election-timeout", .required("TIME"),
         "how long a leader can be silent before it is replaced, from 200ms to 3333ms (default 3s)")
-    fileprivate static let force = Flag("--force", "go on although other machines are silent")
+    fileprivate static let force = Flag("--force", "continue even if other machines do not respond")
 
     /// The global flags that `init`, `invite` and `leave` do not accept.
     ///
@@ -38,34 +38,43 @@ extension Command {
     /// `SetupPlan`, which the `SetupExecutor` carries out.
     static let initialize = Command(
         syntax: CommandSyntax(
-            "init", "found a cluster on this machine, and start its service",
+            "init", "create a cluster on this machine, and start its service",
             explanation: """
-                Type this once, as root, on one of the machines. A MACHINE is a name or an address; their
-                ids are 1, 2, 3 in this order. The other flags are those of raftd about the service, but
-                --on-exit is resign unless you give it. For an address alone with a health check,
-                --check-on is all, unless the check names that address.
+                Creates a cluster and starts its service. Run it once, as root, on one of the
+                machines. Each MACHINE is a host name or an address, and the machines get the ids 1,
+                2, 3 in the order that you list them.
 
-                With the default --election-timeout, the service survives a pause of 2 s, of a machine
-                or of the network, and moves 3 s after a power cut. With 300ms it moves sooner, but even
-                a short pause restarts it.
+                init writes /etc/raft/NAME.json, a new key and the drop-ins for systemd, and then
+                enables and starts raftd@NAME. A unit that you name with --unit is disabled, because
+                the cluster starts it from now on, and is restarted if it is running. Once the
+                service runs and has passed its health check, init prints the commands that add the
+                other machines. By default it waits 60s, plus the time that the health check needs
+                and that the unit takes to stop and start.
 
-                It writes /etc/raft/NAME.json, a new key and the drop-ins for systemd, and enables and
-                starts raftd@NAME. A unit is disabled, and restarted if it runs. init returns when the
-                service runs and has passed its check, and prints the next commands. The default
-                --timeout is 60s, plus the times of the check and of the unit's stop and start.
+                With the default --election-timeout, the service keeps running if a machine or the
+                network stalls for 2 s, and moves 3 s after a power cut. With 300ms it moves sooner,
+                but even a short stall restarts it.
 
-                If it fails or is interrupted, it leaves the machine as it was. After a power cut, type
-                it again. raftctl leave NAME --undo is the way back from an init that has succeeded.
+                The options that describe the service are those of raftd, with two different
+                defaults. --on-exit defaults to resign. If the service is only a floating address
+                with a health check, --check-on defaults to all, unless the check mentions that
+                address.
 
-                It changes nothing and exits with 1 if this machine has the cluster already, if
-                another machine has the floating address or does not refuse the port, or if the service
-                runs here and fails the health check. It does not try a check that names a new floating
-                address, a RAFT_ variable or raftctl.
+                If init fails or is interrupted, it leaves the machine as it was. If a power cut
+                interrupts it, run it again. To undo a successful init, run raftctl leave NAME
+                --undo.
+
+                init changes nothing and exits with 1 if this machine already has the cluster, or if
+                another machine has the floating address. It does the same if another machine does
+                not report the UDP port as closed, because the cluster may already exist there, and
+                if the service runs here and fails the health check. It does not try a check that
+                mentions a new floating address, a RAFT_ variable or raftctl.
                 """,
             flags: ClusterFileEditor.flags + [.force, .untriedCheck, .dryRun]
                 + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
-            trailingArguments: .init("COMMAND ARG...", "run on the leader, as the user raft"),
+            trailingArguments: .init(
+                "COMMAND ARG...", "the command to run on the leader, as the user raft"),
             excluding: Flag.excludedFromSetup,
             examples: [
                 "raftctl init web db1 db2 db3 --unit nginx --floating-ip 10.0.1.99/24",
@@ -130,7 +139,7 @@ extension Command {
             .compactMap(\.self))
         let subject = request.service.raftdArguments.isEmpty ? "leads" : "runs the service of"
         try context.console.write(
-            lines: ["This machine \(subject) \(request.name), as peer \(id). Next, type:", ""]
+            lines: ["This machine \(subject) \(request.name), as peer \(id). Next, run:", ""]
                 + request.nextCommands(ownID: id).map { "  \($0)" })
         return .done
     }
@@ -142,7 +151,7 @@ extension InitRequest {
     fileprivate func makeValidatedSetup(on installation: Installation) throws -> ValidatedSetup {
         let id = try installation.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
-            throw CommandError("this machine is a witness; type init on one that runs the service")
+            throw CommandError("this machine is a witness; run init on one that runs the service")
         }
         let files = SharedClusterFiles(
             clusterFileText: clusterFileText, keyFileText: KeyFile.randomKeyLine(), service: service

@@ -13,11 +13,12 @@ extension Command {
         syntax: CommandSyntax(
             "invite", "print an invitation for another machine",
             explanation: """
-                Prints this machine's /etc/raft/NAME.json, its key file, and the flags and the command of
-                the service, for raftctl join. Anybody who reads the invitation has the key, so it is
-                never printed to a terminal.
+                Prints an invitation, which raftctl join reads to set up another machine. It
+                contains this machine's /etc/raft/NAME.json, the key file, and the options and the
+                command of the service. Anybody who reads the invitation has the cluster's key, so
+                it is never printed to a terminal.
 
-                After raftctl update on one machine, invite all others again.
+                After you have run raftctl update on one machine, invite all the others again.
                 """,
             operands: [.init("NAME")], excluding: Flag.excludedFromSetup + [.timeout],
             examples: ["raftctl invite web | ssh db2 raftctl join"])
@@ -25,7 +26,7 @@ extension Command {
         let name = try context.arguments.instanceName()
         guard !context.console.isTerminal else {
             throw CommandError(
-                "an invitation has the cluster's key, so it is not printed to a terminal; type: "
+                "an invitation has the cluster's key, so it is not printed to a terminal; run: "
                     + "raftctl invite \(name) | ssh MACHINE raftctl join")
         }
         let invitation = try Installation(name, for: "invite").makeInvitation()
@@ -112,6 +113,6 @@ extension Installation {
         }
         throw CommandError(
             "this machine has left \(paths.name), or is a witness that does not know the service; "
-                + "type this on another machine")
+                + "run this on another machine")
     }
 }

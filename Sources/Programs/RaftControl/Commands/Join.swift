@@ -19,18 +19,23 @@ extension Command {
         syntax: CommandSyntax(
             "join", "set up this machine from an invitation, or update it",
             explanation: """
-                Reads the output of raftctl invite, and checks that this machine can run the service. Then
-                it writes the file, the key and the drop-ins, and enables and starts raftd@NAME. It runs
-                the invitation's command, so trust an invitation like a root shell.
+                Adds this machine to a cluster. It reads the output of raftctl invite from standard
+                input, and checks that this machine can run the service. Then it writes the cluster
+                file, the key and the drop-ins for systemd, and enables and starts raftd@NAME. The
+                invitation contains a command that this machine will run, so accept one only from
+                someone whom you would give a root shell.
 
-                If this machine has the cluster already, it updates the files, reloads the peer, and says
-                what it adds and removes, and if that needs a restart. With --json, it prints changed
-                and needsRestart. It changes nothing if the invitation is cut, older than the last one,
-                or from another history of the cluster. It also refuses a new health check that fails while
-                the service runs here, unless it names a new floating address, a RAFT_ variable or raftctl.
+                If this machine already has the cluster, join updates the files and reloads the
+                peer. It lists the settings that it added and removed, and says whether they need a
+                restart. With --json, it prints the fields changed and needsRestart.
 
-                At the end it says which machines are still to be invited, or why the cluster is
-                stuck (default --timeout 10s).
+                Finally, it says which machines you still have to invite, or why the cluster is
+                stuck. The default --timeout for this is 10s.
+
+                join changes nothing if the invitation is truncated, is older than the last one, or
+                comes from another cluster with the same name. It also refuses a new health check
+                that fails while the service runs here. It does not try a check that mentions a new
+                floating address, a RAFT_ variable or raftctl.
                 """,
             flags: [.untriedCheck, .dryRun], excluding: Flag.excludedFromJoinAndUpdate,
             examples: ["raftctl invite web | ssh db2 raftctl join"]

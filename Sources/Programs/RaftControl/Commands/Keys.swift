@@ -8,9 +8,9 @@ extension Command {
         syntax: CommandSyntax(
             "keys", "print the keys in the cluster's store",
             explanation: """
-                Prints all keys, or those that begin with PREFIX, one on each line, in the order of their
-                bytes. With --json it also prints their revisions and the lengths of their values. A
-                terminal shows invisible characters as escapes; a pipe gets the exact bytes.
+                Prints all keys, or those that begin with PREFIX, one per line and sorted by their
+                bytes. With --json, it also prints their revisions and the lengths of their values.
+                On a terminal, invisible characters appear as escapes; a pipe gets the exact bytes.
                 """,
             operands: [.init("PREFIX", isOptional: true)],
             examples: ["raftctl keys", "raftctl keys jobs/"])

@@ -10,13 +10,16 @@ extension Command {
     /// which the service can use as a fencing token.
     static let lead = Command(
         syntax: CommandSyntax(
-            "lead", "in the guarded command: wait for the lease, and print the term",
+            "lead", "from inside the service: wait for the lease, and print the term",
             explanation: """
-                Under raftd --standby, the command runs this when it is warm. It waits without a limit
-                until this peer holds the lease, and prints the term, which is the fencing token. Without
-                --standby, it prints the term at once.
+                Lets a service that runs under raftd --standby wait for its turn. The service runs
+                this command once it has warmed up. The command waits, without a time limit, until
+                this peer holds the leader's lease, which means that no other peer can run the
+                service. It then prints the term, which the service can use as a fencing token.
+                Without --standby, it prints the term at once.
 
-                Exits with 77 if raftd refuses or closes its socket, and with 64 outside a guarded command.
+                Exits with 77 if raftd refuses or closes its socket, and with 64 if it is not run
+                from a command that raftd has started.
                 """,
             excluding: [.timeout],
             examples: ["term=$(raftctl lead) || exit"])

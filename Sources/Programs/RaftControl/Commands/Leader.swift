@@ -10,7 +10,7 @@ extension Flag {
         "print nothing; exit with 0 only if this machine's peer holds the lease")
 
     fileprivate static let running = Flag(
-        "--running", "with --here: only if its guarded command is running as well")
+        "--running", "with --here, also require that the service is running")
 }
 
 extension Command {
@@ -21,12 +21,13 @@ extension Command {
             "leader", "show the leader that a majority agrees on",
             explanation: """
                 Prints the id and the address of the leader that a majority agrees on. If there is
-                none, prints nothing on standard output and exits with 1.
+                none, it prints nothing on standard output and exits with 1.
 
-                With --here it prints nothing, and exits with 0 only if this machine's peer leads and
-                holds the lease. So a job in every machine's crontab runs on one machine only. This
-                works even if the other peers cannot be reached. This machine's peer has one of its
-                addresses, or the given ID.
+                Use --here to run a job on one machine only, even though it is in every machine's
+                crontab. The command then prints nothing, and exits with 0 only if this machine's
+                peer leads and holds the lease. This works even if the other peers cannot be
+                reached. This machine's peer is the one that has an address of this machine, unless
+                you give an ID.
                 """,
             flags: [.here, .running],
             examples: [

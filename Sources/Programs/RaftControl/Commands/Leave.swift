@@ -7,9 +7,10 @@ internal import RaftResources
 
 extension Flag {
     fileprivate static let undo = Flag(
-        "--undo", "also remove the file and the key, and set the data aside")
+        "--undo", "also remove the cluster file and the key, and move the data aside")
     fileprivate static let force = Flag(
-        "--force", "with --undo after a recover: the lost machines have left or were wiped")
+        "--force",
+        "with --undo after a recovery, confirm that the lost machines have left or were wiped")
 }
 
 extension Command {
@@ -19,17 +20,21 @@ extension Command {
     /// `--undo` also turns the service's units back into ordinary systemd units.
     static let leave = Command(
         syntax: CommandSyntax(
-            "leave", "stop this machine's peer for good",
+            "leave", "stop and disable this machine's peer",
             explanation: """
-                Stops and disables raftd@NAME and the units of its service, and removes the drop-ins of
-                init and join. A leader hands over first. The file, the key and the data stay, so the
+                Takes this machine out of service. It stops and disables raftd@NAME and the units of
+                the service, and removes the drop-ins that init or join wrote. If this machine is
+                the leader, it hands over first. The cluster file, the key and the data stay, so the
                 machine can join again.
 
-                The peer is a member until the files of the other machines omit it; leave says what they
-                need. In a cluster of two, change the files first, or the other peer has no majority.
+                The peer still counts as a member until you remove it from the cluster file on the
+                other machines, and leave tells you how. In a cluster of two, change the files
+                first, or the other peer loses its majority.
 
-                With --undo, the only member enables and starts the units again, and a removed peer leaves
-                them stopped. One of several members changes nothing, and exits with 1.
+                Use --undo to go back to a machine without the cluster. On the only remaining
+                member, it enables and starts the service's units again. On a machine that is no
+                longer a member, it leaves them stopped. If this machine is still one of several
+                members, it changes nothing and exits with 1.
                 """,
             flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
             excluding: Flag.excludedFromSetup + [.timeout],
@@ -144,6 +149,6 @@ extension UnitName {
     /// A unit that comes from a systemd generator cannot be disabled.
     fileprivate var generatedUnitWarning: String {
         "\(self) is stopped, but systemctl cannot disable a generated unit. To keep it from "
-            + "starting at the next boot, type: systemctl mask \(description.shellQuoted)"
+            + "starting at the next boot, run: systemctl mask \(description.shellQuoted)"
     }
 }

@@ -7,7 +7,7 @@ internal import RaftWire
 
 extension Flag {
     fileprivate static let untilSettled = Flag(
-        "--wait", "wait until the members are those of the file (default --timeout 60s)")
+        "--wait", "wait until the members match the cluster file (default --timeout 60s)")
 }
 
 extension Command {
@@ -15,18 +15,23 @@ extension Command {
     /// membership change.
     static let members = Command(
         syntax: CommandSyntax(
-            "members", "show the members, and what a change of them waits for",
+            "members", "show the members, and the progress of a membership change",
             explanation: """
-                To change the members, put the new cluster.json on every machine that runs or comes,
-                reload the peers, and start the new ones, in any order.
+                Shows the members of the cluster, whether each peer's cluster file lists the same
+                ids as this machine's, and what a membership change is waiting for.
 
-                This shows the members, whether each peer's file lists the same ids as the local one,
-                and what a change waits for. Exits with 0 if the committed members are the peers of
-                the file, each with its present disk. A member that does not answer counts as having it.
-                Exits with 1 if a peer hears another cluster of this name, or answers only at its old address.
+                To change the members, put the new cluster.json on every current and every new
+                machine, reload the running peers, and start the new ones. The order does not
+                matter.
 
-                A cluster is fixed until all of its peers have answered with this version or a later
-                one. Until then, a change of the members needs restarts.
+                Exits with 0 if the committed members are exactly the peers in the cluster file, and
+                none of them has a new disk that is still waiting for its vote. A member that does
+                not answer is assumed to have kept its disk. Exits with 1 if a peer hears from
+                another cluster with the same name, or answers only at its old address.
+
+                A cluster is called "fixed" until all of its peers have answered with a version that
+                can change the members while it runs, for example during an upgrade from 0.1.0.
+                Until then, a membership change needs restarts.
                 """,
             flags: [.untilSettled],
             examples: ["systemctl reload raftd@web && raftctl members --wait"])

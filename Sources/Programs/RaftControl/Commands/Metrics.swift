@@ -9,7 +9,7 @@ internal import RaftWire
 extension Flag {
     /// The `--here` flag of `raftctl metrics`, which limits the output to this machine's peer.
     static let metricsHere = Flag(
-        "--here", .optional("ID"), "only the metrics of this machine's peer, or of peer ID")
+        "--here", .optional("ID"), "print only the metrics of this machine's peer, or of peer ID")
 }
 
 extension Command {
@@ -19,14 +19,14 @@ extension Command {
         syntax: CommandSyntax(
             "metrics", "print the peers' metrics in the Prometheus text format",
             explanation: """
-                Prints the counters and gauges of all peers in the Prometheus text format. For a peer
-                that does not answer, it prints only raft_peer_reachable 0. Exits with 1 if no peer
-                answers.
+                Prints the counters and gauges of all peers in the Prometheus text format. For a
+                peer that does not answer, it prints only raft_peer_reachable 0. Exits with 1 if no
+                peer answers.
 
-                With --here it asks only this machine's peer, for the textfile collector of
-                node_exporter: otherwise the collectors of several machines would report each peer
-                several times. Replace the old file even if the exit status is 1, as the example
-                does. Otherwise the metrics of a dead peer stay as they were.
+                Use --here for the textfile collector of node_exporter. It queries only this
+                machine's peer, so that each peer is reported once instead of by every machine.
+                Replace the old file even if the exit status is 1, as the example does, or the file
+                keeps showing the last metrics of a dead peer.
                 """,
             flags: [.metricsHere, .all], excluding: [.json],
             examples: [

@@ -12,14 +12,22 @@ extension Command {
     /// The operator can then stop and start the service by hand.
     static let pause = Command(
         syntax: CommandSyntax(
-            "pause", "leave the service to the operator until resume",
+            "pause", "let you stop and start the service by hand, without a failover",
             explanation: """
-                Type this on the leader's machine; elsewhere it exits with 1. The leader then runs no
-                health check, ignores preempt, and keeps its address. You can stop and start its unit by
-                hand. The peer never starts the unit, even after a restart, until raftctl resume or until
-                it sees another leader.
+                Lets you stop and start the service's unit by hand without causing a failover, for
+                example to migrate its data. Run it on the leader's machine, and run raftctl resume
+                when you are done.
 
-                The lease holds as ever, and transfer and drain work. This needs the rights of drain.
+                While the leader is paused, it runs no health check and never starts the unit. It
+                keeps the floating address, and does not hand over to a preferred machine. The pause
+                survives a restart of the peer, but ends if the peer sees another leader.
+
+                A pause does not prevent every failover. If this machine dies or is cut off, it
+                still loses its lease, and another machine starts the service. raftctl transfer and
+                raftctl drain also still work.
+
+                Exits with 1 unless this machine is the leader. If the cluster has keys, this
+                command needs the key file.
                 """,
             examples: ["raftctl pause && systemctl stop app && migrate && raftctl resume"])
     ) { context in
@@ -34,10 +42,13 @@ extension Command {
     /// The `raftctl resume` command, which ends a `raftctl pause`.
     static let resume = Command(
         syntax: CommandSyntax(
-            "resume", "end a pause",
+            "resume", "end a pause, so that the cluster manages the service again",
             explanation: """
-                Takes back raftctl pause on this machine. The leader starts its unit if that is stopped,
-                and the health check gets a new grace. Exits with 1 unless this machine leads.
+                Ends a raftctl pause, so that the cluster manages the service again. Run it on the
+                leader's machine. The leader starts the unit if it is stopped, and runs the health
+                check again, with a new start period (--check-grace).
+
+                Exits with 1 unless this machine is the leader.
                 """,
             examples: ["raftctl resume && raftctl wait --ready"])
     ) { context in
@@ -67,7 +78,7 @@ extension CommandContext {
             let host = client.configuration.peer(leader)?.address.host ?? name
             throw CommandError(
                 "the leader is on \(host), "
-                    + (isPaused ? "so type this there" : "which is in charge of the service"))
+                    + (isPaused ? "so run this there" : "which is in charge of the service"))
         }
         _ = try context.withFreshDeadline.sendAndThrowIfRefused(
             .pause(isPaused), to: leader, client)

@@ -6,20 +6,22 @@ internal import Raft
 internal import RaftStore
 
 extension Flag {
-    fileprivate static let create = Flag("--create", "only if the key is not there")
+    fileprivate static let create = Flag("--create", "write only if the key does not exist")
     fileprivate static let ifRevision = Flag(
         "--if-revision", .required("R"),
-        "only if the key has this revision (0: the key is not there)")
+        "change the key only if it has this revision (0 means that it does not exist)")
     fileprivate static let prefix = Flag("--prefix", "remove all keys that begin with KEY")
 }
 
 /// The paragraph about fencing and exit statuses that appears in the help of both `put` and
 /// `delete`.
 private let fencingHelp = """
-    In the guarded command, this takes effect only while its leadership lasts; with --term, only in that
-    term. Exits with 1 if the condition is not met, with 73 if the store is full, and with 77 if the
-    leadership is over. 75 means that no peer answered in time: the message says whether nothing was
-    changed, or the outcome is unknown.
+    If the service itself runs this command, the change takes effect only while its machine is still
+    the leader. With --term, it takes effect only in that term.
+
+    Exits with 1 if the condition is not met, with 73 if the store is full, and with 77 if that
+    leadership has ended. Exits with 75 if no peer answered in time. The message then says whether
+    nothing was changed or the outcome is unknown.
     """
 
 extension Command {
@@ -28,8 +30,9 @@ extension Command {
         syntax: CommandSyntax(
             "put", "write a key into the cluster's store",
             explanation: """
-                Writes a value of up to 65,536 bytes, or what standard input has if VALUE is a hyphen. If
-                VALUE begins with a hyphen, write -- before it.
+                Stores VALUE under KEY. A value can be up to 65,536 bytes long. To read the value
+                from standard input, give a hyphen as VALUE. If the value itself begins with a
+                hyphen, write -- before it.
 
                 \(fencingHelp)
                 """,
@@ -55,10 +58,11 @@ extension Command {
         syntax: CommandSyntax(
             "delete", "remove a key from the cluster's store",
             explanation: """
-                Removes a key. If the key is not there, that is no error, except with --if-revision.
+                Removes KEY from the store. A key that does not exist is not an error, unless you
+                give --if-revision.
 
-                With --prefix, it removes the keys that raftctl keys KEY lists, 256 at a time, and says on
-                standard error how many. If it stops halfway, it can be repeated.
+                With --prefix, it removes all keys that begin with KEY, 256 at a time, and reports
+                on standard error how many it removed. If it is interrupted, you can run it again.
 
                 \(fencingHelp)
                 """,

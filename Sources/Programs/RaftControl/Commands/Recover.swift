@@ -8,7 +8,7 @@ internal import RaftWire
 
 extension Flag {
     fileprivate static let gone = Flag(
-        "--gone", .required("ID[,ID...]"), "the members that are down or gone")
+        "--gone", .required("ID[,ID...]"), "the ids or hosts of the members that are lost")
 }
 
 extension Command {
@@ -16,21 +16,25 @@ extension Command {
     /// a majority of the members is lost.
     static let recover = Command(
         syntax: CommandSyntax(
-            "recover", "go on with the remaining peers after a majority is lost",
+            "recover", "continue with the remaining peers after a majority is lost",
             explanation: """
-                First list only the remaining machines with raftctl update, or in their cluster.json.
-                Then name all other members with --gone. The remaining peers become the cluster, with
-                the best store among them. Terms and revisions go on above all that they know.
+                Brings a cluster back after it has permanently lost most of its machines. First
+                remove the lost machines with raftctl update, or from cluster.json on each remaining
+                machine. Then run recover, and name all the lost members with --gone. The remaining
+                peers become the cluster, and use the most up-to-date store among them. Terms and
+                revisions continue above the highest that they know.
 
-                Changes that only the lost machines had are gone. If those machines were only cut
-                off, the service runs twice until they are heard again.
+                Make sure that the lost machines are really off. If they were only cut off, the
+                service runs twice until the two sides hear from each other again. Changes that only
+                the lost machines had are gone.
 
-                Exits with 0 when there is a leader. It changes nothing and exits with 1 if a leader is
-                heard, a majority is left, a named peer answers, or a remaining one does not. This
-                needs the key file. If the cluster has no keys, run it on a remaining peer's machine.
+                Exits with 0 once there is a leader. It changes nothing and exits with 1 if there
+                still is a leader or a majority, if a peer named in --gone answers, or if a
+                remaining peer does not answer. The default --timeout is at least 15s, and grows
+                with the election timeout. With the default timing of init, it is 30.6s.
 
-                The default --timeout grows with the election timeout, from 15s to 30.6s with the
-                default timing of init.
+                This command needs the key file. If the cluster has no keys, run it on the machine
+                of a remaining peer.
                 """,
             flags: [.gone], examples: ["raftctl recover --gone db2,db3"])
     ) { baseContext in
@@ -57,7 +61,7 @@ extension Command {
         let (agreedLeader, view) = try client.waitForLeader(until: context.deadline)
         guard let agreedLeader else {
             throw CommandError(
-                "the recovery has begun, and needs all remaining peers; type it again when they "
+                "the recovery has begun, and needs all remaining peers; run this again when they "
                     + "answer: \(context.healthSummary(of: view))")
         }
         try context.printLeader(

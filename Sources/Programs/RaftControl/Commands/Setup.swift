@@ -7,11 +7,11 @@ extension Command {
     /// The `raftctl keygen` command, which prints a new random key for the key file.
     static let keygen = Command(
         syntax: CommandSyntax(
-            "keygen", "print a new line for the key file",
+            "keygen", "print a new random key for the key file",
             explanation: """
-                Prints a new random key, one line for the file that "keyFile" in cluster.json
-                names. Anybody who can read that file can speak for every peer, so only the user that runs
-                raftd may read it.
+                Prints a new random key, as one line for the file that "keyFile" names in
+                cluster.json. Anybody who can read that file can impersonate any peer, so make it
+                readable only by the user that runs raftd.
                 """,
             excluding: [.configuration, .cluster, .keyFile, .timeout, .json],
             examples: ["(umask 077; raftctl keygen > cluster.key)"])
@@ -24,9 +24,10 @@ extension Command {
     /// fish.
     static let completions = Command(
         syntax: CommandSyntax(
-            "completions", "print a script that completes command lines in your shell",
+            "completions", "print a tab completion script for your shell",
             explanation: """
-                Prints a script that completes command lines of raftctl with the Tab key.
+                Prints a script that lets your shell complete the commands and options of raftctl
+                when you press Tab.
                 """,
             operands: [.init("a shell", choices: Shell.allCases.map(\.rawValue))],
             excluding: [.configuration, .cluster, .keyFile, .timeout, .json],

@@ -11,18 +11,22 @@ extension Command {
         syntax: CommandSyntax(
             "state", "show how each peer sees the cluster",
             explanation: """
-                Asks every peer how it sees the cluster. LEASE is "held" if no other peer can run the
-                service at the moment. LOG is the index and the term of the last entry. Each
-                finding has a line with its next step. The last line says where the service runs, or
-                who leads, and how many more peers the cluster can lose. On a terminal, long lines
-                wrap, and columns that do not fit continue below the table.
+                Shows how each peer sees the cluster, with one row for each peer. LEASE is "held" if
+                no other peer can run the service at the moment. LOG is the index and the term of
+                the last entry in the Raft log.
 
-                Exits with 0 if a majority of the members, and the leader itself, name the same
-                leader in the same term, and no peer has another history. raftctl check also checks whether the service runs and
-                whether all peers have the same cluster.json.
+                Below the table, each finding has a line that says what to do next. The last line
+                says where the service runs, or who leads, and how many more peers the cluster can
+                lose. On a terminal, long lines wrap, and columns that do not fit continue below the
+                table.
+
+                Exits with 0 if a majority of the members, including the leader, name the same
+                leader in the same term, and no peer belongs to another cluster with the same name.
+                To check also that the service runs and that all peers have the same cluster.json,
+                use raftctl check.
 
                 With --all, it shows a row for each service and a column for each machine, and exits
-                with 0 only if it would for each cluster.
+                with 0 only if every cluster meets these conditions.
                 """,
             flags: [.all],
             examples: ["raftctl state", "raftctl state --json --config /etc/raft/cluster.json"])

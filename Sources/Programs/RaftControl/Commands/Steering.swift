@@ -53,7 +53,7 @@ extension CommandContext {
         }
         if let path = client.configuration.keyFile, !client.isSigning {
             throw CommandError(
-                "peer \(id) obeys only those who have the key, and \(path.printable) cannot be read"
+                "peer \(id) accepts this command only with the cluster's key, and \(path.printable) cannot be read"
             )
         }
         throw CommandError(

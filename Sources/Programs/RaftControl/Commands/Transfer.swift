@@ -9,7 +9,7 @@ internal import RaftWire
 extension Flag {
     fileprivate static let transferTarget = Flag(
         "--to", .required("ID"),
-        "the id or host of the peer that is to lead (default: the most up-to-date one)")
+        "the id or host of the new leader (default: the most up-to-date one)")
 }
 
 extension Command {
@@ -19,14 +19,16 @@ extension Command {
         syntax: CommandSyntax(
             "transfer", "transfer the leadership to another peer",
             explanation: """
-                Asks the leader to transfer its leadership, waits for the outcome, and prints the new
-                leader. This needs the key file. If the cluster has no keys, run it on the leader's
-                machine. Without --timeout, it waits as long as the leader's command takes to end.
-                Exits with 1 if the leadership was not transferred, or not to the peer that --to
-                names.
+                Moves the leadership, and the service with it, to another peer. It waits for the
+                outcome and prints the new leader. Without --timeout, it waits as long as the
+                service takes to stop. Exits with 1 if the leadership did not move, or moved to a
+                different peer than --to names.
 
-                If another machine is preferred, the service moves there after about 30 s, and transfer
-                says so. To keep the service off a machine, use raftctl drain.
+                If another machine is preferred, the service moves on to that machine after about 30
+                s, and transfer warns you. To keep the service off a machine, use raftctl drain.
+
+                This command needs the key file. If the cluster has no keys, run it on the leader's
+                machine.
                 """,
             flags: [.transferTarget],
             examples: ["raftctl transfer --to 3", "raftctl transfer --to db2"])

@@ -11,7 +11,8 @@ extension Flag {
     /// The flag with which `raftctl update` removes a setting, as in `--without check-command`.
     static let without = Flag(
         "--without", .required("FLAG"),
-        "remove a flag, such as check-command or prefer, or the command; may be repeated")
+        "remove an option, such as check-command or prefer; --without command removes the "
+            + "service's command; may be repeated")
 
     /// A hidden `--force` that has no effect, so that a script can pass `update` the same arguments
     /// as `init`.
@@ -33,21 +34,32 @@ extension Command {
         syntax: CommandSyntax(
             "update", "change the machines, the timing or the service of a cluster",
             explanation: """
-                Type this as root on one machine, with the words of init that are to change; the rest
-                stays. With NAME alone, it prints the present words, and only renews a unit's gate that is
-                out of date. MACHINEs are the whole list, and a machine keeps its id, even if it returns. A
-                command replaces --unit, and the reverse.
+                Changes the settings of a cluster. Run it as root on one machine. It accepts the
+                same options as init, and options that you leave out keep their values. If you list
+                machines, list all of them. A machine keeps its id, even if you remove it and add it
+                again later. A command after -- replaces --unit, and --unit replaces a command.
 
-                A new address must be free, and a new health check must pass if the service runs here.
-                After a mistake, nothing has changed. It needs no majority.
+                update changes only this machine, so it works without a majority. It writes the
+                files, enables raftd@NAME, and reloads the peer if it is running. It removes the
+                links that start the service's units at boot, because the cluster starts those
+                units. On a witness, which never runs the service, it also stops them.
 
-                It writes this machine's files, reloads the peer, and prints whom to invite and what to
-                restart. It restarts nothing. With --json, it prints changed and needsRestart.
+                It restarts nothing. Instead, it prints the commands that invite the other machines
+                again and restart the peers that need it. With --json, it prints the fields changed
+                and needsRestart.
+
+                A new floating address must be unused, and a new health check must pass if the
+                service runs here. If update refuses a change, it leaves the machine as it was.
+
+                With NAME alone, update prints the current options. All that it changes then is an
+                outdated gate, the drop-in that keeps a unit from starting on any machine but the
+                leader.
                 """,
             flags: ClusterFileEditor.flags + [.without, .untriedCheck, .dryRun, .ignoredForce]
                 + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isOptional: true, isRepeated: true)],
-            trailingArguments: .init("COMMAND ARG...", "run on the leader, as the user raft"),
+            trailingArguments: .init(
+                "COMMAND ARG...", "the command to run on the leader, as the user raft"),
             excluding: Flag.excludedFromJoinAndUpdate,
             examples: [
                 "raftctl update web db1 db2 db3 db4 db5",
@@ -231,18 +243,20 @@ extension CommandContext {
     {
         var lines: [String] = []
         if !outcome.wasPeerRunning {
-            lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
+            lines.append("The peer is stopped here; run systemctl start raftd@\(rollout.name)")
         }
         lines += rollout.silentHosts.map {
             "\($0) does not answer, so a restart can cost the majority. When it is back, invite it."
         }
         if !rollout.lostMembers.isEmpty {
             lines.append(
-                "There is no majority. Recover only if the silent machines are off, or the service runs twice."
+                "There is no majority. Recover only if the silent machines are off. Otherwise "
+                    + "the service runs twice."
             )
         }
         if outcome.isChanged || outcome.needsRestart || rollout.view.membersDifferFromFile {
-            lines += [isDryRun ? "You would then type:" : "Next, type:", ""]
+            // Scripts find the commands by searching for "Next, type:", so that wording stays.
+            lines += [isDryRun ? "You would then run:" : "Next, type:", ""]
             lines += rollout.commands.map { "  \($0)" }
         }
         return lines
@@ -269,7 +283,7 @@ extension ValidatedSetup {
             try ServiceDefinition(execStart).resolvingUnitAliases != service
         {
             throw CommandError(
-                "\(path) overrides the service; rename it to 10-local.conf, and type this again")
+                "\(path) overrides the service; rename it to 10-local.conf, and run this again")
         }
     }
 

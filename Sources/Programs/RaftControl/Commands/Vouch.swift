@@ -5,12 +5,12 @@ internal import RaftWire
 extension Flag {
     fileprivate static let neverRan = Flag(
         "--never-ran",
-        "confirms that no process has ever run under this id, and that no disk was replaced or "
+        "confirm that no process has ever run under this id, and that no disk was replaced or "
             + "emptied")
     fileprivate static let currentFile = Flag(
         "--current-file",
-        "confirms that the cluster.json of this peer is the current one, though the peer last knew "
-            + "other peers")
+        "confirm that this peer's cluster.json is current, although it lists different peers "
+            + "than the peer last knew")
 }
 
 extension Command {
@@ -21,24 +21,31 @@ extension Command {
     /// nothing.
     static let vouch = Command(
         syntax: CommandSyntax(
-            "vouch", "confirm that a peer has forgotten no vote, so that it may vote",
+            "vouch", "let a peer vote that is holding back its vote for safety",
             explanation: """
-                A peer with an empty disk may have forgotten a vote, so it does not vote before all others
-                have answered it. If one of them is gone, it waits, and the cluster may have no leader
-                although a majority is up. If no process has ever run under its id, it has forgotten
-                nothing: say so with --never-ran, and it votes.
+                Gets a cluster to elect a leader when a peer refuses to vote because it cannot tell
+                whether voting is safe. With vouch, you confirm what the peer cannot find out for
+                itself. You need it only in a cluster that raftctl members calls "fixed", such as
+                during an upgrade from 0.1.0, or to rescue the store from a copy of a data
+                directory.
 
-                A peer also does not vote if its cluster.json differs by more than one id from the peers that
-                it last knew, because the file may be an old one. If the file is the current one and not
-                all of its peers can be started, say so with --current-file.
+                Use --never-ran for a brand-new peer. A peer with an empty disk may have forgotten a
+                vote, so it does not vote until all other peers have answered it. If one of them is
+                down, the cluster may have no leader although a majority is up. The option confirms
+                that no process has ever run under this id, so there was no vote to forget. Never
+                use it for a peer whose disk was replaced or wiped, or two leaders may be elected in
+                one term.
 
-                Both are for a cluster that is still fixed (see raftctl members). In any other cluster,
-                --current-file does what raftctl recover does, if the majority is gone, unless the file
-                has "bootstrap": false.
+                Use --current-file if the peer's cluster.json differs by more than one id from the
+                peers that it last knew, and you cannot start all the peers in that file. Such a
+                peer does not vote, because its file may be an old one. The option confirms that the
+                file is current.
 
-                Never use --never-ran for a peer whose disk was replaced or emptied: two leaders may be
-                elected in one term. This needs the key file. If the cluster has no keys, run it on the
-                peer's own machine.
+                In a cluster that is not fixed and has lost its majority, --current-file has the
+                same effect as raftctl recover, unless the file has "bootstrap": false.
+
+                This command needs the key file. If the cluster has no keys, run it on the peer's
+                own machine.
                 """,
             flags: [.neverRan, .currentFile], operands: [.init("ID")],
             examples: ["raftctl vouch 4 --never-ran", "raftctl vouch 1 --current-file"])

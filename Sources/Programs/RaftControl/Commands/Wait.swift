@@ -8,11 +8,11 @@ internal import RaftWire
 
 extension Flag {
     fileprivate static let termAfter = Flag(
-        "--term-after", .required("T"), "only a leader in a term above T")
+        "--term-after", .required("T"), "wait for a leader in a term above T")
     fileprivate static let excludedLeader = Flag(
-        "--not", .required("ID"), "only a leader other than ID")
+        "--not", .required("ID"), "wait for a leader other than ID")
     fileprivate static let here = Flag(
-        "--here", .optional("ID"), "only this machine's peer, once it holds the lease")
+        "--here", .optional("ID"), "wait until this machine's peer holds the lease")
     fileprivate static let ready = Flag(
         "--ready", "wait until the cluster can lose any one peer (default --timeout 60s)")
 }
@@ -24,18 +24,20 @@ extension Command {
         syntax: CommandSyntax(
             "wait", "wait until a majority agrees on a leader",
             explanation: """
-                Returns as soon as a majority agrees on a leader, and prints it; exits with 1 if
-                --timeout runs out first. Its default grows with the election timeout, from 500ms to
-                8.3s with the default timing of init.
+                Waits until a majority agrees on a leader, and prints that leader. Exits with 1 if
+                the time runs out first. The default --timeout is at least 500ms, and grows with the
+                election timeout. With the default timing of init, it is 8.3s.
 
-                With --here it returns when this machine's peer leads and holds the lease. This machine's peer
-                has one of its addresses, or the given ID.
+                With --here, it waits until this machine's peer leads and holds the lease. This
+                machine's peer is the one that has an address of this machine, unless you give an
+                ID.
 
-                With --ready it returns when the service runs and the cluster can lose any one peer:
-                every member answers, votes and has the log, the members are not changing, and every
-                standby is ready. Otherwise it prints what is missing. Use it between two steps of a
-                rolling restart. Without --timeout, the limit grows by the longest stop and the longest
-                start of the service, but not by repeated ones.
+                Use --ready between the steps of a rolling restart. It waits until the service runs
+                and the cluster can lose any one peer. This means that every member answers, votes
+                and has caught up with the Raft log, that the members are not changing, and that
+                every standby is ready. If the time runs out, it prints what is missing. Without
+                --timeout, it allows extra time for the longest stop and the longest start of the
+                service, but only for one of each.
                 """,
             flags: [.termAfter, .excludedLeader, .here, .ready],
             examples: [

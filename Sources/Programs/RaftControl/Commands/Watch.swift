@@ -10,12 +10,13 @@ extension Command {
         syntax: CommandSyntax(
             "watch", "print every change of leader as it happens",
             explanation: """
-                Prints a line for each change of leader, with its time and its reason, beginning with
-                the one that made the current leader. On a terminal it also keeps the table of
-                raftctl state up to date. A peer that has been silent for --timeout counts as
-                unreachable.
+                Prints a line with the time and the reason for each change of leader, starting with
+                the election of the current leader. On a terminal, it also shows the table of
+                raftctl state and keeps it up to date. A peer that has not answered within --timeout
+                counts as unreachable.
 
-                Exits with 0 on SIGINT, SIGTERM or SIGHUP, and when its reader is gone.
+                Exits with 0 on SIGINT, SIGTERM or SIGHUP, or when the program that reads its output
+                has exited.
                 """,
             examples: [
                 "raftctl watch --json | while read -r change; do echo \"$change\"; done"

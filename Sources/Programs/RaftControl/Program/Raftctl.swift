@@ -103,10 +103,10 @@ package enum Raftctl {
     /// The command-line syntax of `raftctl`, which is also the source of its help, manual page and
     /// shell completions.
     static let syntax = ProgramSyntax(
-        "raftctl", "set up a Raft cluster, ask who leads, and steer it",
+        "raftctl", "set up, inspect and control a Raft cluster",
         explanation:
-            "Sets up a Raft cluster, asks its peers who leads, and steers them. Flags may stand "
-            + "anywhere on the line.",
+            "Sets up, inspects and controls a Raft cluster. Options may come before or after the "
+            + "command. For the details of a command, run raftctl help COMMAND.",
         flags: [.configuration, .cluster, .keyFile, .timeout, .json],
         commands: commands.map(\.syntax),
         suggestedCommands: ["status": "state"],
@@ -115,36 +115,36 @@ package enum Raftctl {
             .init(
                 "Configuration",
                 """
-                Without --config and --cluster, this is the file that RAFT_CONFIG names, else
-                cluster.json in the working directory, else /etc/raft/cluster.json, else the
-                only *.json in /etc/raft. In a checkout where run-cluster.sh has a cluster
-                running, that cluster comes before cluster.json.
+                Without --config or --cluster, raftctl uses the first of these: the file that
+                RAFT_CONFIG names, cluster.json in the working directory,
+                /etc/raft/cluster.json, or the only *.json in /etc/raft. In a checkout where
+                run-cluster.sh has a cluster running, that cluster comes before cluster.json.
 
                 If the cluster has keys and raftctl can read the key file, it signs its
-                requests and accepts only signed replies. If this user may not read the
-                file, it believes any reply, and cannot change anything.
+                requests and accepts only signed replies. If you may not read the key file,
+                raftctl cannot verify the replies, and cannot change anything.
                 """),
             .init(
                 "Exit status",
                 """
-                0   yes, or done
+                0   success, or the answer is yes
                 1   there is no agreed leader, or no peer answers; the key is not in the
                     store, or the condition of a change is not met; init, join or update
-                    refuses
+                    refused to make the change
                 64  usage error
                 71  a system call failed, for example because the disk is full
                 73  the store is full
                 75  no peer answered in time, or the outcome of a change is unknown
-                77  the leadership of a change is over or has not begun, or the store
-                    needs a key file; the command needs root
-                78  bad configuration, or a key file that is missing or bad; this machine
-                    cannot run the service
+                77  a change belongs to a leadership that has ended or has not begun; the
+                    store needs a key file; the command needs root
+                78  the configuration is invalid, or the key file is missing or invalid; this
+                    machine cannot run the service
                 """),
         ], examples: ["raftctl state", "raftctl help wait"], referenceSections: referenceSections)
 }
 
 extension Flag {
-    static let configuration = Flag("--config", .file, "the file that names the peers")
+    static let configuration = Flag("--config", .file, "the cluster file, which lists the peers")
     static let cluster = Flag(
         "--cluster", .required("NAME"), "short for --config /etc/raft/NAME.json")
     static let keyFile = Flag(

@@ -8,99 +8,119 @@ extension Raftctl {
         .init(
             "JSON of state",
             """
-            New versions only add fields. raftctl state --json prints an array with an object
-            for each peer.
+            raftctl state --json prints an array with an object for each peer. New versions only
+            add fields. The fields about the service are inside the object command.
 
             id, address
-              as in cluster.json
+              The peer's id and address, as in cluster.json.
             reachable
-              whether it answered. If not, reason says why, and the other fields are missing
+              Whether the peer answered. If it did not, reason says why, and the other fields are
+              missing.
             role, term
-              follower, candidate or leader; its term
+              The peer's role (follower, candidate or leader) and its current term.
             leader, votedFor
-              ids; null if there is none
+              The ids of its leader and of the peer that it voted for, or null.
             cause
-              why the leader was elected
+              Why the leader was elected.
             commitIndex, lastLogIndex, lastLogTerm
-              its log
+              The last committed index of its Raft log, and the index and term of the last entry.
             isLeader, holdsLease
-              true or false
+              Whether the peer leads, and whether it holds the lease.
             lease
-              rest of the lease in milliseconds, or null. Asking for it delays a failover, so
-              poll /state, which omits it for the leader
+              The milliseconds left of the lease, or null. Querying this field delays a failover,
+              so for polling use /state of raftctl serve, which omits it for the leader.
             electionTimer
-              milliseconds until it stands for election; missing for a leader
+              The milliseconds until the peer starts an election. Missing for a leader.
             key
-              id of its signing key, if any: eight hexadecimal digits
+              The id of its signing key, as eight hexadecimal digits, if it has one.
             mayVote, awaitedPeers
-              whether it may vote, and has any lost log back; the peers that it waits for
-            members, otherHistory
-              ids of the members that it knows, unless the cluster is fixed; ids of peers with
-              another history, if any
+              Whether the peer may vote and has recovered any Raft log that it lost, and the peers
+              that it is waiting for.
+            members
+              The ids of the members that the peer knows. Missing if the cluster is fixed.
+            otherHistory
+              The ids of any peers that have another cluster id.
             unheard
-              ids of the members from which no datagram arrives, if any are known
+              The ids of any members from which no datagram is known to arrive.
             replayed
-              ids of the silent peers whose datagrams keep counting as replayed, if any
+              The ids of any silent peers whose datagrams keep being rejected as replays.
             distant, fittingTimeout
-              ids of the leader's followers that are too far away; a timeout for them in milliseconds
+              The ids of the followers that are too far from this leader, and an election timeout
+              in milliseconds that would suit them.
             shortened
-              true if the reply had no room for some fields, so that a missing one says nothing
+              True if the reply had no room for some fields. You can then conclude nothing from a
+              missing field.
             reloadRefused, restartKeys
-              why it refused its last reload; the reloaded keys that need a restart
+              Why the peer refused its last reload, and which reloaded settings need a restart.
             stranger
-              id, address and kind of a machine that it hears but does not work with: an elder
-              holds up its founding, a member its recovery, and a foreign one has another
-              history
+              The id, address and kind of a foreign peer, which is a machine that this peer hears
+              but does not work with. The kind is elder if it keeps this peer from creating a new
+              cluster, member if it keeps this peer from starting a recovery, and foreign if it
+              has another cluster id.
             bootstrap
-              false if its file says so, otherwise missing
+              False if the peer's cluster file says so, and otherwise missing.
             drained, paused, diskFull, diskHung
-              true, or missing
+              True if the condition applies, and otherwise missing.
             diskFault
-              readOnly, unwritable, rewritten or damaged, or missing
+              One of readOnly, unwritable, rewritten and damaged, or missing.
             stateMachine
-              only from the library RaftPeer: blocked, warming or snapshotFails, or missing
+              One of blocked, warming and snapshotFails, or missing. Only peers that use the
+              RaftPeer library report it.
             catchUp
-              only while the peer is far behind: the entries that it lacks, or received of the
-              bytes of a snapshot
+              Present only while the peer is far behind. It has either entries (how many the peer
+              lacks), or received and bytes (the progress and size of a snapshot).
             priority
-              only if any peer's priority is not 1
+              The peer's priority. Missing if every peer has priority 1.
             configuration
-              digest of its cluster.json, in two parts
+              A digest of the peer's cluster.json, in two parts.
             version
-              version of its raftd
+              The version of its raftd.
             differsFromMost, differsFromHere
-              its cluster.json differs from that of most peers, or of the asking machine: safety
-              if ids or timing do, else layout. If most peers have differsFromHere, the asking
-              machine has the old file
+              Present if the peer's cluster.json differs from that of most peers, or from that of
+              the machine where raftctl runs. The value is safety if the ids or the timing differ,
+              and otherwise layout. If most peers have differsFromHere, the machine where raftctl
+              runs has the old file.
             logBytes, snapshot, store
-              once the log has an entry: its size; index and bytes of any snapshot; revision,
-              keys and bytes of the store
-            floatingIPs, holdsFloatingIPs, unfit
-              in command, with --floating-ip: the addresses as text; whether this machine has them;
-              true if it does not lead because it lacks their interface, network or carrier
+              Present once the Raft log has an entry. logBytes is its size, snapshot has the index
+              and bytes of any snapshot, and store has the store's revision, keys and bytes.
+            floatingIPs, holdsFloatingIPs
+              In command, with --floating-ip: the addresses as text, and whether this machine has
+              them.
+            unfit
+              In command, with --floating-ip: true if the peer does not lead because it lacks the
+              interface, network or carrier for the addresses.
             failing
-              in command: why the peer comes late as a leader: run, start, check, stuck or network
+              In command: why other peers are preferred as the leader. One of run, start, check,
+              stuck and network.
             strayFloatingIP
-              in command: true if another program has given this machine a floating address
-            lacksGate, mayEscape
-              in command: true if a unit has no gate that holds; if raftd has CAP_SETUID without
-              CAP_KILL
-            gateOutdated, gateExposesRoot
-              in command: true if a unit's gate should be renewed; if it has to run as root,
-              a path through which another user can become root
-            unchecked, failedCheck
-              in command: true until this run has passed its health check; if that ended the last run
+              In command: true if another program has given this machine a floating address.
+            lacksGate
+              In command: true if a unit has no working gate, the drop-in that keeps it from
+              starting without the lease.
+            mayEscape
+              In command: true if raftd has CAP_SETUID without CAP_KILL, so that the service could
+              start processes that raftd cannot kill.
+            gateOutdated
+              In command: true if a unit's gate should be renewed.
+            gateExposesRoot
+              In command: if a gate has to run as root, a path through which another user can
+              become root.
+            unchecked
+              In command: true until the current run of the service has passed its health check.
+            failedCheck
+              In command: true if a failed health check ended the last run.
             interruptions, sparingTimeout
-              in command: how often a lapsed lease has ended it within an hour; an election timeout
-              in milliseconds that would have spared it
+              In command: how often an expired lease has stopped the service within an hour, and
+              an election timeout in milliseconds that would have prevented it.
             """),
         .init(
             "Findings",
             """
-            raftctl check --json prints ok, and findings with code, severity, peers and text, the
-            worst first. An outage means that the service is away or may run twice; it fails the
-            check, and so does a fault. A finding hides those that it causes, and takes their
-            severity. These codes are stable; new versions may add some.
+            raftctl check --json prints ok and a list of findings, the worst first. Each finding
+            has code, severity, peers and text. The severity outage means that the service is down
+            or may run twice. An outage or a fault fails the check. If one finding causes others,
+            only the cause is listed, and it takes on their severity. The following codes are
+            stable, but new versions may add more.
 
 
             """
@@ -116,27 +136,30 @@ extension Raftctl {
             With --json, the other commands print these fields.
 
             raftctl leader, wait, transfer, recover
-              id, address, term
+              The id, address and term of the leader.
             raftctl members
-              members, wanted (the ids of the file), waitingFor (sentences), fixed; peers, each
-              with id, address, part, reachable, sameIds, disk, history, and remark (why it has
-              refused a reload, or what its change waits for)
-            raftctl watch, one object for each change
-              time, leader, address, term, cause, text
-            raftctl history, an array
-              term, leader, address, since, beganEarlier (no answering peer saw it begin),
-              ledMilliseconds, isOver, nobodyBeforeMilliseconds (gap without a leader, null if
-              unknown), noServiceBeforeMilliseconds (gap without a service, if known),
-              nobodyBeforeIs and noServiceBeforeIs (atMost or atLeast, if that gap is only a
-              bound), cause, rememberedBy, why (a sentence, if the service failed before), gaps
-              (under this leader: since, milliseconds, isOver, why; cause: failed, lease, stopped)
+              members, wanted (the ids in the cluster file), waitingFor (sentences), fixed and
+              peers. Each peer has id, address, part, reachable, sameIds, disk, history (its
+              cluster id) and remark (why it refused a reload, or what its membership change is
+              waiting for).
+            raftctl watch
+              One object for each change, with time, leader, address, term, cause and text.
+            raftctl history
+              An array of objects with term, leader, address, since, ledMilliseconds, isOver,
+              cause and rememberedBy. beganEarlier means that no answering peer saw the leadership
+              begin. nobodyBeforeMilliseconds is the preceding gap without a leader, or null if it
+              is unknown, and noServiceBeforeMilliseconds is the gap without the service, if it is
+              known. If a gap is only a bound, nobodyBeforeIs or noServiceBeforeIs says atMost or
+              atLeast. If the service failed before, why has a sentence about it. gaps lists the
+              gaps under this leader, each with since, milliseconds, isOver, why and cause
+              (failed, lease or stopped).
             raftctl get, put, delete, export
-              key, revision; if it reads, value, or value64 (Base64) for bytes that are not
-              UTF-8
+              key and revision. Commands that read also print value, or value64 (Base64) if the
+              value is not valid UTF-8.
             raftctl keys
-              revision, and keys with key, revision and bytes of each
+              revision and keys. Each of the keys has key, revision and bytes.
             raftctl serve
-              url
+              The url that it serves.
             """),
         .init(
             "Events of serve",
@@ -144,27 +167,30 @@ extension Raftctl {
             The path /events sends these Server-Sent Events, and a comment every 10 s.
 
             settings
-              Sent first. name and timing, as in cluster.json
+              Sent first. It has the name and the timing of the cluster, as in cluster.json.
             headline
-              Sent after a change. text, in which {since} and {for} stand for a moment and a
-              span; sinceMilliseconds (ago) or null; tone: good, warning, bad or unknown; facts;
-              findings, each with cause, remedy and tone; advice, which is both in one text;
-              places, each with machine, text and tone
+              Sent after a change. In its text, {since} is a placeholder for a point in time and
+              {for} for a duration. sinceMilliseconds says how long ago that point was, or is
+              null. tone is good, warning, bad or unknown. It also has facts, findings (each with
+              cause, remedy and tone), advice (cause and remedy in one text) and places (each with
+              machine, text and tone).
             answers
-              Sent before each change of state, and once in a heartbeat. for how many
-              milliseconds each peer has not confirmed the last state, or null
+              Sent before each change of state, and once per heartbeat interval. For each peer, it
+              has the milliseconds for which the peer has not confirmed the last state, or null.
             verdict
-              Sent before each state, and when it changes. text: the last line of raftctl check;
-              tone: good, warning or bad; leader and term, or null; holdsLease
+              Sent before each state, and when it changes. text is the last line of raftctl check,
+              and tone is good, warning or bad. It also has holdsLease, and leader and term, which
+              may be null.
             state
-              Sent first, and after a change. the array of /state
+              Sent first, and after a change. It is the same array as /state.
             timers
-              Sent once in a heartbeat; every 200 ms if no peer answers. milliseconds left of
-              each election timer, in the order of the peers, or null
+              Sent once per heartbeat interval, or every 200 ms if no peer answers. In the order
+              of the peers, it has the milliseconds left of each election timer, or null.
             history
-              Sent first, and after a change. changes: the array of raftctl history --json;
-              outages: all times without the service, like its gaps, with is and tone; now:
-              this machine's time in milliseconds since 1970
+              Sent first, and after a change. changes is the array of raftctl history --json.
+              outages lists all periods without the service, in the same form as gaps, with the
+              additional fields is and tone. now is this machine's time in milliseconds since
+              1970.
             """),
     ]
 }

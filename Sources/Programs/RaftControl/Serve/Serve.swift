@@ -9,10 +9,10 @@ extension Flag {
         "--listen", .required("HOST:PORT"), "where to listen (default 127.0.0.1:7080)")
     fileprivate static let here = Flag(
         "--here", .optional("ID"),
-        "the peer that /leader, /health and /ready are about (default: this machine's)")
+        "the peer that /leader, /health and /ready report on (default: this machine's)")
     static let host = Flag(
         "--host", .required("NAME"),
-        "another name that clients may use; repeat the flag for more names")
+        "another host name that clients may use; may be repeated")
 }
 
 extension Command {
@@ -20,30 +20,32 @@ extension Command {
         syntax: CommandSyntax(
             "serve", "serve a live page, health checks and metrics over HTTP",
             explanation: """
-                Answers GET, HEAD and OPTIONS until it is stopped (SIGTERM or SIGINT), and changes
-                nothing:
+                Runs a read-only web server for people, load balancers and Prometheus, until it gets
+                SIGTERM or SIGINT. It answers GET, HEAD and OPTIONS on these paths:
 
                   /         a page that shows the cluster live
                   /leader   200 if this machine's peer leads and holds the lease, else 503
                   /health   200 if this machine's peer answers and hears a leader, else 503
-                  /ready    200 if this machine's peer also votes, has the log and is warm, else 503
+                  /ready    200 if that peer also votes, is up to date and is warm, else 503
                   /metrics  the metrics of all peers, for Prometheus
                   /state    what raftctl state --json prints
                   /events   the same whenever it changes, as Server-Sent Events
 
-                This machine's peer has one of its addresses, or the ID that --here gives. The server asks
-                the peers once for all clients, and not at all if there are none.
+                This machine's peer is the one that has an address of this machine, unless you give
+                an ID with --here. All clients share the same queries to the peers, and without
+                clients the server sends none.
 
-                With --all, / lists the services, and /metrics and /state cover all of them. A cluster has
-                /leader/NAME, /health/NAME and /ready/NAME, and all paths above below /cluster/NAME/.
+                With --all, / lists the services, and /metrics and /state cover all of them. Each
+                cluster has /leader/NAME, /health/NAME and /ready/NAME, and you find all the paths
+                of the table under /cluster/NAME/.
 
-                Clients may use an address or one of these names: localhost, the host of --listen, this
-                machine's own name, those in cluster.json and those given with --host. Any other name
-                gets status 421, which keeps other web sites from reading this through a visitor's
-                browser.
+                Clients may reach the server by an IP address, or by one of these names: localhost,
+                the host of --listen, this machine's own name, the names in cluster.json, and those
+                given with --host. Any other name gets status 421, which keeps other web sites from
+                reading the data through a visitor's browser.
 
-                A systemd service may have Type=notify. With a .socket unit, the server uses the socket of that
-                unit and ignores --listen.
+                Under systemd, you can use Type=notify. If a .socket unit starts the server, it uses
+                that socket and ignores --listen.
                 """,
             flags: [.listen, .here, .host, .all],
             examples: [

@@ -83,7 +83,8 @@ struct HealthCheckTrial {
     static func failedTrialError(_ failure: String, remedy: String) -> CommandError {
         CommandError(
             "nothing was changed, because the new health check \(failure). \(remedy). If it cannot "
-                + "pass yet, as a check for the next version, add \(Flag.untriedCheck.name)")
+                + "pass yet, for example because it is for the next version, add \(Flag.untriedCheck.name)"
+        )
     }
 
     /// Returns the advice that `raftctl update` prints if it cannot test a new health check on this
@@ -94,7 +95,8 @@ struct HealthCheckTrial {
     static func adviceForDeferredTrial(cluster: String, oldCheck: String?) -> String {
         let revert =
             oldCheck.map { "--check-command \($0.shellQuoted)" } ?? "--without check-command"
-        return "The leader's join tries it if it can. If that join refuses it, skip the remaining "
+        return "When you invite the leader, its join tries the check if it can. If that join "
+            + "refuses it, skip the remaining "
             + "commands, and correct it here: raftctl update \(cluster) --check-command COMMAND. "
             + "To go back instead: raftctl update \(cluster) \(revert)"
     }

@@ -85,7 +85,7 @@ struct InitRequest {
             case .unreachable(.refused): break
             case .answered, .unreachable(.otherPeer), .unreachable(.unsigned),
                 .unreachable(.tooManyPages):
-                return "a peer of this cluster runs at \(other.peer.address) already; type raftctl "
+                return "a peer of this cluster runs at \(other.peer.address) already; run raftctl "
                     + "invite there, and raftctl join here"
             case .unreachable(let reason): silent.append("\(other.peer.address) (\(reason))")
             }
@@ -103,8 +103,8 @@ struct InitRequest {
     var timingSummary: String {
         let pause =
             timing.survivableOutage > .zero
-            ? "The service survives a pause of \(timing.survivableOutage.inWords)"
-            : "Even a short pause can restart the service"
+            ? "The service survives a stall of \(timing.survivableOutage.inWords)"
+            : "Even a short stall can restart the service"
         let canMove = machines.count >= 3 && file.peers.count { $0.priority != 0 } >= 2
         return "\(pause); \(canMove ? "it moves" : "with more machines, it would move") about "
             + "\(timing.electionTimeout.lowerBound.inWords) after a power cut."

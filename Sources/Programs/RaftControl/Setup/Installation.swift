@@ -45,7 +45,7 @@ final class Installation {
     /// the caller in those errors.
     init(_ name: String, for command: String, isDryRun: Bool = false) throws {
         guard ProcessID.isRoot else {
-            throw CommandError("\(command) needs root; type it with sudo", status: .forbidden)
+            throw CommandError("\(command) needs root; run it with sudo", status: .forbidden)
         }
         guard FileUtilities.exists("/run/systemd/system") else {
             throw CommandError(
@@ -61,7 +61,9 @@ final class Installation {
         let deadline = Instant.now + .seconds(90)
         while try lock?.lock() == false {
             guard .now < deadline else {
-                throw CommandError("another raftctl still sets up this machine", status: .tryAgain)
+                throw CommandError(
+                    "another raftctl is still setting up this machine; try again when it has finished",
+                    status: .tryAgain)
             }
             Poll.sleep(for: .milliseconds(20))
         }
@@ -141,7 +143,7 @@ final class Installation {
             throw CommandError(
                 local.isEmpty
                     ? "this machine is none of \(names); check its addresses and its name"
-                    : "\(names) all lead to this machine; each peer needs a machine of its own")
+                    : "\(names) all resolve to this machine; each peer needs a machine of its own")
         }
         return local[0].id
     }

@@ -74,7 +74,7 @@ struct InstalledClusterState {
                 + "other machines use raftctl join. See raftctl update, and raftctl leave --undo"
         }
         return hasDefaultKeyFile
-            ? "\(paths.defaultKeyFile) exists already; move it away, or use raftctl join" : nil
+            ? "\(paths.defaultKeyFile) exists already; move it elsewhere, or use raftctl join" : nil
     }
 
     /// The reason why `invite` and `update` cannot use this machine's files, which is that its
@@ -84,7 +84,7 @@ struct InstalledClusterState {
     var incompleteSetupProblem: String? {
         if let unfinishedCommand = note?.unfinishedCommand {
             return
-                "raftctl \(unfinishedCommand.rawValue) has not finished on this machine; type it again"
+                "raftctl \(unfinishedCommand.rawValue) has not finished on this machine; run it again"
         }
         return hasConfiguration ? nil : "there is no \(paths.clusterFile) on this machine"
     }
@@ -96,8 +96,8 @@ struct InstalledClusterState {
     func reasonToReject(_ invitation: Invitation) -> String? {
         if let own = clusterIDs.last, !invitation.clusterIDs.contains(own) {
             return
-                "the invitation is from another history of \(name) than this machine; to give up "
-                + "this machine's data, type raftctl leave \(name), remove \(paths.dataDirectory), and join again"
+                "the invitation is from another cluster that is also named \(name); to give up "
+                + "this machine's data, run raftctl leave \(name), remove \(paths.dataDirectory), and join again"
         }
         guard let note, invitation.version < note.version else { return nil }
         let isSameCluster =
@@ -134,11 +134,11 @@ struct InstalledClusterState {
         guard let owner, currentMembers(consulting: view).contains(owner) else { return nil }
         guard currentMembers(consulting: view) == [owner] else {
             return
-                "this machine is one of several members of \(name). On one that stays, type raftctl "
-                + "update \(name) with the machines that stay, and the commands that it prints. Then type "
+                "this machine is one of several members of \(name). On one that stays, run raftctl "
+                + "update \(name) with the machines that stay, and the commands that it prints. Then run "
                 + "raftctl leave \(name) --undo on each removed machine, and last on the only member. "
-                + "If the others have left already, type raftctl leave \(name), move \(paths.dataDirectory) "
-                + "away, type this again, and enable the unit on one machine"
+                + "If the others have left already, run raftctl leave \(name), move \(paths.dataDirectory) "
+                + "elsewhere, run this again, and enable the unit on one machine"
         }
         guard !isForced, let lost = record?.members.filter({ $0.status == .lost }), !lost.isEmpty
         else { return nil }
@@ -157,8 +157,10 @@ struct InstalledClusterState {
     func adviceAfterLeaving(_ view: ClusterView?) -> String {
         let members = currentMembers(consulting: view)
         guard let owner, members.contains(owner) else {
-            let others = "If the file of the other machines lists this one, remove it there."
-            return record == nil ? others : "It was no member, so the other machines need nothing."
+            let others =
+                "If the cluster file on the other machines lists this machine, remove it there."
+            return record == nil
+                ? others : "It was not a member, so the other machines need nothing."
         }
         guard members != [owner] else {
             return
@@ -171,7 +173,7 @@ struct InstalledClusterState {
         guard gone != members else {
             return "It still counts as a member, and no other one answers."
         }
-        let update = "On another machine, type raftctl update \(name) with the machines that stay"
+        let update = "On another machine, run raftctl update \(name) with the machines that stay"
         guard gone.count * 2 < members.count else {
             return
                 "Without it, the cluster has no majority, so the service stops. \(update), and then "

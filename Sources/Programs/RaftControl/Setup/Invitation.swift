@@ -121,7 +121,8 @@ extension Invitation {
     init(_ bytes: [UInt8]) throws(CommandError) {
         let remedy = "pipe the output of raftctl invite NAME into raftctl join"
         guard !bytes.isEmpty else { throw CommandError("the input is empty; \(remedy)") }
-        let damaged = CommandError("the input is no invitation, or is cut or altered; \(remedy)")
+        let damaged = CommandError(
+            "the input is not an invitation, or was cut or altered; \(remedy)")
         guard let json = Self.extractJSONObject(from: bytes.convertedToUTF8),
             let format = json["invitation"]?.number
         else { throw damaged }

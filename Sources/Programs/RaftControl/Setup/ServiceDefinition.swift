@@ -103,7 +103,8 @@ struct ServiceDefinition: Equatable {
     init(_ line: ExecStartLine) throws(UsageError) {
         if let word = line.serviceArguments.first(where: { $0.text == nil }) {
             throw UsageError(
-                "systemd replaces a part of \(word.spelling); write it out, or write %% for % and $$ for $"
+                "systemd would expand a part of \(word.spelling); write the value itself, "
+                    + "or write %% for % and $$ for $"
             )
         }
         try self.init(line.serviceArguments.compactMap(\.text))

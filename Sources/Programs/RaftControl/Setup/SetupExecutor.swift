@@ -80,7 +80,7 @@ struct SetupExecutor {
                     "the earlier files are restored; a unit that got a gate keeps it")
             } catch let undoError {
                 console.printNotice(
-                    "cannot restore the earlier files: \(undoError); type the command again")
+                    "cannot restore the earlier files: \(undoError); run the command again")
             }
             return error
         case .undoInit(let kept):
@@ -90,7 +90,7 @@ struct SetupExecutor {
             let facts = try installation.readMachineFacts(cluster: paths.name)
             try run(.undoingInit(on: facts, data: .delete(keeping: kept)))
             return CommandError(
-                "this machine is as it was; you can type init again", status: ExitStatus(error))
+                "this machine is as it was; you can run init again", status: ExitStatus(error))
         }
     }
 
@@ -170,7 +170,7 @@ struct SetupExecutor {
             return
         }
         throw CommandError(
-            "the peer does not start; see journalctl -u \(paths.peerUnit), and then type this again"
+            "the peer does not start; see journalctl -u \(paths.peerUnit), and then run this again"
         )
     }
 
@@ -191,7 +191,7 @@ struct SetupExecutor {
         let deadline = Instant.now + .seconds(60)
         while installation.installedState.record == nil {
             guard try peer.reap() == nil, .now < deadline else {
-                throw CommandError("raftd has founded no cluster in \(paths.dataDirectory)")
+                throw CommandError("raftd did not create a cluster in \(paths.dataDirectory)")
             }
             Poll.sleep(for: .milliseconds(10))
         }

@@ -113,6 +113,6 @@ struct SetupOutcome {
         guard !isListed else { return nil }
         return
             "\(paths.clusterFile) no longer lists this machine. When raftctl members --wait has returned, "
-            + "type here: raftctl leave \(paths.name)"
+            + "run here: raftctl leave \(paths.name)"
     }
 }

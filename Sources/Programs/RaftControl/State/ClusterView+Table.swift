@@ -158,7 +158,7 @@ extension CommandReport {
     fileprivate var text: String {
         let next = timeUntilRestart.map { ", next try in \($0.inWords)" } ?? ""
         return stateDescription + next
-            + (cleanupFailure.map { "; the clean-up \($0.printable)" } ?? "")
+            + (cleanupFailure.map { "; the cleanup \($0.printable)" } ?? "")
     }
 
     private var stateDescription: String {

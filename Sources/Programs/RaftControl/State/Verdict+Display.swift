@@ -90,7 +90,7 @@ extension Verdict {
 
     /// The short table labels for the ways in which the service can fail on a peer.
     private static let failureLabels: [Finding.Code: String] = [
-        .serviceFails: "failing", .cleanupFailed: "clean-up failed", .failedBefore: "failed",
+        .serviceFails: "failing", .cleanupFailed: "cleanup failed", .failedBefore: "failed",
         .checkFails: "failing", .stillStopping: "stopping",
         .cannotStart: "cannot start", .networkUnfit: "cannot start",
     ]

@@ -36,8 +36,8 @@ final class DatagramStore: StoreAccess {
         guard !isReadOnly else {
             throw StoreProblem(
                 .standby,
-                "nothing was changed: if it bypasses RAFT_SOCKET, a standby needs --term with the term of "
-                    + "raftctl lead, or --unfenced")
+                "nothing was changed: a standby that bypasses RAFT_SOCKET needs --term with the term "
+                    + "that raftctl lead prints, or --unfenced")
         }
         let transaction = StoreTransaction(term: term, conditions: conditions, changes: changes)
         if let problem = transaction.problem { throw problem }
@@ -65,7 +65,7 @@ final class DatagramStore: StoreAccess {
         } catch StoreExchange.ExchangeError.refused {
             throw StoreProblem(
                 .busy,
-                "the peers have no store: they run the library RaftPeer, or the log of their raftd says "
+                "the peers have no store: they run the library RaftPeer, or the journal of their raftd says "
                     + "why it cannot read its store")
         } catch StoreExchange.ExchangeError.noAnswer(let isUndecided) {
             guard isUndecided else {
@@ -104,7 +104,7 @@ final class DatagramStore: StoreAccess {
         let isOld = view.report(of: agreedLeader.leader)?.version == nil
         return StoreProblem(
             .busy,
-            "\(prefix) within \(store.timeout.inWords): \(agreedLeader), and does not answer questions about the "
+            "\(prefix) within \(store.timeout.inWords): \(agreedLeader), and does not answer requests for the "
                 + "store; "
                 + (isOld
                     ? "if its raftd is an earlier version, upgrade it" : "try a longer --timeout"))

@@ -23,9 +23,10 @@ extension Flag {
     /// The flag that fences a change to the store, so that it takes effect only in the given term.
     static let term = Flag(
         "--term", .required("T"),
-        "change something only in this term (default: RAFT_TERM, if RAFT_CLUSTER is this cluster)")
+        "make the change only in this term (default: RAFT_TERM, if RAFT_CLUSTER is this cluster)")
     /// The flag that lets a change to the store take effect in any term.
-    static let unfenced = Flag("--unfenced", "change something in any term")
+    static let unfenced = Flag(
+        "--unfenced", "make the change in any term, even if RAFT_TERM is set")
 }
 
 extension CommandContext {
@@ -166,7 +167,8 @@ extension StoreProblem: CustomStringConvertible {
     /// The error for a response that only a different version of `raftd` would send.
     static let notUnderstood = StoreProblem(
         .busy,
-        "the leader does not understand the question, or its answer makes no sense; install the same version everywhere"
+        "the leader does not understand the request, or its reply is invalid; "
+            + "install the same version everywhere"
     )
 
     /// Returns this error with the cause appended to its message, or unchanged if the cause is
