@@ -24,7 +24,7 @@ usage: $me install [--prefix DIR] [--from DIR]   programs, manual pages, complet
        $me package [--from DIR] [FILE]           make a Debian package or, if FILE ends
                           in .tar.gz, an archive for machines without dpkg
        $me build                                 only build the programs
---from takes programs that are built already, in place of a new release build.
+--from DIR uses the programs in DIR instead of building a new release.
 EOF
 }
 
@@ -133,7 +133,7 @@ installed() {
 put() { install -D -m 644 /dev/stdin "$1" || refuse_place "${1%/*}"; }
 
 refuse_place() {
-    refuse 73 "$1 cannot be written to; choose another --prefix, or type:" \
+    refuse 73 "$1 cannot be written to; choose another --prefix, or run:" \
         "sudo $me install --prefix $prefix --from $from"
 }
 
@@ -174,6 +174,7 @@ install_all() {
         add_user
         [[ -d /etc/raft ]] || install -d -m 755 /etc/raft
         systemctl daemon-reload
+        restart_servers
         warn_of_earlier
     fi
     link_units

@@ -36,7 +36,7 @@ warn_of_gates() {
         start='enable --now'
         if [[ $(systemctl is-enabled -- "$unit" 2>/dev/null) == generated ]]; then start=start; fi
         printf 'Warning: %s cannot start while its gate %s stays. ' "$unit" "$path"
-        printf 'To run it without raftd, now and after a boot, type on one machine only:\n'
+        printf 'To run it without raftd, now and after a boot, run on one machine only:\n'
         printf '  rm %q && systemctl daemon-reload && systemctl %s %q\n' "$path" "$start" "$unit"
     done
 }
@@ -61,6 +61,18 @@ stop_units() {
     ((${#units[@]} > 0)) || return 0
     systemctl disable --now --quiet "${units[@]}"
     printf 'Stopped %s.\n' "${units[*]}"
+}
+
+# Restarts the running units of raftctl serve, so that they use the new program. A restart of raftd can stop the
+# service, so that is left to the operator.
+restart_servers() {
+    local unit
+    for unit in $(known_units); do
+        if [[ $unit != raftctl-serve*.service ]] || ! systemctl is-active --quiet -- "$unit"; then continue; fi
+        if systemctl try-restart -- "$unit"; then printf 'Restarted %s.\n' "$unit"; else
+            printf 'Warning: %s could not be restarted. To see why, run: journalctl -u %q\n' "$unit" "$unit"
+        fi
+    done
 }
 
 # Warns of what an earlier installation has left: what is used in place of this one, and votes that no unit finds.

@@ -27,7 +27,10 @@ maintainer_script() {
     cat "$here/machine.sh"
     # shellcheck disable=SC2016
     case $1 in
-    postinst) printf 'add_user\nif has_systemd; then systemctl daemon-reload; fi\nwarn_of_earlier\nname_next_step\n' ;;
+    postinst)
+        printf 'add_user\nif has_systemd; then systemctl daemon-reload; restart_servers; fi\n'
+        printf 'warn_of_earlier\nname_next_step\n'
+        ;;
     prerm) printf 'if [[ $1 == remove ]] && has_systemd; then stop_units; fi\n' ;;
     postrm) printf 'if has_systemd; then systemctl daemon-reload; fi\nif [[ $1 == remove ]]; then warn_of_gates; fi\n' ;;
     esac

@@ -48,6 +48,27 @@ def is_installed_anywhere():
         check(not left, f"left: {left}")
 
 
+def restarts_only_the_running_server(upgrade, prefix, server, stopped):
+    """Checks that `upgrade` moves the unit `server` to the new program, and leaves `stopped` and the peer alone."""
+    call("systemctl", "enable", stopped)
+    call("systemctl", "start", "raftd@test", server)
+    peer = show("MainPID")
+    upgrade()
+    program = os.readlink(f"/proc/{show('MainPID', server)}/exe")
+    check(program == f"{prefix}/bin/raftctl", f"{server} runs {program}")
+    check(show("ActiveState", stopped) == "inactive", f"{stopped} stays stopped")
+    check(show("MainPID") == peer, "raftd is not restarted")
+    call("systemctl", "disable", "--now", server, stopped)
+
+
+def a_second_installation_restarts_raftctl_serve():
+    def install_again():
+        install("install", "--from", BUILT)
+    install_again()
+    restarts_only_the_running_server(install_again, "/usr/local", "raftctl-serve@test", stopped="raftctl-serve")
+    install("uninstall")
+
+
 def is_installed_where_the_group_exists_without_its_user():
     call("userdel", "raft")
     call("groupadd", "--force", "raft")
@@ -139,6 +160,11 @@ def tells_what_the_unit_cannot_read():
     check(not warns("--config", CONFIG, "--key-file", key), "a key for the group raft")
 
 
+def an_upgrade_restarts_raftctl_serve():
+    for server, stopped in ("raftctl-serve@test", "raftctl-serve"), ("raftctl-serve", "raftctl-serve@test"):
+        restarts_only_the_running_server(lambda: call("dpkg", "-i", "/test/raft.deb"), "/usr", server, stopped)
+
+
 def leaves_other_units_alone():
     """Removing the package must not touch units that only have a similar name."""
     write("/etc/systemd/system/raftd@own.service",
@@ -151,9 +177,10 @@ def leaves_other_units_alone():
     wait(lambda: show("ActiveState") == "inactive", "the package's own unit is stopped")
 
 
-TESTS = [is_installed_anywhere, is_installed_where_the_group_exists_without_its_user,
-         is_built_by_the_owner_of_the_sources, is_upgraded_from_a_unit_of_ones_own,
-         tells_of_votes_that_were_left_elsewhere, tells_what_the_unit_cannot_read, leaves_other_units_alone]
+TESTS = [is_installed_anywhere, a_second_installation_restarts_raftctl_serve,
+         is_installed_where_the_group_exists_without_its_user, is_built_by_the_owner_of_the_sources,
+         is_upgraded_from_a_unit_of_ones_own, tells_of_votes_that_were_left_elsewhere,
+         tells_what_the_unit_cannot_read, an_upgrade_restarts_raftctl_serve, leaves_other_units_alone]
 
 if __name__ == "__main__":
     sys.exit(main(TESTS))
