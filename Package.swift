@@ -86,7 +86,9 @@ let package = Package(
             "Peer/RaftPeer", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftHost",
             "RaftJSON", "RaftPOSIX", "RaftServer", "RaftStorage"),
         module("Service/RaftGuard", "Raft"),
-        module("Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftPOSIX"),
+        module(
+            "Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftJSON",
+            "RaftPOSIX"),
         module("Service/RaftStore", "Raft", "RaftJSON"),
         module(
             "Service/RaftService", "Raft", "RaftGuard", "RaftJSON", "RaftServer", "RaftStore",
@@ -104,7 +106,7 @@ let package = Package(
             "RaftStore", "RaftWire"),
         module(
             "Service/RaftVerdict", "Raft", "RaftClient", "RaftCommandLine", "RaftConfiguration",
-            "RaftStore", "RaftWire"),
+            "RaftJSON", "RaftStore", "RaftWire"),
         module("Proof/RaftExploration", "Raft", "RaftWire"),
         module("Proof/RaftSafetyChecker", "Raft"),
         module(

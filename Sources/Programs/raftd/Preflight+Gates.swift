@@ -22,6 +22,11 @@ extension Preflight {
         // `raftctl init`, `join` and `update` are about to write new gates, so the old ones do not
         // matter.
         guard !runOptions.isBeforeSetup else { return }
+        if runOptions.installedService != nil {
+            for reason in units.compactMap({ $0.reasonStartWouldFail(isAlone: units.count == 1) }) {
+                report.add(.bad, "the service cannot start: \(reason)")
+            }
+        }
         for unit in units where unit.hasOutdatedGate {
             report.add(
                 .doubtful,

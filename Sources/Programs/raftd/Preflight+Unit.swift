@@ -14,7 +14,7 @@ extension Preflight {
                 checkDaemonUserAccess("read", "-r", path)
             }
         }
-        if let name = runOptions.daemonOptions.guardOptions.command.first,
+        if let name = runOptions.daemonOptions.guardOptions.command.first.flatMap(locateProgram),
             let path = LaunchConfiguration.path(ofProgram: name)
         {
             checkDaemonUserAccess("run", "-x", path)

@@ -6,6 +6,7 @@ import RaftConfiguration
 import RaftDaemon
 import RaftGuard
 import RaftHost
+import RaftResources
 import RaftStorage
 
 /// Implements `raftd --check`, which tests whether a peer could start with the given arguments.
@@ -43,6 +44,7 @@ struct Preflight {
         let isRunning = checkDataDirectory()
         checkDiskSpace()
         checkAddresses(isRunning: isRunning)
+        checkInstalledArguments()
         if let name = service.command.first { checkProgram(name, role: "command") }
         checkFloatingAddresses()
         let units = checkServiceUnits()
@@ -99,11 +101,11 @@ struct Preflight {
         guard FileUtilities.exists(path) else {
             let parent = path.nearestExistingAncestor
             if FileUtilities.isWritable(parent) {
-                report.add(.good, "data directory \(path.printable): can be made, a new peer")
+                report.add(.good, "data directory \(path.printable): can be created, a new peer")
             } else {
                 report.add(
                     .bad,
-                    "data directory \(path.printable): cannot be made, because "
+                    "data directory \(path.printable): cannot be created, because "
                         + "\(parent.printable) is not writable")
             }
             return false
@@ -124,7 +126,7 @@ struct Preflight {
             let name = "data directory \(path.printable)"
             switch occupancy {
             case .blank: report.add(.good, "\(name): empty, a new peer")
-            case .idle: report.add(.good, "\(name): that of \(owner)")
+            case .idle: report.add(.good, "\(name): belongs to \(owner)")
             case .inUse: report.addAlreadyRunningWarning("\(name): in use, \(owner) is running")
             }
             checkForOutdatedMemberList(
@@ -133,7 +135,8 @@ struct Preflight {
         } catch {
             let isRepairable =
                 error.isLogDamage && !runOptions.configuration.isOnlyMember(runOptions.id, in: path)
-            let repair = "\(error.problem); start the peer, and it gets a new log from the others"
+            let repair =
+                "\(error.problem); start the peer, and it gets a new Raft log from the others"
             report.add(.bad, "data directory \((isRepairable ? repair : "\(error)").printable)")
             return false
         }
@@ -178,7 +181,7 @@ struct Preflight {
         guard !timing.fits(roundTrip: .zero) else { return }
         report.add(
             .doubtful,
-            "the lease is so short that the command would often be ended while a peer is down; "
+            "the lease is so short that the command would often be stopped while a peer is down; "
                 + Observation.advice(timing.electionTimeout(forRoundTrip: .zero)))
     }
 
@@ -196,10 +199,42 @@ struct Preflight {
         checkProgram(word, role: name)
     }
 
+    /// Reports if the installed unit's service cannot be checked, because its arguments are invalid
+    /// or depend on variables.
+    private mutating func checkInstalledArguments() {
+        guard let installed = runOptions.installedService,
+            case .failure(let error) = installed.options
+        else { return }
+        let unit = installed.unit
+        if unit.argumentsWithVariables.isEmpty {
+            report.add(.bad, "the ExecStart= line of \(unit.name) is invalid: \(error)")
+        } else {
+            report.add(
+                .doubtful,
+                "the service was not checked, because the ExecStart= line of \(unit.name) uses "
+                    + "variables; give the service's options to raftd --check")
+        }
+    }
+
+    /// Returns the name or path under which this process can check one of the service's programs.
+    ///
+    /// The result is `nil` if only the installed unit itself could find the program.
+    func locateProgram(_ name: String) -> String? {
+        guard let unit = runOptions.installedService?.unit else { return name }
+        guard let paths = unit.possiblePaths(ofProgram: name) else { return nil }
+        return paths.first { LaunchConfiguration.path(ofProgram: $0) != nil } ?? paths.first
+    }
+
     private mutating func checkProgram(_ name: String, role: String) {
-        if let problem = LaunchConfiguration.launchProblem(ofProgram: name) {
+        guard let program = locateProgram(name) else {
+            return report.add(
+                .doubtful,
+                "\(role) \(name.printable): not checked, because its location depends on the "
+                    + "unit's variables or mounts")
+        }
+        if let problem = LaunchConfiguration.launchProblem(ofProgram: program) {
             report.add(.bad, "\(role) \(name.printable): \(problem.printable)")
-        } else if let path = LaunchConfiguration.path(ofProgram: name) {
+        } else if let path = LaunchConfiguration.path(ofProgram: program) {
             report.add(.good, "\(role) \(name.printable): \(path.printable)")
         }
     }

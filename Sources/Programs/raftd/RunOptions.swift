@@ -23,6 +23,10 @@ struct RunOptions {
 
     let service: ServiceOptions
 
+    /// The source of `service` if `--check` has taken it from the installed unit, and otherwise
+    /// `nil`.
+    let installedService: InstalledService?
+
     /// The options for the daemon.
     ///
     /// They lack the service's systemd units, which `prepareResources()` looks up later.
@@ -55,12 +59,7 @@ struct RunOptions {
         let givenID = try arguments.number(.id, in: 0...Term.last.number).map { NodeID($0) }
         var options = DaemonOptions.defaults
         options.listenAddress = try arguments.parseListenAddress(.listen)
-        service = try ServiceOptions(arguments)
-        options.guardOptions = GuardOptions(service)
-        options.isStandby = service.isStandby
-        options.exitPolicy = service.exitPolicy
-        options.checkScope = service.checkScope
-        options.onChange = service.onChange
+        let givenService = try ServiceOptions(arguments)
         options.logLevel = try arguments.choice(.logLevel)
         options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat
         options.version = ProgramSyntax.version
@@ -69,6 +68,14 @@ struct RunOptions {
             ?? ClusterConfiguration.fallbackClusterFilePath(
                 acceptingSoleFile: arguments.has(.check))
         let file = try ClusterConfiguration.load(configurationPath)
+        installedService = InstalledService(
+            toCheckWith: arguments, configurationPath: configurationPath)
+        service = (try? installedService?.options.get()) ?? givenService
+        options.guardOptions = GuardOptions(service)
+        options.isStandby = service.isStandby
+        options.exitPolicy = service.exitPolicy
+        options.checkScope = service.checkScope
+        options.onChange = service.onChange
         let chosenDirectory =
             arguments.value(.directory)
             ?? (arguments.has(.check)
@@ -101,7 +108,7 @@ struct RunOptions {
             configurationPath.pathWarning.map { "\(configurationPath.printable): \($0)" }
         }
         let mayEscape =
-            !options.guardOptions.command.isEmpty && ThisProcess.mayStartUnkillableChildren
+            !givenService.command.isEmpty && ThisProcess.mayStartUnkillableChildren
         let capabilityWarning = mayEscape ? "raftd \(Self.missingKillCapabilityWarning)" : nil
         let unsignedWarning = configuration.ineffectiveSettingWarning(keyFile: options.keyFile)
         warnings =
@@ -115,7 +122,7 @@ struct RunOptions {
 
     /// Returns the data directory of the `raftd@` systemd unit that uses the given cluster file.
     ///
-    /// An operator may type `raftd --check` in a shell while that unit is running. The check has to
+    /// An operator may run `raftd --check` in a shell while that unit is running. The check has to
     /// use the unit's directory to recognize the running peer. Otherwise, it would report that the
     /// peer's address is taken.
     ///
@@ -123,15 +130,20 @@ struct RunOptions {
     /// `STATE_DIRECTORY`.
     private static func systemdDataDirectory(forConfiguration path: String) -> String? {
         guard Environment.inherited["STATE_DIRECTORY"] == nil else { return nil }
+        return unitInstances(forConfiguration: path).map { "/var/lib/raft/\($0)" }
+            .first(where: FileUtilities.exists)
+    }
+
+    /// Returns each NAME for which `/etc/raft/NAME.json`, the file of `raftd@NAME`, is the given
+    /// cluster file.
+    static func unitInstances(forConfiguration path: String) -> [String] {
         let directory = ClusterConfiguration.systemDirectory
         let file = FileUtilities.realPath(path)
         return ((try? FileUtilities.names(in: directory)) ?? []).sorted()
             .filter {
                 $0.hasSuffix(".json") && FileUtilities.realPath("\(directory)/\($0)") == file
             }
-            .map { "/var/lib/raft/\($0.dropLast(".json".count))" }.first {
-                FileUtilities.exists($0)
-            }
+            .map { String($0.dropLast(".json".count)) }
     }
 
     /// Returns the data directory to use if `--data-dir` is not given.

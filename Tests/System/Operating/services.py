@@ -13,7 +13,7 @@ import shutil
 import sys
 import urllib.request
 
-from systemd import DROP_IN, call, check, main, show, wait, write
+from systemd import CONFIG, DROP_IN, call, check, main, show, wait, write
 
 # Things that ordinary services do at their start, each under its name.
 HABITS = """\
@@ -108,6 +108,39 @@ def runs_an_ordinary_service():
     call("systemctl", "stop", "raftd@test")
 
 
+def a_plain_check_looks_for_the_program_that_init_has_set_up():
+    program = "/srv/app/100% my$job"
+    write(program, "#!/bin/sh\nexec sleep infinity\n")
+    os.chmod(program, 0o755)
+    call("raftctl", "init", "jobs", "127.0.0.1", "--port", "7002", "--election-timeout", "300ms",
+         "--cleanup", "true $(true)", "--", program)
+    plain = ("raftd", "--check", "--config", "/etc/raft/jobs.json")
+    check(f"command {program}: {program}" in call(*plain), call(*plain))
+    os.remove(program)
+    said = call(*plain, status=78)
+    check(f"command {program}: not found" in said, said)
+    check(program not in call(*plain, "--", "sleep", "1"), "a service on the command line replaces the unit's")
+    call("systemctl", "disable", "--now", "raftd@jobs")
+
+
+def a_plain_check_looks_where_the_unit_would():
+    def checks(settings, arguments, status=0):
+        write(DROP_IN, f"[Service]\n{settings}\nExecStart=\nExecStart=raftd {arguments}\n")
+        call("systemctl", "daemon-reload")
+        return call("raftd", "--check", "--config", CONFIG, status=status)
+    write("/srv/app/job", "#!/bin/sh\n")
+    os.chmod("/srv/app/job", 0o755)
+    for settings, arguments in ("WorkingDirectory=/srv/app", "-- ./job"), ("Environment=PATH=/srv/app", "-- job"):
+        said = checks(settings, arguments)
+        check("/srv/app/" in said and "cannot run" not in said, said)
+    checks("", "-- job", status=78)
+    # Only systemd knows what these lines will run, so the check must not fail.
+    checks("Environment=APP=/srv/app", "-- ${APP}/job")
+    checks("Environment=OPTIONS=--watch-config", "$OPTIONS")
+    checks("EnvironmentFile=-/srv/app/variables", "-- job")
+    checks("BindPaths=/srv/app:/opt", "-- /opt/job")
+
+
 def answers():
     try:
         with urllib.request.urlopen("http://127.0.0.1:8080/", timeout=1) as answer:
@@ -139,7 +172,8 @@ def runs_node():
     return runs_behind_a_wrapper("node", "app.js", NODE)
 
 
-TESTS = [is_installed, runs_an_ordinary_service, runs_java, runs_node]
+TESTS = [is_installed, runs_an_ordinary_service, a_plain_check_looks_for_the_program_that_init_has_set_up,
+         a_plain_check_looks_where_the_unit_would, runs_java, runs_node]
 
 if __name__ == "__main__":
     sys.exit(main(TESTS))
