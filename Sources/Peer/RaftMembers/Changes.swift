@@ -285,7 +285,7 @@ extension MembershipPlanner {
             return "peer \(peer) runs an earlier version"
         }
         return header.clusterID == node.record?.clusterID
-            ? "peer \(peer) is getting the log" : "peer \(peer) has another history"
+            ? "peer \(peer) is getting the log" : "peer \(peer) belongs to another cluster"
     }
 
     /// Returns whether a peer is responsive and its cluster file lists the same ids as this peer's

@@ -30,7 +30,7 @@ package struct ForeignPeer: Hashable, Sendable {
                     + "the member that address in cluster.json"
             case .foreign:
                 "the service may run twice, with two stores: stop the peers of the unwanted "
-                    + "history, or rename their cluster"
+                    + "cluster, or rename it"
             }
         }
     }

@@ -170,7 +170,7 @@ extension MembershipPlanner {
                 ?? "its file still has peer \(peer); write the new file, and reload"
         }
         if let peer = gone?.first(where: { record[$0] == nil }) {
-            return "peer \(peer) is no member"
+            return "peer \(peer) is not a member"
         }
         if let gone, !missing.allSatisfy(gone.contains) {
             let ids = missing.prefix(9).map(\.description).joined(separator: ", ")
@@ -185,7 +185,7 @@ extension MembershipPlanner {
     private var recoveryBlocker: String? {
         guard policy.isLeaderless else { return "it hears a leader" }
         guard file.lists(node.id) else { return "its file omits it" }
-        guard node.storage != .damaged else { return "its log is damaged" }
+        guard node.storage != .damaged else { return "its Raft log is damaged" }
         guard node.storage == .writable, node.isRecordSaved else {
             return "it cannot write its files"
         }

@@ -31,9 +31,9 @@ extension MembersPolicy {
                 ? .startsRecovery : .refused("bootstrap is false; see raftctl recover")
         }
         guard file.mayBootstrap || PeerMembershipPhase(of: node) != .empty else {
-            return .refused("it has heard no cluster, and may found none")
+            return .refused("it has heard no cluster, and may not create one")
         }
-        guard node.isMember else { return .refused("it is no member yet; see raftctl members") }
+        guard node.isMember else { return .refused("it is not a member yet; see raftctl members") }
         guard !node.mayVote, node.mayHaveOutdatedMembers != isForFile else { return .allowsVoting }
         return .refused(
             isForFile ? "its disk was empty or rolled back" : "it has run; see --current-file")

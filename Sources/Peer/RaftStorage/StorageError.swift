@@ -118,7 +118,7 @@ extension StorageError: CustomStringConvertible {
         case .accessDenied, .notPermitted: "let this user write there and start again"
         case .tooManyOpenFiles:
             "raise the limit of open files (LimitNOFILE= of systemd, or ulimit -n)"
-        case .notADirectory: "name a directory that is one, or can be made"
+        case .notADirectory: "name an existing directory, or one that can be created"
         default: "check the disk, and start again: the next start reads back what is really there"
         }
     }

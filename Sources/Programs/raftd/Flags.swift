@@ -6,33 +6,42 @@ import RaftDaemon
 extension Flag {
     static let configuration = Flag(
         "--config", .file,
-        "the cluster; the same file for every peer (default: the file that RAFT_CONFIG names, else "
-            + "cluster.json here, else /etc/raft/cluster.json, or for --check the only one there)")
+        "the cluster file, which must be the same on every peer (default: the file that "
+            + "RAFT_CONFIG names, then ./cluster.json, then /etc/raft/cluster.json). --check also "
+            + "accepts the only cluster file in /etc/raft")
     static let watchConfiguration = Flag(
         "--watch-config",
-        "reload whenever the configuration or the key file has changed, as after SIGHUP")
+        "reload the cluster file and the key file whenever one of them changes, without a "
+            + "SIGHUP")
     static let id = Flag(
         "--id", .required("N"),
-        "the id of this peer (default: that of the data directory, or of this machine's address)")
+        "the id of this peer (default: the id that is saved in the data directory, or else "
+            + "that of the peer with this machine's address)")
     static let directory = Flag(
         "--data-dir", .directory,
-        "directory for the peer's durable state, made if it is missing (default: the unit's "
-            + "STATE_DIRECTORY under systemd, else raft-data/CLUSTER/ID here)")
+        "the directory in which the peer saves its votes and its Raft log. It is created if "
+            + "it is missing (default: the unit's STATE_DIRECTORY under systemd, otherwise "
+            + "./raft-data/CLUSTER/ID)")
     static let listen = Flag(
         "--listen", .required("HOST:PORT"),
-        "listen here instead of at the peer's address, for example behind a NAT")
+        "listen at this address instead of the one in the cluster file, for example behind "
+            + "a NAT")
     static let keyFile = Flag(
         "--key-file", .file,
-        "the file with the cluster's keys (default: the one that the configuration names)")
+        "the file with the keys that sign the cluster's datagrams (default: keyFile in the "
+            + "cluster file)")
     static let logLevel = Flag(
         "--log-level", .choice(LogLevel.allCases.map(\.rawValue)),
-        "how much to log to standard error (default: the logLevel of the configuration, else info)")
+        "how much to log to standard error (default: logLevel in the cluster file, "
+            + "otherwise info)")
     static let logFormat = Flag(
         "--log-format", .choice(LogFormat.allCases.map(\.rawValue)),
-        "sentences for people, or JSON for programs (default text)")
+        "log sentences for people, or one JSON object per line for programs (default text)")
     static let check = Flag(
         "--check", .none,
-        "check that everything is in order, print a line for each thing, and start nothing")
+        "check whether the peer could start, print the results, and start nothing. If you "
+            + "run it as root and give no service, it checks the service of the installed unit "
+            + "raftd@NAME")
     static let beforeSetup = Flag(
         "--before-setup", .none,
         "for raftctl init and join: check drafts of the files, before there are drop-ins",
@@ -45,8 +54,12 @@ extension Flag {
 let syntax = ProgramSyntax(
     "raftd", "run one peer of a Raft cluster",
     explanation: """
-        Runs one peer of a cluster in the foreground. The peers of cluster.json elect one leader
-        among them, and another one when it dies, hangs or is cut off.
+        Runs one peer of a cluster in the foreground. The peers in the cluster file elect a leader,
+        and elect a new one if it dies, hangs or is cut off. The leader can run a service: a
+        command, systemd units or floating IP addresses. It does so only while it holds the lease,
+        a short permission that a majority of the peers keeps renewing.
+
+        To set up a cluster under systemd, use raftctl init, which starts raftd for you.
         """,
     flags: [
         .configuration, .watchConfiguration, .id, .directory, .listen, .keyFile, .logLevel,
@@ -54,24 +67,25 @@ let syntax = ProgramSyntax(
     ] + ServiceOptions.flags + [.check, .beforeSetup, .json],
     trailingArguments: .init(
         "COMMAND ARG...",
-        "run while this peer leads and holds the lease, and on no other peer; its environment has "
-            + "RAFT_CLUSTER, RAFT_ID, RAFT_LEADER_ADDRESS, RAFT_TERM, a fencing token, and "
-            + "RAFT_SOCKET, which gives it a small store that moves with the leader"),
+        "the service's command, which runs only while this peer leads and holds the lease. Its "
+            + "environment has RAFT_CLUSTER, RAFT_ID, RAFT_LEADER_ADDRESS, RAFT_TERM and "
+            + "RAFT_SOCKET. RAFT_TERM is a fencing token, which grows with each new leader. "
+            + "RAFT_SOCKET leads to a small key-value store that the peers replicate"),
     sections: [
         .init(
             "Times",
-            "A TIME is written as 500ms, 10s or 2m. A number alone is in seconds."),
+            "Write a TIME as 500ms, 10s or 2m. A number without a unit means seconds."),
         .init(
             "Signals",
             """
-            SIGTERM and SIGINT stop it: the command exits first, then a leader hands over.
-            A second one kills the command at once. SIGHUP reloads the configuration and
-            the key file, and logs which changes need a restart.
+            SIGTERM and SIGINT stop raftd. A leader first stops the service, and then hands
+            over to another peer. A second signal kills the service at once. SIGHUP reloads
+            the cluster file and the key file, and logs which changes need a restart.
             """),
         .init(
             "Exit status",
             """
-            0   stopped
+            0   raftd was stopped, or --check found no error
             64  usage error
             71  a system call failed, for example because the address is in use
             74  the disk failed

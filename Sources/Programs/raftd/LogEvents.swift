@@ -8,13 +8,14 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         "Log events",
         #"""
         With --log-format json, each line is an object with time, level, event, cluster, peer,
-        message and the event's fields. Names of events and fields are stable. The field other is
-        the peer that the event is about, detail is text of the system or a file, and spans end
-        in Microseconds. The event fatal is the last line before an exit with an error; if the
-        configuration is to blame, cluster and peer are null.
+        message and the event's fields. The names of events and fields are stable. The field other
+        is the peer that the event is about, and detail quotes the system or a file. The name of a
+        duration ends in Microseconds. If raftd exits with an error, its last line is the event
+        fatal. In that line, cluster and peer are null if the configuration could not be loaded.
 
         addressAdded (info)
-          The peer also listens at this address, to reach a changed set of peers. Fields: address.
+          The peer also listens at this address, because the other peers have changed.
+          Fields: address.
         addressChanged (warning)
           The peer heard no other peer, and listens at its machine's new address. Fields: address.
         addressLost (error)
@@ -22,11 +23,11 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         bootstrapped (info)
           The cluster is new, so the peer may vote.
         cleanupFailed (error)
-          The clean-up has failed, so the machine may still act as the leader.
+          The cleanup has failed, so the machine may still act as the leader.
         cleanupSucceeded (info)
-          A repeat of the failed clean-up has succeeded.
+          The failed cleanup was retried, and has succeeded.
         clusterAwaited (warning)
-          The peer waits to join a cluster, and founds none, because bootstrap is false.
+          The peer waits to join a cluster, and creates none, because bootstrap is false.
         commandCannotEnd (error)
           The guard cannot kill a process of the service. Fields: command, pid.
         commandCannotStart (error)
@@ -35,16 +36,17 @@ let logEvents: [ProgramSyntax.HelpSection] = [
           The service has ended, or a unit has crashed and systemd restarts it.
           Fields: command, reason, status.
         commandFound (info)
-          The cause of commandMissing is gone. Fields: command.
+          After commandMissing, the peer could start the service again. Fields: command.
         commandHealthy (info)
           The health check passes. Fields: command.
         commandLacking (warning)
           The leader has no command, and hands over to a peer that has one. Fields: other.
         commandLingers (error)
-          The service or its clean-up has survived a kill. Nothing starts here until it is gone.
+          The service or its cleanup has survived a kill. Nothing starts here until it is gone.
           Fields: command, detail.
         commandMissing (warning)
-          The peer could not start the service if it led. Fields: command, detail.
+          The peer will not be able to start the service if it becomes the leader.
+          Fields: command, detail.
         commandResumed (info)
           The service continues after a signal had stopped it. Fields: command.
         commandStarted (info)
@@ -52,10 +54,10 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         commandStopped (warning)
           A signal has suspended a process of the service. Fields: command, pid.
         commandUnhealthy (warning)
-          The health check has failed. During --check-grace, failures is 0.
+          The health check has failed. During the start period (--check-grace), failures is 0.
           Fields: command, failures, output.
         committed (debug)
-          The log is committed up to this entry. Fields: index.
+          The Raft log is committed up to this entry. Fields: index.
         configurationRead (info, warning)
           The peer has reloaded cluster.json. Fields: logLevel, restartKeys.
         configurationRefused (error)
@@ -86,11 +88,12 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         electionLost (info)
           The peer has lost an election. Fields: term.
         electionStarted (info)
-          The peer stands for election. Fields: term, reason.
+          The peer starts an election. Fields: term, reason.
         evenNumber (warning)
-          The number of peers is even, which survives no more failures than one peer fewer.
+          The number of peers is even. Four peers survive no more failures than three.
         failingHandOver (warning)
-          The service fails on the leader, which hands over to a fitter peer. Fields: other, detail.
+          The service fails on the leader, which hands over to a healthier peer.
+          Fields: other, detail.
         fatal (error)
           The peer exits because of an error.
         filesRewritten (error)
@@ -98,9 +101,10 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         following (info)
           The peer follows a leader. Fields: term, leader, reason.
         foundingHeld (warning)
-          The peer founds no cluster, because another already has one. Fields: other, address.
+          The peer creates no cluster, because another peer already belongs to one.
+          Fields: other, address.
         givesWay (warning, info)
-          The leader hands over by itself. Fields: other, reason.
+          The leader hands over without being asked to. Fields: other, reason.
         guardFailed (error)
           The peer cannot start a new guard, and retries. Fields: detail.
         guardLost (error)
@@ -108,7 +112,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         heartbeatLate (debug)
           A heartbeat is late, so the peer probes the leader. Fields: leader.
         heartbeatsDelayed (warning)
-          Heartbeats left late, because raftd got no processor. Fields: delayMicroseconds.
+          Heartbeats were sent late, because raftd got no CPU time. Fields: delayMicroseconds.
         hookFailed (error)
           The command of --on-change cannot be started. Fields: detail.
         keysRead (info)
@@ -124,21 +128,23 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         leaderSuspected (info)
           The peer suspects that the leader is gone. Fields: leader, reason.
         leaseAbandoned (warning)
-          The leader was replaced long before the end of its lease, as after a pause of its machine.
+          The leader was replaced long before the end of its lease, as when its machine was frozen.
           It releases the floating addresses and stops the service at once. Fields: term, command.
         leaseOutOfReach (warning)
           A majority answers too slowly to keep the lease alive. Fields: roundTripMicroseconds,
           electionTimeoutMicroseconds.
         linesLost (warning)
-          Lines of this log were dropped. Fields: lines.
+          Lines of this output were dropped. Fields: lines.
         listening (info)
           The peer has started. Fields: address, peers, term, version.
         logDamaged (error)
           The Raft log is damaged. The peer does not vote until it is replaced. Fields: detail.
         logReplaced (warning)
-          The peer keeps its damaged log as log.damaged, and fetches the leader's. Fields: index.
+          The peer keeps its damaged Raft log as log.damaged, and fetches the leader's.
+          Fields: index.
         logSetAside (warning)
-          A recovery replaces the peer's log. The file is a copy of the old one. Fields: file.
+          A recovery replaces the peer's Raft log. A copy of the old one is in the named file.
+          Fields: file.
         members (info)
           These peers are the members. Fields: members.
         membersChange (info)
@@ -160,7 +166,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         otherConfiguration (error)
           Two peers ignore each other, because their cluster.json differs. Fields: other, detail.
         otherHistory (error)
-          Another peer has a different history, so the two exchange no entries. Fields: other.
+          Another peer has a different cluster id, so the two exchange no entries. Fields: other.
         otherLayout (warning)
           Another peer's cluster.json differs in a way that is safe. Fields: other.
         otherMembers (warning)
@@ -200,7 +206,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         repaired (warning)
           The peer has repaired its data directory at its start.
         repairWaits (warning)
-          The peer needs these peers to replace its damaged log. Fields: others.
+          The peer needs these peers to replace its damaged Raft log. Fields: others.
         resumed (info)
           The pause has ended, by raftctl resume or because another peer leads.
         rolledBack (error)
@@ -209,23 +215,24 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         sameConfiguration (info)
           Another peer has the same cluster.json again. Fields: other.
         secondCluster (error)
-          Another machine runs a second history of this cluster. Fields: other, address.
+          Another machine runs a second cluster with this name, but another cluster id.
+          Fields: other, address.
         segmentsDropped (warning)
-          The path to a peer drops batched datagrams, so they leave one by one. Fields: other.
+          The path to a peer drops batched datagrams, so they are sent one by one. Fields: other.
         shutdownDelayed (info)
           The machine shuts down, but the peer stays until the leader has stopped the service.
         signalReceived (info)
           The peer has received a signal. Fields: signal.
         snapshotEmpty (error)
-          A RaftPeer cannot restore its empty snapshot, so the log keeps growing.
+          A RaftPeer cannot restore its empty snapshot, so the Raft log keeps growing.
         snapshotTooLarge (error)
-          The snapshot is too large to send, so the log keeps growing. Fields: bytes.
+          The snapshot is too large to send, so the Raft log keeps growing. Fields: bytes.
         snapshotUnreadable (error)
           This version cannot read the cluster's snapshot, and answers no client.
         socketFailed (error)
           The service has no socket for the store. Fields: detail.
         socketRestored (warning)
-          The store's socket was gone, and the peer has made it again.
+          The store's socket was gone, and the peer has created it again.
         standbyReady (info)
           The standby asks to lead. Fields: command, warmingMicroseconds.
         standbySlow (warning)
@@ -235,7 +242,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         stateMachineBlocked (error)
           One call on the state machine of a RaftPeer has lasted for 10 s.
         stateMachineResumed (info)
-          That call has returned.
+          The blocked call on the state machine has returned.
         stopped (info)
           The peer has shut down.
         storeFull (error)
@@ -287,7 +294,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
     .init(
         "Reasons",
         #"""
-        The field reason of these events has one of these words.
+        The field reason of these events has one of these values.
 
         leaderSuspected, preVoteStarted, electionStarted, leadershipWon, following
           start, timeout, silent, refused, deposed, handover

@@ -124,7 +124,7 @@ extension Observation {
                 [.term(term), .otherPeer(peer), .reason(refusal.kind.rawValue)])
         case .electionStarted(let term, let cause):
             LogLineParts(
-                .info, .electionStarted, "stands for election in term \(term), because \(cause)",
+                .info, .electionStarted, "starts an election in term \(term), because \(cause)",
                 [.term(term), .reason(cause.rawValue)])
         case .voteGranted(let peer, let term):
             LogLineParts(
@@ -234,7 +234,9 @@ extension Observation {
     /// `timeout` is the election timeout to recommend. Pass `nil` if no allowed timeout is long
     /// enough.
     public static func advice(_ timeout: ClosedRange<Duration>?) -> String {
-        guard let timeout else { return "no timing fits that: bring the peers nearer together" }
+        guard let timeout else {
+            return "no election timeout is long enough for that: bring the peers closer together"
+        }
         return "in cluster.json, set \"electionTimeoutMilliseconds\": "
             + "[\(timeout.lowerBound.milliseconds), \(timeout.upperBound.milliseconds)]"
     }

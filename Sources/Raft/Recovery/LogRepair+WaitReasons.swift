@@ -7,8 +7,8 @@ extension LogRepair {
         case empty = "an empty data directory"
         case incomplete = "still getting its log back, or unable to save it"
         case leaderless = "no leader, which an earlier version or a new set of peers needs"
-        case unacquainted = "no memory of this peer, as in a cluster that began anew"
-        case replaced = "a new disk, which is no member yet"
+        case unacquainted = "no memory of this peer, as in a cluster that was created again"
+        case replaced = "a new disk, which is not a member yet"
         case changing = "an unfinished change of the members"
     }
 

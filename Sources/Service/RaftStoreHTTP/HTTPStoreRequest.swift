@@ -134,7 +134,7 @@ extension HTTPStoreRequest {
         case .post:
             _ = try QueryString(request.query, knowing: [])
             guard request.ifMatch == nil, request.ifNoneMatch == nil else {
-                throw StoreProblem(.badRequest, #"the conditions of a POST belong into "if""#)
+                throw StoreProblem(.badRequest, #"the conditions of a POST belong in "if""#)
             }
             return .change(try HTTPStoreRequest.WriteRequest(json: request.content))
         case .put, .delete: throw .methodNotAllowed(request, "/store takes GET and POST")

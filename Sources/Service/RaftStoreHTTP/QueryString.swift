@@ -93,7 +93,8 @@ extension [UInt8] {
                 let value = UInt8(String(decoding: digits, as: UTF8.self), radix: 16)
             else {
                 throw StoreProblem(
-                    .badRequest, "% stands before two hexadecimal digits; % itself is %25")
+                    .badRequest,
+                    "% must be followed by two hexadecimal digits; write % itself as %25")
             }
             append(value)
             rest = rest.dropFirst(2)

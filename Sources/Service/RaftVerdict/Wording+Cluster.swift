@@ -59,12 +59,12 @@ extension ClusterView {
         return switch agreement {
         case .leaderSilent(let named):
             (
-                "\(machines.describe(named)), say the others, but does not answer",
+                "the others say that \(machines.describe(named)), but it does not answer",
                 "\(wait) --not \(named.leader)"
             )
         case .leaderDenies(let named, let role, let term):
             (
-                "\(machines.describe(named)), say the others, but it is a \(role.rawValue) in term \(term)",
+                "the others say that \(machines.describe(named)), but it is a \(role.rawValue) in term \(term)",
                 wait
             )
         case .divided(let all):

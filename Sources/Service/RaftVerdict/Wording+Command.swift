@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftClient
+internal import RaftJSON
 package import RaftWire
 
 extension CommandReport {
@@ -10,7 +11,9 @@ extension CommandReport {
     package var problemDescription: String? {
         switch state {
         case .idle, .starting, .running, .stopping: reason?.printable ?? repeatedFailureDescription
-        case .backingOff: "\(exitDescription)\(reason.map { ", \($0.printable)" } ?? "")"
+        case .backingOff:
+            unitFailure.map { "\($0.description): see journalctl -u \($0.unit)" }
+                ?? "\(exitDescription)\(reason.map { ", \($0.printable)" } ?? "")"
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)"
         case .failingCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
         }
@@ -35,6 +38,27 @@ extension CommandReport {
         let status = lastStatus.map { " with status \($0)" } ?? ""
         let how = failedCheck ? " its check" : status
         return "keeps failing\(how), \(failures) times in a row"
+    }
+
+    /// How a systemd unit of the service has ended, such as `failed 8 times with status 1`, and the
+    /// name of that unit.
+    ///
+    /// A peer reports both in one text: `it failed (exit-code): see journalctl -u nginx.service`.
+    /// The value is `nil` for any other reason.
+    var unitFailure: (description: String, unit: String)? {
+        guard state == .backingOff, let reason = reason?.printable, reason.hasPrefix("it ") else {
+            return nil
+        }
+        let parts = String(reason.dropFirst("it ".count)).parts(separatedBy: ": see journalctl -u ")
+        guard parts.count == 2 else { return nil }
+        let event = String(parts[0])
+        let unit = String(parts[1])
+        let failed = exits > 1 ? "failed \(exits) times" : "failed"
+        // For other events, such as a daemon that has vanished, the status is only a placeholder.
+        if event == "failed (exit-code)", let lastStatus {
+            return ("\(failed) with status \(lastStatus)", unit)
+        }
+        return (exits > 1 ? "\(event) (\(exits) failures in all)" : event, unit)
     }
 
     /// A description of how the service's last run ended, such as `exited with status 1`.

@@ -25,14 +25,15 @@ extension Verdict {
         let are = ids.count == 1 ? "is" : "are"
         let have = ids.count == 1 ? "has" : "have"
         let s = ids.count == 1 ? "s" : ""
-        let log = view.script.map { "see \($0) logs" } ?? "see the log there"
+        let log = view.script.map { "see \($0) logs" } ?? "see the journal there"
         let dmesg = "see dmesg there"
         let restart = view.script.map { "run \($0) stop, and then \($0)" } ?? "restart raftd there"
         let sameCommand = "give raftd the same command there, or priority 0"
-        let retry = "correct what the log there names, then try it with raftctl transfer"
-        let repair = "correct that there; if this finding stays, try it with raftctl transfer"
+        let retry =
+            "fix the error in the journal there, and then test the fix with raftctl transfer"
+        let repair = "fix that there; if this finding stays, test the fix with raftctl transfer"
         let spread =
-            "after raftctl update, invite every machine; or copy the newer file, and reload"
+            "after raftctl update, invite every machine; otherwise copy the newer file to every machine, and reload"
         let makeRoom = "make room with raftctl delete --prefix"
         let file = view.fileName.printable
         let isLoopback = view.machines.areLoopback(view.peers.map(\.id))
@@ -40,12 +41,12 @@ extension Verdict {
         return switch finding.code {
         case .twoHistories:
             (
-                "there are two histories, \(detail)",
-                "to keep either, stop the peers of the other, empty their data directories, and start them"
+                "there are two separate clusters with this name, \(detail)",
+                "choose one to keep; then stop the peers of the other, empty their data directories, and start them"
             )
         case .secondCluster:
             (
-                "\(names) hear\(s) peer \(detail), which has another history of this cluster",
+                "\(names) hear\(s) peer \(detail), which belongs to another cluster with the same name",
                 ForeignPeer.Kind.foreign.remedy
             )
         case .twoLeaders:
@@ -60,13 +61,13 @@ extension Verdict {
             )
         case .nothingToJoin:
             (
-                "no peer that answers has a cluster to join, and \(key) forbids \(names) to found one",
+                "no peer that answers has a cluster to join, and \(key) forbids \(names) to create one",
                 "start a member, or if all disks are new, set it to true for one start"
             )
         case .disksMissing:
             (
-                "too few members answer with their disks, and with \(key) the cluster waits",
-                "start the members, or mount their disks; if those are gone for good, type raftctl recover"
+                "a majority of the members is down or has lost its data, and \(key) forbids an automatic recovery",
+                "start the members, or mount their disks; if those are gone for good, run raftctl recover"
             )
         case .noEligiblePeer: view.noEligiblePeerSentence
         case .noMajority: (view.noMajorityCause, view.noMajorityRemedy(absent: ids))
@@ -78,8 +79,8 @@ extension Verdict {
             )
         case .gateLost:
             (
-                "\(names) \(have) lost the gate of a unit, or it does not hold, so the unit may run twice",
-                "renew the drop-in with raftctl join there"
+                "\(names) \(have) lost the gate of a unit, or the gate does not work, so the unit may run twice",
+                "run raftctl join there to write the gate's drop-in again"
             )
         case .gateOutdated:
             (
@@ -105,11 +106,12 @@ extension Verdict {
             (
                 "\(names) \(are) paused"
                     + (finding.severity == .outage ? ", and the service does not run" : ""),
-                "when the work is done, type raftctl resume there"
+                "when the work is done, run raftctl resume there"
             )
         case .leaderLacksCommand:
             ("\(names) \(have) no command, so the service runs nowhere", sameCommand)
-        case .serviceFails: ("the service on \(names) \(detail)", log)
+        case .serviceFails:
+            unitFailureSentence(on: ids) ?? ("the service on \(names) \(detail)", log)
         case .leaderWarming:
             ("the service does not work yet, because its standby on \(names) is warming", "wait")
         case .serviceNotRunning:
@@ -125,7 +127,7 @@ extension Verdict {
         case .otherTiming: view.timingMismatchSentence(for: ids)
         case .awaitsReload:
             (
-                "\(names) \(have) other ids than this machine's \(file)",
+                "\(names) \(have) a different list of peers than this machine's \(file)",
                 spread
             )
         case .otherMembers:
@@ -140,7 +142,7 @@ extension Verdict {
             ("\(names) run\(s) an earlier version, which cannot join these members", "upgrade it")
         case .logDamaged:
             (
-                "\(names) \(have) a damaged log",
+                "\(names) \(have) a damaged Raft log",
                 "if the others cannot replace it, restart the peer with its data files moved away, "
                     + "and run raftctl recover if there is no leader then"
             )
@@ -150,7 +152,7 @@ extension Verdict {
         case .diskFull:
             ("the disk\(ids.count == 1 ? "" : "s") of \(names) \(are) full", "make some room")
         case .filesRewritten:
-            ("\(names) lost data files recently and wrote them anew", "find out what removed them")
+            ("\(names) lost data files recently and wrote them again", "find out what removed them")
         case .storeStalled:
             ("the store waits until a majority can save entries", "repair the disks")
         case .storeFull: ("the store is full (\(detail))", makeRoom)
@@ -174,7 +176,7 @@ extension Verdict {
         case .noLease:
             (
                 "the leader does not hold the lease",
-                "if that lasts, \(isLoopback ? "see its log" : "check its network")"
+                "if that lasts, \(isLoopback ? log : "check its network")"
             )
         case .commandMissing:
             ("\(names) \(have) no command, and cannot run the service", sameCommand)
@@ -183,7 +185,7 @@ extension Verdict {
                 "the floating addresses differ (\(detail))",
                 "give raftd the same --floating-ip everywhere; after raftctl update, invite and restart all"
             )
-        case .cleanupFailed: ("the clean-up on \(names) \(detail), and is being repeated", log)
+        case .cleanupFailed: ("the cleanup on \(names) \(detail), and is being retried", log)
         case .noSuccessor where !detail.isEmpty:
             (
                 "no other peer can start the service (on \(names): \(detail))",
@@ -202,7 +204,10 @@ extension Verdict {
         case .stateMachineWarming:
             ("the state machine on \(names) is warming, with commands left to apply", "wait")
         case .snapshotFails:
-            ("the log of \(names) keeps growing", "find out why snapshot() is empty or over 64 MiB")
+            (
+                "the Raft log of \(names) keeps growing",
+                "find out why snapshot() is empty or over 64 MiB"
+            )
         case .replyShortened:
             ("the state of \(names) is too long for a reply, so a part is unknown", log)
         case .reverted:
@@ -222,7 +227,7 @@ extension Verdict {
             )
         case .clusterExists:
             (
-                "\(names) found\(s) no cluster, because peer \(detail) already belongs to one",
+                "\(names) create\(s) no cluster, because peer \(detail) already belongs to one",
                 view.substitutingClusterFileName(in: ForeignPeer.Kind.elder.remedy)
             )
         case .memberHeard:
@@ -250,14 +255,14 @@ extension Verdict {
         case .unchecked: ("the service has not passed its health check yet", "wait")
         case .interrupted:
             (
-                "a lapsed lease has ended the service on \(names) \(detail) within an hour",
+                "an expired lease has stopped the service on \(names) \(detail) within an hour",
                 electionTimeoutAdvice(
                     view.reports.compactMap(\.command?.suggestedElectionTimeout).max())
                     ?? "find out why \(isLoopback ? "a peer" : "the network or a machine") was silent"
             )
         case .successorsDrained, .drained:
-            ("\(names) \(are) drained", "when the work there is done, type raftctl undrain")
-        case .noSpare: (view.sparePeersDescription, "stop no machine")
+            ("\(names) \(are) drained", "when the work there is done, run raftctl undrain")
+        case .noSpare: (view.sparePeersDescription, "do not stop any machine")
         case .storeFilling: ("the store has little room left (\(detail))", makeRoom)
         case .sharedHost:
             (
@@ -291,11 +296,26 @@ extension Verdict {
         }
     }
 
+    /// Returns the message for a systemd unit that has ended on the given peer, or `nil` if the
+    /// service has another problem.
+    ///
+    /// The unit's own journal explains such a failure better than that of `raftd`.
+    private func unitFailureSentence(on ids: [NodeID]) -> Sentence? {
+        guard let command = ids.first.flatMap(view.report(of:))?.command,
+            let failure = command.unitFailure
+        else { return nil }
+        let service = command.unit?.printable ?? "the service"
+        return (
+            "\(service) on \(view.machines.namesJoinedByAnd(ids)) \(failure.description)",
+            "to see why, run journalctl -u \(failure.unit) there"
+        )
+    }
+
     /// Returns advice on how to raise the election timeout to the given value, or `nil` if no value
     /// is given.
     private func electionTimeoutAdvice(_ shortestTimeout: Duration?) -> String? {
         shortestTimeout.map {
-            "type raftctl update \(view.cluster.shellQuoted) "
+            "run raftctl update \(view.cluster.shellQuoted) "
                 + "--election-timeout \($0.milliseconds)ms, or "
                 + view.substitutingClusterFileName(
                     in: Observation.advice(Timing(shortestTimeout: $0).electionTimeout))

@@ -196,7 +196,7 @@ struct PolicyTests {
         arguments: [
             (false, true, .allowsVoting),
             (true, true, .refused("its disk was empty or rolled back")),
-            (false, false, .refused("it has heard no cluster, and may found none")),
+            (false, false, .refused("it has heard no cluster, and may not create one")),
         ] as [(Bool, Bool, OperatorVouchOutcome)])
     func vouchForEmpty(isForFile: Bool, mayBootstrap: Bool, _ expected: OperatorVouchOutcome) {
         var bench = Bench(isEmpty: true)

@@ -72,7 +72,7 @@ struct ConfigurationTests {
         for _ in 1...3 { rig.heartbeat(from: 2, configuration: digest) }
         #expect(
             rig.messages(of: "otherConfiguration") == [
-                "peer 2 has another cluster.json: \(difference); neither believes the other "
+                "peer 2 has another cluster.json: \(difference); neither accepts the other "
                     + "until both have the same"
             ])
         #expect(rig.log.last?.level == .error)

@@ -31,7 +31,8 @@ struct HeartbeatDelayTests {
         let first = messages(&delay, heartbeats: 590, lateBy: 50)
         #expect(first.keys.sorted() == [19])
         #expect(
-            first[19]?.hasPrefix("heartbeats left 1000 ms late within 10 s, because this") == true)
+            first[19]?.hasPrefix("heartbeats were sent 1000 ms late within 10 s, because this")
+                == true)
         #expect(first[19]?.contains("CPUQuota=") == true)
         #expect(messages(&delay, heartbeats: 100, lateBy: 50, from: 70_000).count == 1)
         #expect(delay.total == .milliseconds(690 * 50))

@@ -36,7 +36,8 @@ struct MembershipRecordExchangeTests {
     func deposes() throws {
         let rig = try leader(receivingRecordFrom: Rig.endpoint(2))
         #expect(
-            rig.messages(of: "leadershipLost").last?.hasSuffix(": its disk is no member") == true)
+            rig.messages(of: "leadershipLost").last?.hasSuffix(": its disk is not a member") == true
+        )
     }
 
     @Test(

@@ -76,7 +76,7 @@ struct RepairTests {
         #expect(rig.metric("raft_disk_fault") == "1")
         #expect(
             rig.messages(of: "repairWaits") == [
-                "cannot replace its damaged log yet: waits for \(ids.asPeers) (\(reason.rawValue))"
+                "cannot replace its damaged Raft log yet: waits for \(ids.asPeers) (\(reason.rawValue))"
                     + (settings.record == nil ? "" : step)
             ])
     }

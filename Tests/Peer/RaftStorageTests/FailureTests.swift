@@ -114,7 +114,7 @@ struct FailureTests {
             (.quotaExceeded, "make room on the disk and start again"),
             (.readOnlyFileSystem, "mount the file system for writing and start again"),
             (.accessDenied, "let this user write there and start again"),
-            (.notADirectory, "name a directory that is one, or can be made"),
+            (.notADirectory, "name an existing directory, or one that can be created"),
             (
                 .inputOutput,
                 "check the disk, and start again: the next start reads back what is really there"

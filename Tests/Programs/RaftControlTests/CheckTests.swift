@@ -13,7 +13,10 @@ struct CheckTests {
         arguments: [
             (170, []),
             (250, [#"in cluster.json, set "electionTimeoutMilliseconds": [1050, 2100]"#]),
-            (2_900, ["no timing fits that: bring the peers nearer together"]),
+            (
+                2_900,
+                ["no election timeout is long enough for that: bring the peers closer together"]
+            ),
         ] as [(Int64, [String])])
     func roundTrips(_ duration: Int64, _ advice: [String]) throws {
         let found = try servingView { for index in 0...2 { $0[index].command = nil } }

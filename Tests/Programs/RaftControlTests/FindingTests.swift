@@ -419,7 +419,7 @@ struct FindingTests {
         #expect(view.verdict.hasOneLeader)
         #expect(
             view.texts[0].hasPrefix(
-                "peer 2 hears peer 1 at 10.0.0.9:7001, which has another history"))
+                "peer 2 hears peer 1 at 10.0.0.9:7001, which belongs to another cluster"))
     }
 
     @Test(
@@ -451,7 +451,7 @@ struct FindingTests {
             }
         }
         let step =
-            hasRecord ? "gone for good, type raftctl recover" : "set it to true for one start"
+            hasRecord ? "gone for good, run raftctl recover" : "set it to true for one start"
         #expect(view.verdict.description.hasSuffix(step))
     }
 }

@@ -78,7 +78,7 @@ struct ServiceViewTests {
         #expect(view.tableLines(TextPainter(isOn: false))[2].hasSuffix("  idle"))
         #expect(
             view.verdict.summaryWithCause.hasSuffix(
-                "; the clean-up on peer 2 took too long, and is being repeated"))
+                "; the cleanup on peer 2 took too long, and is being retried"))
         #expect(view.json.contains(#""cleanup":"took too long""#))
         #expect(view.verdict.severity == .fault)
     }
@@ -94,7 +94,7 @@ struct ServiceViewTests {
         #expect(
             view.verdict.description.hasSuffix(
                 "; no other peer can start the service (on peers 2 and 3: not found): "
-                    + "correct that there; if this finding stays, try it with raftctl transfer"
+                    + "fix that there; if this finding stays, test the fix with raftctl transfer"
             ))
         #expect(view.verdict.colour == .doubtful)
     }

@@ -97,7 +97,7 @@ struct StateTests {
                  2  127.0.0.1:7002  follower, drained     4       1     1  -             1
                  3  127.0.0.1:7003  follower              4       1     1  -             0
 
-                ! peer 2 is drained: when the work there is done, type raftctl undrain
+                ! peer 2 is drained: when the work there is done, run raftctl undrain
                 peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer, \
                 because no other peer would lead
                 """)
@@ -140,8 +140,8 @@ struct StateTests {
             switch fault {
             case .readOnly: ("disk read-only", "has a read-only disk")
             case .unwritable: ("cannot write", "cannot write to the data directory")
-            case .rewritten: ("files rewritten", "lost data files recently and wrote them anew")
-            case .damaged: ("log damaged", "has a damaged log")
+            case .rewritten: ("files rewritten", "lost data files recently and wrote them again")
+            case .damaged: ("log damaged", "has a damaged Raft log")
             }
         #expect(lines[2].contains("follower, \(label)"))
         #expect(lines.count == 7)

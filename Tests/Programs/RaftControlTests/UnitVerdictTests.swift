@@ -26,6 +26,26 @@ struct UnitVerdictTests {
         #expect("\(verdict)".contains("the service is stopping on"))
     }
 
+    @Test(
+        "the finding for a unit that has ended names the unit, and points to its journal once",
+        arguments: [
+            (8, "failed (exit-code)", "failed 8 times with status 1"),
+            (1, "failed (exit-code)", "failed with status 1"),
+            (1, "has no process left", "has no process left"),
+            (8, "has no process left", "has no process left (8 failures in all)"),
+        ] as [(UInt64, String, String)])
+    func aFailedUnitPointsToItsJournal(exits: UInt64, event: String, expected: String) throws {
+        var command = CommandReport(
+            state: .backingOff, timeInState: .zero, exits: exits, lastStatus: 1)
+        command.unit = "nginx"
+        command.reason = "it \(event): see journalctl -u nginx.service"
+        let verdict = try servingView { $0[0].command = command }.verdict
+        let finding = try #require(verdict.findings.first { $0.code == .serviceFails })
+        let sentence = verdict.sentence(for: finding)
+        #expect(sentence.cause.hasPrefix("nginx on ") && sentence.cause.hasSuffix(" \(expected)"))
+        #expect(sentence.remedy == "to see why, run journalctl -u nginx.service there")
+    }
+
     @Test("raftctl check fails if the service's unit is stuck stopping on a follower")
     func aFollowerThatStillStopsItsUnitFailsTheCheck() throws {
         let verdict = try servingView {

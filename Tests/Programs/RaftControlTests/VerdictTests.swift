@@ -55,12 +55,12 @@ struct VerdictTests {
             ),
             (
                 [.nothing, .follows(1, 4), .follows(1, 4)],
-                "no agreed leader: peer 1 leads term 4, say the others, but does not answer: "
+                "no agreed leader: the others say that peer 1 leads term 4, but it does not answer: "
                     + "wait for an election with raftctl wait --not 1"
             ),
             (
                 [.follows(nil, 4), .follows(1, 4), .follows(1, 4)],
-                "no agreed leader: peer 1 leads term 4, say the others, but it is a follower in "
+                "no agreed leader: the others say that peer 1 leads term 4, but it is a follower in "
                     + "term 4: wait for an election with raftctl wait"
             ),
             (

@@ -50,7 +50,7 @@ struct WatchTests {
                 (5, led), (100, leaderless), (150, leaderless), (160, leaderless), (300, led),
             ]) == [
                 "5 peer 1 leads term 4",
-                "150 no agreed leader: peer 1 leads term 4, say the others, but does not answer: "
+                "150 no agreed leader: the others say that peer 1 leads term 4, but it does not answer: "
                     + "wait for an election with raftctl wait --not 1",
                 "300 peer 1 leads term 4; no leader was seen for 200 ms",
             ])

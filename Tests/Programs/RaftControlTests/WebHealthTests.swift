@@ -97,7 +97,7 @@ struct WebHealthTests {
         #expect(try answer { $0.leader = nil } == refusal("it does not follow an agreed leader"))
         for (term, index): (UInt64, UInt64) in [(4, 6), (3, 9)] {
             let last = LogPosition(term: Term(term), index: LogIndex(index))
-            #expect(try answer { $0.lastLog = last } == refusal("it lacks entries of the log"))
+            #expect(try answer { $0.lastLog = last } == refusal("it lacks entries of the Raft log"))
         }
     }
 

@@ -131,9 +131,9 @@ struct ExplorerBugTests {
                 peer 2's clock goes on: asks if it could win term 1, because no peer knew a leader
                 peer 1 gets peer 2's pre-vote request, term 1: sends peer 2 its grant of a \
                 pre-vote, term 0
-                peer 1 gets peer 2's grant of a pre-vote, term 0: stands for election in term 1, \
+                peer 1 gets peer 2's grant of a pre-vote, term 0: starts an election in term 1, \
                 because no peer knew a leader
-                peer 2 gets peer 1's grant of a pre-vote, term 0: stands for election in term 1, \
+                peer 2 gets peer 1's grant of a pre-vote, term 0: starts an election in term 1, \
                 because no peer knew a leader
                 peer 1 gets peer 2's vote request, term 1: refuses peer 2 its vote in term 1: it \
                 voted for peer 1

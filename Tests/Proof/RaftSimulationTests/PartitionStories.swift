@@ -22,7 +22,7 @@ struct PartitionStories {
             tells: """
                 1250 peer 1 * loses its power
                 1396 peer 2 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                1399 peer 2 stands for election in term 6, because the leader's heartbeat is late \
+                1399 peer 2 starts an election in term 6, because the leader's heartbeat is late \
                 and probes go unanswered
                 1400 peer 3 votes for peer 2 in term 6
                 1401 peer 2 leads term 6 with 2 of 3 votes, because the leader's heartbeat is late \
@@ -47,7 +47,7 @@ struct PartitionStories {
                 50 peer 3 * loses its power
                 198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go unanswered
                 313 peer 1 no longer leads term 1: no majority answered within an election timeout
-                568 peer 1 stands for election in term 2, because no leader was heard for an \
+                568 peer 1 starts an election in term 2, because no leader was heard for an \
                 election timeout
                 569 peer 2 votes for peer 1 in term 2
                 570 peer 1 leads term 2 with 2 of 3 votes, because no leader was heard for an \
@@ -73,7 +73,7 @@ struct PartitionStories {
                 unanswered
                 208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
                 unanswered
-                676 peer 2 stands for election in term 2, because the leader's heartbeat is late \
+                676 peer 2 starts an election in term 2, because the leader's heartbeat is late \
                 and probes go unanswered
                 677 peer 3 votes for peer 2 in term 2
                 678 peer 2 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \
@@ -97,7 +97,7 @@ struct PartitionStories {
                 unanswered
                 208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
                 unanswered
-                211 peer 3 stands for election in term 2, because the leader's heartbeat is late \
+                211 peer 3 starts an election in term 2, because the leader's heartbeat is late \
                 and probes go unanswered
                 212 peer 2 refuses peer 3 its vote in term 2: leader 1 was heard just now
                 212 peer 4 votes for peer 3 in term 2
@@ -165,7 +165,7 @@ struct PartitionStories {
                 200 peer 3 suspects leader 1: the leader's process died
                 200 peer 4 suspects leader 1: the leader's process died
                 200 peer 5 suspects leader 1: the leader's process died
-                203 peer 2 stands for election in term 2, because the leader's process died
+                203 peer 2 starts an election in term 2, because the leader's process died
                 204 peer 3 votes for peer 2 in term 2
                 204 peer 4 votes for peer 2 in term 2
                 204 peer 5 votes for peer 2 in term 2

@@ -17,7 +17,7 @@ struct TimerStories {
             &cluster,
             tells: """
                 517 peer 1 no longer leads term 1: no majority answered within an election timeout
-                814 peer 2 stands for election in term 2, because no leader was heard for an \
+                814 peer 2 starts an election in term 2, because no leader was heard for an \
                 election timeout
                 815 peer 3 votes for peer 2 in term 2
                 816 peer 2 leads term 2 with 2 of 3 votes, because no leader was heard for an \
@@ -42,7 +42,7 @@ struct TimerStories {
             &cluster, withDetails: true,
             tells: """
                 140 peer 1 hands term 1 over to peer 2
-                141 peer 2 stands for election in term 2, because the leader handed over
+                141 peer 2 starts an election in term 2, because the leader handed over
                 142 peer 1 no longer leads term 1: handed over to peer 2
                 142 peer 1 learns of term 2 from peer 2
                 142 peer 1 votes for peer 2 in term 2
@@ -111,7 +111,7 @@ struct TimerStories {
                 1074 peer 3 suspects leader 1: the leader's process died
                 1075 peer 2 suspects leader 1: the leader's process died
                 1075 peer 4 suspects leader 1: the leader's process died
-                1078 peer 2 stands for election in term 2, because the leader's process died
+                1078 peer 2 starts an election in term 2, because the leader's process died
                 1079 peer 3 votes for peer 2 in term 2
                 1079 peer 4 votes for peer 2 in term 2
                 1080 peer 2 leads term 2 with 3 of 5 votes, because the leader's process died

@@ -53,7 +53,7 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 no longer leads term 1: peer 2 is in term 9
-                53 peer 1 stands for election in term 10, because the leader no longer leads
+                53 peer 1 starts an election in term 10, because the leader no longer leads
                 54 peer 2 votes for peer 1 in term 10
                 54 peer 3 votes for peer 1 in term 10
                 55 peer 1 leads term 10 with 2 of 3 votes, because the leader no longer leads
@@ -77,7 +77,7 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 hands term 1 over to peer 2
-                51 peer 2 stands for election in term 2, because the leader handed over
+                51 peer 2 starts an election in term 2, because the leader handed over
                 52 peer 1 no longer leads term 1: handed over to peer 2
                 52 peer 1 votes for peer 2 in term 2
                 52 peer 3 votes for peer 2 in term 2
@@ -100,7 +100,7 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 hands term 1 over to peer 2
-                51 peer 2 stands for election in term 2, because the leader handed over
+                51 peer 2 starts an election in term 2, because the leader handed over
                 52 peer 1 no longer leads term 1: handed over to peer 2
                 52 peer 1 votes for peer 2 in term 2
                 52 peer 3 votes for peer 2 in term 2
@@ -122,7 +122,7 @@ struct VoteStories {
                 unanswered
                 208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
                 unanswered
-                216 peer 2 stands for election in term 2, because the leader's heartbeat is late \
+                216 peer 2 starts an election in term 2, because the leader's heartbeat is late \
                 and probes go unanswered
                 217 peer 3 votes for peer 2 in term 2
                 223 peer 2 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \

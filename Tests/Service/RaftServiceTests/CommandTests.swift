@@ -238,6 +238,6 @@ struct CommandTests {
     func cleanupBeforeTheStart() {
         var rig = Rig.withService()
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
-        #expect(rig.messages(of: "cleanupFailed") == ["the clean-up exited with status 3"])
+        #expect(rig.messages(of: "cleanupFailed") == ["the cleanup exited with status 3"])
     }
 }

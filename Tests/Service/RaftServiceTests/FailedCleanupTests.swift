@@ -55,7 +55,7 @@ struct FailedCleanupTests {
         }
         #expect(rig.state()?.command?.cleanupFailure == "took too long")
         #expect(rig.metric("raft_cleanup_failed") == "1")
-        #expect(rig.messages(of: "cleanupFailed") == ["the clean-up took too long"])
+        #expect(rig.messages(of: "cleanupFailed") == ["the cleanup took too long"])
         _ = awaitOrder(&rig)
         rig.take(retrySucceeded)
         #expect(rig.state()?.command?.cleanupFailure == nil)

@@ -40,7 +40,7 @@ struct GuardReportTests {
             ])
         #expect(
             rig.messages(of: "cleanupFailed") == [
-                "the clean-up took too long", "the clean-up could not be started: \(room)",
+                "the cleanup took too long", "the cleanup could not be started: \(room)",
             ])
     }
 
@@ -86,13 +86,13 @@ struct GuardReportTests {
         for _ in 1...2 { rig.take(.guardReport(.suspended(process: 813))) }
         #expect(
             rig.messages(of: "commandStopped") == [
-                "a signal has stopped process 813 of ./svc; to let it continue, type "
+                "a signal has stopped process 813 of ./svc; to let it continue, run "
                     + "kill -CONT 813"
             ])
         #expect(rig.state()?.command?.state == .running)
         #expect(
             rig.state()?.command?.reason
-                == "process 813 is stopped by a signal: kill -CONT 813 lets it go on")
+                == "process 813 is stopped by a signal: run kill -CONT 813 to let it continue")
         #expect(rig.metric("raft_command_stopped") == "1")
         rig.take(.guardReport(.suspended(process: nil)))
         #expect(rig.messages(of: "commandResumed") == ["./svc continues"])
@@ -131,7 +131,9 @@ struct GuardReportTests {
         var rig = Rig.running()
         rig.take(.guardGone)
         #expect(
-            rig.messages(of: "guardLost") == ["the guard of ./svc has ended, and ./svc with it"])
+            rig.messages(of: "guardLost") == [
+                "the guard of ./svc has ended, so ./svc has ended too"
+            ])
         let before = rig.orders.count
         rig.leadOn(for: .seconds(1))
         #expect(rig.orders.count == before)

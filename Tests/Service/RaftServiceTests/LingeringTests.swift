@@ -36,8 +36,8 @@ struct LingeringTests {
     func reason() {
         let explanation = "process 815 (svc) is held by a debugger"
         let cases = [
-            (explanation, "something of it is still there: \(explanation)"),
-            ("", "something of it is still there"),
+            (explanation, "some of its processes are still there: \(explanation)"),
+            ("", "some of its processes are still there"),
         ]
         for (reason, remainder) in cases {
             var rig = Rig.running()
@@ -45,7 +45,7 @@ struct LingeringTests {
             #expect(
                 rig.messages(of: "commandLingers") == [
                     "./svc was killed, but \(remainder); hands over, and starts nothing here until "
-                        + "that is gone"
+                        + "they are gone"
                 ])
             #expect(rig.state()?.command?.reason == "it was killed, but \(remainder)")
         }

@@ -258,9 +258,9 @@ def second_cluster(stage):
     stage.control("members", "--wait", "--timeout", "30s", on=4)
     for id in places:
         stage.peers[id].send_signal(signal.SIGHUP)
-    wait(lambda: "has another history" in stage.say(1, "members")[1], "members names the other history")
+    wait(lambda: "belongs to another cluster" in stage.say(1, "members")[1], "members names the other cluster")
     for line in ("members --wait", "check"):
-        stage.expect(1, line, "has another history", status=1)
+        stage.expect(1, line, "belongs to another cluster", status=1)
 
 
 def rotated_keys(stage):

@@ -105,7 +105,7 @@ def remembers_members(machines):
     os.remove(machines.path("data-1/log"))
     machines.configure([1])
     machines.start_peer(1)
-    wait(lambda: "sets the damaged log aside" in machines.log(1) or machines.peers[1].poll(), "a repair", 15)
+    wait(lambda: "sets the damaged Raft log aside" in machines.log(1) or machines.peers[1].poll(), "a repair", 15)
     check(machines.peers[1].poll() is None, machines.log(1))
     print("a file that omits the members: the peer reaches them, and gets a new log")
 

@@ -278,7 +278,7 @@ def explains_what_is_clicked(browser):
               "Count the votes", "before", "after", "candidate\tleader",
               "What stayed as it was", "Because of", "It sends")
     has_words(click_mark(browser, first("electionStarted")),
-              "stands for election", "Start an election",
+              "starts an election", "Start an election",
               "follower\tcandidate", "currentTerm")
     has_words(click_mark(browser, first("voteGranted")),
               "Peer", "votes for peer", "Grant a vote", "votedFor\t–\tpeer")
@@ -292,7 +292,7 @@ def explains_what_is_clicked(browser):
     has_words(click_mark(browser, STARTED),
               "All that it knows is what its disk has", "down\trunning", "What came of it")
     has_words(click_arrow(browser, GRANTED),
-              "“vote?”", "Why it was sent", "stands for election in term",
+              "“vote?”", "Why it was sent", "starts an election in term",
               "Start an election", "What it changed at peer", "before",
               "votedFor\t–\tpeer", "What becomes of it", "Because of", "It is read")
     # A lost heartbeat may be in a fold, which is closed again for the next tests.
@@ -364,7 +364,7 @@ def walks_by_keys_alone(browser):
         browser.press(key)
         seen.append(browser.run(title))
     check("votes for peer" in seen[0] and "“vote?”" in seen[1]
-          and "stands for election" in seen[2], f"causes: {seen}")
+          and "starts an election" in seen[2], f"causes: {seen}")
     browser.press("e")
     browser.press("e")
     check(browser.run("""(() => {

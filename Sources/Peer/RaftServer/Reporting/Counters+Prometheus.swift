@@ -36,7 +36,7 @@ extension RaftServer {
             "raft_other_configurations", "Peers that have another cluster.json.",
             "\(mismatches.configurations.count)")
         text.addGauge(
-            "raft_other_histories", "Peers that have another history.",
+            "raft_other_histories", "Peers that have another cluster id.",
             "\(membersPolicy.peersOfOtherClusters(node, at: now).count)")
         text.addGauge(
             "raft_members_waiting", "Whether this leader's change of the members waits.",

@@ -48,13 +48,13 @@ extension LogLine {
         return LogLine(
             .error, "filesRewritten", [.text("files", files)],
             "files of the data directory were removed or replaced: \(files). This peer has written "
-                + "them anew from its memory, and nothing is lost; find out what touched them")
+                + "them again from its memory, and nothing is lost; find out what touched them")
     }
 
     static func logDamaged(_ reason: String) -> LogLine {
         LogLine(
             .error, "logDamaged", [.detail(reason)],
-            "the log is damaged; this peer does not vote, and leaves its files untouched until the "
+            "the Raft log is damaged; this peer does not vote, and leaves its files untouched until the "
                 + "others can replace the log: \(reason)")
     }
 
@@ -71,7 +71,8 @@ extension LogLine {
             + "there is no leader then, run raftctl recover; the last changes may be lost"
         return LogLine(
             .warning, "repairWaits", [.text("others", peers.commaSeparated)],
-            "cannot replace its damaged log yet: waits for \(reasons)\(hasRecord ? advice : "")")
+            "cannot replace its damaged Raft log yet: waits for \(reasons)\(hasRecord ? advice : "")"
+        )
     }
 
     /// Reports that a recovery is replacing this peer's log, and that a copy was kept at `path`.
@@ -80,14 +81,14 @@ extension LogLine {
     package static func logBackupSaved(at path: String) -> LogLine {
         LogLine(
             .warning, "logSetAside", [.text("file", path)],
-            "a recovery replaces this peer's log, which may have changes that the cluster lacks. A "
+            "a recovery replaces this peer's Raft log, which may have changes that the cluster lacks. A "
                 + "copy is in \(path): see \"A replaced log\" in the manual, or delete it")
     }
 
     static func damagedLogReplaced(_ needed: LogPosition) -> LogLine {
         LogLine(
             .warning, "logReplaced", [.number("index", needed.index.number)],
-            "sets the damaged log aside as log.damaged, and gets a new one from the leader. Check the "
+            "sets the damaged Raft log aside as log.damaged, and gets a new one from the leader. Check the "
                 + "disk, and delete that file when this peer has entry \(needed.index) again")
     }
 }

@@ -6,7 +6,7 @@ extension LogLine {
         LogLine(
             .error, "workLingers", [],
             "the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as "
-                + "after a death")
+                + "if this peer had crashed")
     }
 
     static func workFailed(_ error: String, in term: Term, backoff: Duration) -> LogLine {
@@ -31,6 +31,6 @@ extension LogLine {
         LogLine(
             .error, "snapshotEmpty", [],
             "snapshot() has returned no bytes, and init?(snapshot:) refuses an empty snapshot, so "
-                + "the log keeps growing; find the value that cannot be encoded")
+                + "the Raft log keeps growing; find the value that cannot be encoded")
     }
 }

@@ -87,9 +87,9 @@ extension LogLine {
     static func clusterIDMismatch(_ peer: NodeID, yields: Bool) -> LogLine {
         LogLine(
             .error, "otherHistory", [.otherPeer(peer)],
-            "peer \(peer) has another history than this peer, so they exchange no entries"
+            "peer \(peer) belongs to another cluster with the same name, so they exchange no entries"
                 + (yields ? ", and this peer neither votes nor leads" : "")
-                + "; raftctl state says how to keep either")
+                + "; raftctl state says how to keep one of the two")
     }
 
     static func foreignPeerDetected(_ peer: ForeignPeer) -> LogLine {
@@ -103,7 +103,7 @@ extension LogLine {
     private static func bootstrapBlocked(by peer: ForeignPeer) -> LogLine {
         LogLine(
             .warning, "foundingHeld", [.otherPeer(peer.id), .text("address", peer.address)],
-            "founds no cluster, because peer \(peer.id) at \(peer.address) already belongs to one; "
+            "creates no cluster, because peer \(peer.id) at \(peer.address) already belongs to one; "
                 + "\(peer.kind.remedy)")
     }
 
@@ -117,14 +117,14 @@ extension LogLine {
     private static func secondClusterDetected(_ other: ForeignPeer) -> LogLine {
         LogLine(
             .error, "secondCluster", [.otherPeer(other.id), .text("address", other.address)],
-            "peer \(other.id) at \(other.address) has another history of this cluster; "
+            "peer \(other.id) at \(other.address) belongs to another cluster with the same name; "
                 + "\(other.kind.remedy)")
     }
 
     static var waitingToJoinCluster: LogLine {
         LogLine(
             .warning, "clusterAwaited", [],
-            "waits to join a cluster, and founds none, because bootstrap is false; "
+            "waits to join a cluster, and creates none, because bootstrap is false; "
                 + "start a member, or if no peer has data, set it to true for one start")
     }
 
@@ -132,7 +132,7 @@ extension LogLine {
         LogLine(
             .error, "recoverAwaited", [],
             "the majority is lost, and bootstrap is false in cluster.json; bring the lost disks "
-                + "back, or type raftctl recover")
+                + "back, or run raftctl recover")
     }
 
     static func peerNeedsUpgrade(_ peer: NodeID) -> LogLine {

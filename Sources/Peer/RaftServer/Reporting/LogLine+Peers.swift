@@ -5,7 +5,7 @@ extension RaftNode {
     ///
     /// The value is `nil` if the peer does start elections.
     fileprivate var electionBlocker: (reason: String, remedy: String)? {
-        if !membership.contains(id) { return ("is no member", "see raftctl members") }
+        if !membership.contains(id) { return ("is not a member", "see raftctl members") }
         if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }
         return isDrained ? ("is drained", "start the others, or use raftctl undrain") : nil
     }
@@ -38,18 +38,18 @@ extension LogLine {
         let remedy =
             hasKeys
             ? "its signature is right, so it is answered there"
-            : "so it is not believed. If its container was replaced, run this on its machine: "
+            : "so it is ignored. If its container was replaced, run this on its machine: "
                 + "conntrack -D -p udp --dport \(port)"
         return LogLine(
             .warning, "portChanged", [.otherPeer(peer), .text("source", "\(source)")],
-            "peer \(peer) speaks from port \(source.port), not \(port): a router (NAT, a published "
+            "peer \(peer) sends from port \(source.port), not \(port): a router (NAT, a published "
                 + "container port) has changed it; \(remedy)")
     }
 
     static func configurationMismatch(_ peer: NodeID, _ difference: String) -> LogLine {
         LogLine(
             .error, "otherConfiguration", [.otherPeer(peer), .detail(difference)],
-            "peer \(peer) has another cluster.json: \(difference); neither believes the other "
+            "peer \(peer) has another cluster.json: \(difference); neither accepts the other "
                 + "until both have the same")
     }
 

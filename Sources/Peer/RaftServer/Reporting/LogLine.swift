@@ -118,7 +118,7 @@ extension LogLine {
     package static func segmentedPacketsDropped(to peer: NodeID) -> LogLine {
         LogLine(
             .warning, "segmentsDropped", [.otherPeer(peer)],
-            "peer \(peer) answers, but misses datagrams that leave joined (UDP segmentation offload): "
+            "peer \(peer) answers, but misses datagrams that are sent in batches (UDP segmentation offload): "
                 + "sends them one by one from now on. Check the network's drivers and filters")
     }
 
@@ -150,7 +150,7 @@ extension LogLine {
     static func snapshotTooLarge(_ bytes: Int) -> LogLine {
         LogLine(
             .error, "snapshotTooLarge", [.number("bytes", UInt64(bytes))],
-            "a snapshot of \(bytes) bytes is too large to send, so the log keeps growing; "
+            "a snapshot of \(bytes) bytes is too large to send, so the Raft log keeps growing; "
                 + "shrink the state to at most \(Limits.snapshotBytes) bytes")
     }
 
@@ -190,7 +190,7 @@ extension LogLine {
 
     static var drained: LogLine {
         LogLine(
-            .info, "drained", [], "is drained: it does not lead until raftctl undrain says so")
+            .info, "drained", [], "is drained: it does not lead until you run raftctl undrain")
     }
 
     static var undrained: LogLine {
@@ -222,7 +222,7 @@ extension LogLine {
     static func heartbeatsDelayed(by duration: Duration) -> LogLine {
         LogLine(
             .warning, "heartbeatsDelayed", [.duration("delay", duration)],
-            "heartbeats left \(duration.milliseconds) ms late within 10 s, because this process did not get "
+            "heartbeats were sent \(duration.milliseconds) ms late within 10 s, because this process did not get "
                 + "a processor: raise its limit (CPUQuota=, --cpus) or take load off the machine, or "
                 + "the leadership may be lost")
     }

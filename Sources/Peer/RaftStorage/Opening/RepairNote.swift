@@ -16,7 +16,7 @@ package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
     /// A one-line message that gives the location and the problem.
     package var description: String {
         switch self {
-        case .createdDirectory(let directory): "\(directory): made a new data directory"
+        case .createdDirectory(let directory): "\(directory): created a new data directory"
         case .tornTail(let file, let offset, let bytes):
             "\(file), byte \(offset): cut off \(bytes) bytes of a write that was interrupted"
         case .damagedCopy(let file, let offset):

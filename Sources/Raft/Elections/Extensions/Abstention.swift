@@ -43,10 +43,10 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
     /// The reason as a phrase for a log message.
     package var description: String {
         switch self {
-        case .damagedLog: "its log is damaged"
+        case .damagedLog: "its Raft log is damaged"
         case .unwritableDisk: "it cannot write its files"
         case .unsavedMembershipRecord: "it has not saved the members yet"
-        case .notMember: "its disk is no member"
+        case .notMember: "its disk is not a member"
         case .quarantined: "its cluster may not be the only one"
         case .forgottenPromises: "its disk was empty or rolled back"
         case .outdatedClusterFile: "its file may be outdated"

@@ -262,7 +262,7 @@ extension GuardTasks {
         if unkillableProcesses.contains(process) { return "\(name) has other rights than raftd" }
         return switch process.state {
         case .waitingInKernel:
-            "\(name) waits in the kernel, mostly for a disk or a network file system"
+            "\(name) waits in the kernel, usually for a disk or a network file system"
         case .traced: "\(name) is held by a debugger"
         case .stopped, .ended, .other, nil: "\(name) has not ended yet"
         }

@@ -126,7 +126,8 @@ package struct UnitSettings: Hashable, Sendable {
                 + (isOneshot ? "" : "; if it is a server, stop and disable the timer")
         }
         guard treatsAsSuccess(exitStatus: 1), treatsAsSuccess(exitStatus: 254) else { return nil }
-        return "no gate can hold \(name): remove 1 or 254 from its SuccessExitStatus="
+        return
+            "\(name) would ignore its gate, and could start without the lease: remove 1 or 254 from its SuccessExitStatus="
     }
 
     static func unitFlags(for units: [String]) -> String {

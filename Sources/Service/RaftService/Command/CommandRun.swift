@@ -117,7 +117,7 @@ struct CommandRun: Hashable, Sendable {
         }
         if let suspendedProcess {
             return
-                "process \(suspendedProcess) is stopped by a signal: kill -CONT \(suspendedProcess) lets it go on"
+                "process \(suspendedProcess) is stopped by a signal: run kill -CONT \(suspendedProcess) to let it continue"
         }
         return checkFailure
     }
@@ -126,7 +126,7 @@ struct CommandRun: Hashable, Sendable {
     ///
     /// The reason is appended unless it is empty.
     static func describeSurvivingProcesses(_ reason: String) -> String {
-        "something of it is still there" + (reason.isEmpty ? "" : ": \(reason)")
+        "some of its processes are still there" + (reason.isEmpty ? "" : ": \(reason)")
     }
 
     /// Records that systemd is starting or restarting a unit, so that the service has to pass its

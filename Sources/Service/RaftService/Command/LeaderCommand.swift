@@ -340,7 +340,7 @@ extension LeaderCommand {
                 &step)
         }
         if failedCleanup?.markStuckIfOverdue(at: step.now) == true {
-            step.log(.commandSurvivedKill("the clean-up", ""))
+            step.log(.commandSurvivedKill("the cleanup", ""))
         }
     }
 
@@ -413,19 +413,19 @@ extension LeaderCommand {
             report.exits - exitTracker.standbyExits)
         text.addCounter(
             "raft_command_interruptions_total",
-            "How often a lapsed lease has ended the service on this peer.", interruptions.total)
+            "How often an expired lease has stopped the service on this peer.", interruptions.total)
         text.addGauge(
             "raft_command_last_status", "The last exit status of the service; -1 before the first.",
             report.lastStatus.map { "\($0)" } ?? "-1")
         text.addGauge(
             "raft_command_next_try_seconds",
-            "How long until the guarded command is started again; 0 where that is not to be.",
+            "How long until the guarded command is started again; 0 if no restart is planned.",
             (report.timeUntilRestart ?? .zero).inSeconds)
         text.addGauge(
             "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
             run?.suspendedProcess == nil ? "0" : "1")
         text.addGauge(
-            "raft_cleanup_failed", "Whether the clean-up has failed, and is being repeated.",
+            "raft_cleanup_failed", "Whether the cleanup has failed, and is being retried.",
             report.cleanupFailure == nil ? "0" : "1")
     }
 }

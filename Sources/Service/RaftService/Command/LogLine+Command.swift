@@ -14,7 +14,7 @@ extension LogLine {
         LogLine(
             .warning, "leaseAbandoned", [.term(term), .text("command", name)],
             "was replaced as the leader of term \(term) with \(leaseLeft.milliseconds) ms of its "
-                + "lease left, and gives up \(name) at once. If this machine was paused, the "
+                + "lease left, and gives up \(name) at once. If this machine was frozen, the "
                 + "service may have run on two machines for a moment; check the hypervisor's log")
     }
 
@@ -68,13 +68,13 @@ extension LogLine {
             .error, "commandLingers",
             [.text("command", name)] + (reason.isEmpty ? [] : [.detail(reason)]),
             "\(name) was killed, but \(CommandRun.describeSurvivingProcesses(reason)); hands over, and starts nothing "
-                + "here until that is gone")
+                + "here until they are gone")
     }
 
     static func commandSuspended(_ name: String, _ process: UInt32) -> LogLine {
         LogLine(
             .warning, "commandStopped", [.text("command", name), .number("pid", UInt64(process))],
-            "a signal has stopped process \(process) of \(name); to let it continue, type "
+            "a signal has stopped process \(process) of \(name); to let it continue, run "
                 + "kill -CONT \(process)")
     }
 
@@ -104,7 +104,9 @@ extension LogLine {
 
     /// Returns the phrase for the log that says how many health checks have failed in a row.
     private static func describeConsecutiveFailures(_ count: UInt32) -> String {
-        count == 0 ? "which does not count during --check-grace" : "\(count) times in a row"
+        count == 0
+            ? "which does not count during the start period (--check-grace)"
+            : "\(count) times in a row"
     }
 
     static func healthCheckFinished(_ name: String, _ result: HealthCheckResult) -> LogLine {
@@ -134,7 +136,7 @@ extension LogLine {
     }
 
     static func cleanupFailed(_ problem: String) -> LogLine {
-        LogLine(.error, "cleanupFailed", [], "the clean-up \(problem)")
+        LogLine(.error, "cleanupFailed", [], "the cleanup \(problem)")
     }
 
     static func signalReceived(_ signal: ServerSignal, hasKeys: Bool) -> LogLine {
@@ -164,7 +166,7 @@ extension LogLine {
     }
 
     static var cleanupSucceeded: LogLine {
-        LogLine(.info, "cleanupSucceeded", [], "the clean-up was repeated, and has succeeded")
+        LogLine(.info, "cleanupSucceeded", [], "the cleanup was retried, and has succeeded")
     }
 
     static func guardStartFailed(_ reason: String) -> LogLine {
@@ -176,7 +178,7 @@ extension LogLine {
     static func guardLost(running command: String?) -> LogLine {
         LogLine(
             .error, "guardLost", [],
-            command.map { "the guard of \($0) has ended, and \($0) with it" }
+            command.map { "the guard of \($0) has ended, so \($0) has ended too" }
                 ?? "the guard has ended; no command was running")
     }
 }
@@ -203,6 +205,7 @@ extension LogLine {
     static var socketRestored: LogLine {
         LogLine(
             .warning, "socketRestored", [],
-            "made the store's socket again, because it was gone; keep cleaning jobs away from it")
+            "created the store's socket again, because it was gone; exclude it from jobs that delete old files"
+        )
     }
 }

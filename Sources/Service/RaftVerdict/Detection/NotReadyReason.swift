@@ -53,7 +53,7 @@ enum NotReadyReason {
         case .revertedToSnapshot: "it may have been reverted to a snapshot"
         case .pathToLeaderCut: "its path to the leader is cut"
         case .tooFarFromLeader: "it is too far from the leader"
-        case .missingLogEntries: "it lacks entries of the log"
+        case .missingLogEntries: "it lacks entries of the Raft log"
         case .pathToFollowerCut: "its path to another follower is cut"
         case .stateMachineBehind: "its state machine is behind"
         case .standbyWarming: "its standby is warming"

@@ -71,7 +71,7 @@ extension RealProcesses {
             let isTiming = details.here.contains("heartbeat")
             #expect(
                 state.output.contains(
-                    isTiming ? "peer 2 still needs a restart" : "peer 2 has other ids"))
+                    isTiming ? "peer 2 still needs a restart" : "peer 2 has a different list"))
             #expect(try raftctl(cluster, "check").exit == .status(1))
         }
 

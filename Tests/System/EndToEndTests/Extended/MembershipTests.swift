@@ -62,7 +62,8 @@ extension RealProcesses {
             _ = try stop(old, among: members)
             try start([old], among: ids(1...5))
             try cluster.waitForCondition("the verdict to name peer 5", upTo: .seconds(30)) { _ in
-                try person.run("state", on: members[0]).output.contains("peer 5 has other ids")
+                try person.run("state", on: members[0]).output.contains(
+                    "peer 5 has a different list")
                     ? true : nil
             }
             let leaders = try person.state(on: members[0]).dropLast().map(\.leader)

@@ -41,7 +41,7 @@ extension RealProcesses {
                     ✓ a leader sends a heartbeat every 100 ms; after 300 to 600 ms without one, \
                     another is elected
                     ✓ all peers have priority 1
-                    ✓ data directory \(data): can be made, a new peer
+                    ✓ data directory \(data): can be created, a new peer
                     ✗ \(holder.localAddress): Address already in use
                     ✗ command ./no-such: not found, or not executable
                     """)
@@ -60,11 +60,11 @@ extension RealProcesses {
                 return try CompletedProgram("/bin/sh", ["-c", script]).output
             }
             let own = directory.file("raft/demo")
-            let isNew = "data directory \(own): can be made, a new peer"
+            let isNew = "data directory \(own): can be created, a new peer"
             #expect(try check("STATE_DIRECTORY=\(own)").contains(isNew))
             #expect(try check("STATE_DIRECTORY=\(directory.file("app")):\(own)").contains(isNew))
             let local = "raft-data/demo/1"
-            #expect(try check("").contains("data directory \(local): can be made, a new peer"))
+            #expect(try check("").contains("data directory \(local): can be created, a new peer"))
             for name in ["raft-data", "raft-data/demo", local] {
                 try LocalFileSystem().makeDirectory(directory.file(name))
             }
@@ -161,7 +161,7 @@ extension RealProcesses {
             // The guard process releases the directory only after it has announced raftd's death.
             try cluster.waitForCondition("nobody to use the directory", upTo: .seconds(5)) { _ in
                 let stopped = try check(1)
-                let idle = "✓ data directory \(data): that of peer 1 of cluster test\n"
+                let idle = "✓ data directory \(data): belongs to peer 1 of cluster test\n"
                 return stopped.exit == .status(0) && stopped.output.contains(idle) ? true : nil
             }
             let holder = try UDPSocket(boundTo: cluster.peers[0].address)
