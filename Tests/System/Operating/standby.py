@@ -11,8 +11,9 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
+import samples
 from cluster import IDS, Cluster, check, wait
-from store import example, lines
+from store import example, lines, type_in
 
 PYTHON = """
 import time
@@ -37,7 +38,7 @@ class Examples(Cluster):
 
     def launch(self):
         self.write("service.sh", example("Ask in a shell", "#!/bin/sh", "Standby.md"), 0o755)
-        self.write("load-caches", "#!/bin/sh\n", 0o755)
+        self.write("load-caches", "#!/bin/sh\nuntil [ -e warm ]; do sleep 0.05; done\n", 0o755)
         self.write("serve", '#!/bin/sh\necho "$RAFT_ID $2"\nexec sleep 1000\n', 0o755)
         self.write("service.py", example("Ask over HTTP", "import http", "Standby.md") + PYTHON)
         self.write("Service.java", example("Ask over HTTP", "import java", "Standby.md").replace("class Raft", JAVA))
@@ -60,11 +61,23 @@ class Examples(Cluster):
         return self.serves(id)
 
 
+def show_every_state(cluster):
+    """Peer 1 keeps warming until the table shows the three states of the manual's sample."""
+    def table():
+        printed = type_in(cluster, example("Turn standbys on", "raftctl state", "Standby.md").strip() + " || true")
+        return all(f"{state} for" in printed for state in ("ready", "running", "warming")) and printed
+
+    wait(lambda: cluster.take_over(2), "peer 2 leads", 60, 0.1)
+    samples.check_sample("Standby.md", "Turn standbys on", wait(table, "one standby is ready", 60, 0.1))
+    cluster.write("warm", "")
+
+
 def main():
     raftd, raftctl = map(os.path.abspath, sys.argv[1:3])
     with tempfile.TemporaryDirectory() as directory:
         os.environ["PATH"] = ":".join([directory, os.path.dirname(raftctl), os.environ["PATH"]])
         with Examples(raftd, raftctl, "standby-test", directory=directory) as cluster:
+            show_every_state(cluster)
             for id in IDS:
                 wait(lambda id=id: cluster.take_over(id), f"the example of peer {id} gets its token", 60, 0.1)
             terms = [int(line.split()[1]) for line in lines(cluster, "output")]

@@ -17,11 +17,12 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
+import samples
 from cluster import IDS, Cluster, ServedCluster, check, free_ports, wait
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../Sources/Manual.docc")
 
-RESCUE = "Save the store of a peer that is left"
+RESCUE = "Rescue the store from a surviving peer"
 
 # Gives the test its socket, waits until the test has typed the other examples, and runs both
 # scripts.
@@ -33,11 +34,11 @@ until [ -e typed ]; do sleep 0.05; done
 
 
 def example(section, beginning, page="Store.md"):
-    """The only block of a section that begins with this text; without a name, the text before all
-    sections."""
+    """The only block of a section that begins with this text, and is not a sample of output."""
     with open(os.path.join(MANUAL, page), encoding="utf-8") as file:
-        text = file.read().split(f"# {section}\n" if section else "\n", 1)[1].split("\n## ")[0]
-    found = [block for block in re.findall(r"^```\w*\n(.*?)^```$", text, re.M | re.S) if block.startswith(beginning)]
+        text = file.read().split(f"# {section}\n", 1)[1].split("\n## ")[0]
+    blocks = re.findall(r"^```(\w*)\n(.*?)^```$", text, re.M | re.S)
+    found = [block for language, block in blocks if language != "text" and block.startswith(beginning)]
     check(len(found) == 1, f"{section}: {len(found)} blocks begin with {beginning}")
     return found[0]
 
@@ -63,18 +64,59 @@ def type_in(cluster, block, **environment):
                           stdout=subprocess.PIPE, text=True, timeout=60).stdout
 
 
-def can_be_typed(cluster):
-    """Runs the blocks for a shell, one after the other."""
-    type_in(cluster, example("", "cursor="))
+def run_and_compare(cluster, section, beginning, holding="", *, page="Store.md", **environment):
+    """Runs a block, and compares its output and errors with the section's sample that contains `holding`."""
+    done = subprocess.run(["sh", "-ec", example(section, beginning, page)], cwd=cluster.directory,
+                          env=os.environ | environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=60)
+    check(done.returncode == 0, f"{section}: status {done.returncode} after {done.stdout}")
+    samples.check_sample(page, section, done.stdout, holding)
+    return done.stdout
+
+
+def use_the_commands(cluster):
+    """Writes and reads a key, with and without a condition."""
+    check(run_and_compare(cluster, "The store", "raftctl put") == "42", "get prints what put wrote")
+    section = "Change a value that others change too"
+    revision = json.loads(run_and_compare(cluster, section, "raftctl get", '"value"'))["revision"]
+    first, second = example(section, "raftctl put").replace("revision 1", f"revision {revision}").splitlines()
+    samples.check_sample("Store.md", section, type_in(cluster, f"{first}\n{second} 2>&1 || [ $? = 1 ]"), "raftctl:")
+    check(type_in(cluster, "raftctl get cursor") == "43", "only the first conditional put has an effect")
+    run_and_compare(cluster, "Ask from a script", "raftctl leader", page="Clients.md")
+
+
+def use_http(cluster):
+    """Runs the examples with curl on the socket of the service."""
     socket = wait(lambda: lines(cluster, "socket"), "the command runs")[-1]
-    read, write, listing = example("HTTP", "curl").splitlines()
-    check(type_in(cluster, read, RAFT_SOCKET=socket) == "42", "HTTP reads what raftctl wrote")
-    type_in(cluster, write.replace("42", "43"), RAFT_SOCKET=socket)
-    type_in(cluster, "raftctl put 'my jobs/1' a")
-    check("my jobs/1" in type_in(cluster, listing, RAFT_SOCKET=socket), "HTTP lists keys with a space")
-    back_up, restore = example("Back up", "raftctl export").splitlines()
-    type_in(cluster, f"{back_up}\nraftctl delete cursor\n{restore}")
-    check(type_in(cluster, "raftctl get cursor") == "43", "the backup has what HTTP wrote")
+    curl = 'curl -sf --unix-socket "$RAFT_SOCKET" http://raft/store'
+    run_and_compare(cluster, "HTTP", f"{curl}/cursor", "ETag", RAFT_SOCKET=socket)
+    check(type_in(cluster, "raftctl get cursor") == "42", "raftctl reads what HTTP wrote")
+    run_and_compare(cluster, "HTTP", f"{curl}/my", '"keys"', RAFT_SOCKET=socket)
+    run_and_compare(cluster, "Change several keys at once", curl, RAFT_SOCKET=socket)
+    check(type_in(cluster, "raftctl keys").split() == ["cursor", "owner"], "the transaction has made both changes")
+
+
+def back_up_and_restore(cluster):
+    """Deleted keys come back from a backup: first all of them, then only those with a prefix."""
+    type_in(cluster, "raftctl put jobs/mail done")
+    run_and_compare(cluster, "Back up", "raftctl export")
+    type_in(cluster, "raftctl delete cursor")
+    run_and_compare(cluster, "Restore a backup", "raftctl import")
+    check(type_in(cluster, "raftctl get cursor") == "42", "the backup has what HTTP wrote")
+    if not shutil.which("jq"):
+        print("skipped: there is no jq here")
+        return
+    type_in(cluster, "raftctl delete jobs/mail; raftctl delete owner")
+    run_and_compare(cluster, "Restore only some keys", "jq")
+    check(type_in(cluster, "raftctl keys").split() == ["cursor", "jobs/mail"], "only the chosen key is back")
+
+
+def find_a_misspelled_setting(cluster):
+    """Checks the example file of "Configuration" with a typing error in it."""
+    cluster.write("web.json", example("Settings", "{", "Configuration.md").replace("preempt", "preemt"))
+    command = example("Check the file", "raftd --check", "Configuration.md").replace("/etc/raft/", "")
+    printed = type_in(cluster, f"! {command.strip()} 2>&1")
+    samples.check_sample("Configuration.md", "Check the file", printed.replace("web.json", "/etc/raft/web.json"))
 
 
 def count_together(cluster):
@@ -100,8 +142,9 @@ def go_on_elsewhere(cluster):
     found = [re.fullmatch(r"peer (\d) handles item (\d+)", line).groups() for line in lines(cluster, "items")]
     items = [int(item) for _, item in found]
     steps = {after - before for before, after in zip(items, items[1:])}
-    check(items[0] == 44 and steps <= {0, 1} and len({peer for peer, _ in found}) == 2,
+    check(items[0] == 43 and steps <= {0, 1} and len({peer for peer, _ in found}) == 2,
           f"each item follows the last one: {found}")
+    samples.check_sample("Store.md", "Continue where the last run stopped", cluster.read("items"))
     reports = lines(cluster, "reports")
     check(reports and len(set(reports)) == len(reports), f"one report an hour: {reports}")
 
@@ -173,7 +216,10 @@ def main():
         write_scripts(directory)
         with ServedCluster(directory, raftd, raftctl, "store-test", lambda id: ["sh", "-c", COMMAND]) as cluster:
             cluster.wait_for_leader()
-            can_be_typed(cluster)
+            use_the_commands(cluster)
+            use_http(cluster)
+            back_up_and_restore(cluster)
+            find_a_misspelled_setting(cluster)
             count_together(cluster)
             go_on_elsewhere(cluster)
             lose_a_majority(cluster)
