@@ -1,0 +1,206 @@
+#!/usr/bin/env python3
+"""Creates the situations of "Troubleshooting" and "Monitoring" on three machines with a real systemd and nginx.
+
+It runs the commands of both pages, and compares every sample with the real output.
+
+usage: troubleshooting.py BIN DEB...    (as for start.py)
+
+With SHOW=1 in the environment, it prints the real output, from which the samples can be refreshed.
+Skipped, with a message, if such machines cannot be made.
+"""
+
+import os
+import sys
+import time
+
+from hosts import Manual, call, run_steps, samples
+from start import ADDRESS, Client, Start
+from systemd import check, wait
+
+CONFIG = "/etc/raft/web.json"
+HEALTH = "/var/www/html/health"
+BROKEN = "/etc/nginx/conf.d/shop.conf"
+STOPPED = "Why was the service stopped?"
+TEXTFILE = "Use node_exporter instead of the server"
+
+# The default timing would make every election take three seconds.
+QUICKLY = "--election-timeout 1s"
+
+
+class Troubleshooting(Start):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        # start.py looks more often, at every kind of failover.
+        self.watch.pause = 0.05
+
+    def create(self, name, options):
+        """Creates a cluster on all machines."""
+        first, *others = self.hosts
+        first.type(f"raftctl init {name} db1 db2 db3 {QUICKLY} {options}")
+        for host in others:
+            self.type_line(first, f"raftctl invite {name} | ssh {host.name} raftctl join")
+        first.type(f"raftctl --cluster {name} wait --ready")
+
+    def lead_on(self, name):
+        host = self.host(name)
+        if self.settles() is not host:
+            self.type_line(host, f"raftctl transfer --to {name}")
+        check(self.settles() is host, f"{name} leads")
+        return host
+
+    def shows(self, host, section, holding="", *, lines=None, sample=""):
+        """Runs commands until they print a section's sample, because a situation takes a moment to develop.
+
+        The commands are `lines`, or else the section's block that contains `holding`. If the section has several
+        samples, `sample` is a part of the wanted one.
+        """
+        lines = lines or self.manual.commands(section, holding)
+        wanted, deadline = self.manual.block(section, "text", sample), time.monotonic() + 30
+        while True:
+            # A terminal would wrap long lines. Many of the commands exit with 1 in these situations.
+            printed = "".join(host.enter("sh", "-c", line).stdout for line in lines)
+            if not samples.differences(wanted, printed) or time.monotonic() > deadline:
+                break
+            time.sleep(0.2)
+        if os.environ.get("SHOW"):
+            print(f"--- {section}, on {host.name}:\n{printed}")
+        self.manual.compare(section, printed, sample)
+
+    def state_shows(self, host, section, sample=""):
+        self.shows(host, section, lines=["raftctl state"], sample=sample)
+
+    def journal_shows(self, host, section):
+        self.shows(host, section, lines=self.manual.commands(STOPPED))
+
+    def run_cron_job(self, host):
+        """Runs the manual's crontab line once, and returns the file that it writes."""
+        command = self.manual.block(TEXTFILE, "", "* * *").split(maxsplit=5)[5]
+        host.type("mkdir -p /var/lib/node_exporter")
+        host.enter("sh", "-c", command)
+        return host.read("/var/lib/node_exporter/raft.prom")
+
+
+def install(test):
+    test.install(1, 2, 3)
+    # The installation follows "Get started", but the rest of that page belongs to other tests.
+    test.manual = Manual(lambda page, _: page in ("Troubleshooting.md", "Monitoring.md"))
+
+
+def create_the_cluster(test):
+    for host in test.hosts:
+        host.write(HEALTH, "ok\n")
+    test.client = Client(ADDRESS)
+    test.watch.hosts.append(test.hosts[0])
+    test.create("web", f"--unit nginx --floating-ip {ADDRESS}/24 --check-command 'curl -fsS localhost/health'")
+
+
+def raftd_dies(test):
+    """This comes first, because a peer that restarts forgets its part of the history."""
+    leader, _ = test.moves(lambda leader: leader.type("systemctl kill --kill-who=main --signal=KILL raftd@web"))
+    test.journal_shows(leader, "raftd or its machine died")
+
+
+def a_healthy_cluster(test):
+    former = test.settles()
+    leader = test.lead_on("db2" if former.name == "db1" else "db1")
+    test.journal_shows(former, "Somebody moved the service")
+    test.shows(leader, "Start here")
+    test.shows(leader, "The verdict")
+
+
+def the_server(test):
+    leader, follower = test.settles(), test.follower()
+    test.shows(leader, "Start the server")
+    follower.write("/etc/systemd/system/raftctl-serve@web.service.d/override.conf",
+                   test.manual.block("Start the server", "ini"))
+    follower.type("systemctl daemon-reload; systemctl start raftctl-serve@web")
+    test.shows(follower, "HTTP paths")
+    wait(lambda: leader.enter("curl", "-fs", f"{follower.address}:7080/health").returncode == 0,
+         "another machine reaches the server")
+    wait(lambda: 'raft_term{cluster="web"' in test.run_cron_job(leader), "the cron job works with one cluster")
+
+
+def a_health_check_fails(test):
+    section = "A health check fails"
+    leader = test.lead_on("db1")
+    os.remove(leader.path(HEALTH))
+    test.shows(leader, section, "raftctl state", sample="COMMAND")
+    test.shows(leader, section, "journalctl", sample="404")
+    leader.write(HEALTH, "ok\n")
+    test.type(leader, "Clear the warning about an earlier failure")
+    wait(lambda: "failedBefore" not in leader.enter("raftctl", "check", "--json").stdout, "the warning is gone")
+
+
+def the_leader_is_cut_off(test):
+    leader, follower = test.settles(), test.follower()
+    call("ip", "link", "set", leader.port, "nomaster")
+    test.journal_shows(leader, "The leader lost its majority")
+    test.shows(leader, "There is no leader")
+    test.state_shows(follower, "There is no answer at all")
+    call("ip", "link", "set", leader.port, "master", "net")
+    test.shows(test.settles(), "Why did the leader change?")
+
+
+def a_peer_cannot_start(test):
+    section = "The connection is refused"
+    leader, follower = test.lead_on("db1"), test.host("db3")
+    good = follower.read(CONFIG)
+    follower.write(CONFIG, good + ",\n")
+    follower.type("systemctl restart raftd@web", status=1)
+    test.shows(leader, "A peer is unreachable")
+    test.shows(leader, "Read the metrics")
+    test.shows(follower, section, "journalctl", sample="status=78")
+    follower.write(CONFIG, good)
+    test.type(follower, section, "systemctl start")
+
+
+def a_unit_is_masked(test):
+    follower = test.follower()
+    follower.type("systemctl mask nginx")
+    test.state_shows(follower, "A machine cannot start the service")
+    follower.type("systemctl unmask nginx")
+    wait(lambda: "cannotStart" not in follower.enter("raftctl", "check", "--json").stdout, "the peer sees the repair")
+
+
+def a_pause_is_forgotten(test):
+    section = "The leader is paused"
+    leader = test.settles()
+    leader.type("raftctl --timeout 30s pause && systemctl stop nginx")
+    test.state_shows(leader, section, "is down")
+    test.type(leader, section)
+
+
+def a_crash_loop(test):
+    section = "The service is in a crash loop"
+    leader = test.settles()
+    for host in test.hosts:
+        host.write(BROKEN, "nonsense\n")
+    leader.enter("systemctl", "restart", "nginx")
+    test.shows(leader, section, "raftctl state", sample="COMMAND")
+    test.shows(leader, section, "journalctl", sample="test failed")
+    test.journal_shows(leader, "The service failed")
+    for host in test.hosts:
+        os.remove(host.path(BROKEN))
+    test.client.hears(bool, "nginx comes back by itself")
+
+
+def a_second_cluster(test):
+    first = test.hosts[0]
+    test.create("jobs", "--port 7002 -- sleep infinity")
+    # The comparison of samples ignores numbers, so it would accept a cluster that is unhealthy after the crash loop.
+    wait(lambda: first.enter("raftctl", "check", "--cluster", "web").returncode == 0, "web is healthy again", 60)
+    test.shows(first, "Monitor several clusters")
+    wait(lambda: all(f'raft_term{{cluster="{name}"' in test.run_cron_job(first) for name in ("jobs", "web")),
+         "the cron job works with two clusters")
+    test.shows(first, TEXTFILE)
+    first.type("systemctl stop raftd@jobs")
+    check('raft_peer_reachable{cluster="jobs",peer="1"} 0' in test.run_cron_job(first), "the file shows a dead peer")
+    check(not test.watch.doubles, f"on two machines at once: {test.watch.doubles}")
+
+
+STEPS = [install, create_the_cluster, raftd_dies, a_healthy_cluster, the_server, a_health_check_fails,
+         the_leader_is_cut_off, a_peer_cannot_start, a_unit_is_masked, a_pause_is_forgotten, a_crash_loop,
+         a_second_cluster]
+
+if __name__ == "__main__":
+    sys.exit(run_steps(Troubleshooting, STEPS))
