@@ -20,13 +20,14 @@ from network import INSIDE, Network, command, run_inside, why_not
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../Kit"))
 
+import samples
 from cluster import IDS, Cluster, check, wait
 
-with open(os.path.join(HERE, "../../../Sources/Manual.docc/Service.md"), encoding="utf-8") as page:
-    SECTION = page.read().split("## Run several services\n")[1].split("\n## ")[0]
-ROWS = re.findall(r"^\| `(\w+)\.json` \| (\d+) \| (\d) \| (\d) \| (\d) \|$", SECTION, re.MULTILINE)
-TABLE, STEPS = re.findall(r"^```\w*\n(.*?)^```", SECTION, re.MULTILINE | re.DOTALL)
-CHECK, DRAIN, UNDRAIN = STEPS.splitlines()
+PAGE, SPREAD, REBOOT = "SeveralServices.md", "Spread the services over the machines", "Reboot a machine"
+ROWS = re.findall(r"^\| `(\w+)\.json` \| (\d+) \| (\d) \| (\d) \| (\d) \|$",
+                  (samples.MANUAL / PAGE).read_text(encoding="utf-8"), re.MULTILINE)
+STATE, CHECK, DRAIN, UNDRAIN = [text.strip() for title, language, text in samples.blocks(samples.MANUAL / PAGE)
+                                if title in (SPREAD, REBOOT) and language == "sh"]
 
 
 class Service(Cluster):
@@ -81,11 +82,21 @@ class Site:
 
 
 def shows_what_runs_where(site, _):
-    typed, shown = TABLE.removeprefix("$ ").split("\n", 1)
-    wait(lambda: site.type(2, typed) == (0, shown), "the table is the manual's", pause=0.1)
-    state = json.loads(site.type(2, f"{typed} --json")[1])
+    shown = samples.sample(PAGE, SPREAD)
+    wait(lambda: site.type(2, STATE) == (0, shown), "the table is the manual's", pause=0.1)
+    state = json.loads(site.type(2, f"{STATE} --json")[1])
     check({name: len(peers) for name, peers in state.items()} == {row[0]: 3 for row in ROWS}, state)
     wait(site.is_well, "the check passes", pause=0.1)
+    samples.check_sample(PAGE, REBOOT, site.type(1, CHECK)[1], "fit together")
+
+
+def accepts_the_top_rows_of_the_table(site, services):
+    for count in range(2, len(services)):
+        with tempfile.TemporaryDirectory() as directory:
+            for one in services[:count]:
+                os.symlink(one.path("cluster.json"), os.path.join(directory, f"{one.name}.json"))
+            text = Site(site.raftctl, site.network, directory).type(1, CHECK)[1]
+        samples.check_sample(PAGE, REBOOT, text, "fit together")
 
 
 def serves_all(site, services):
@@ -111,18 +122,21 @@ def moves_each_service_at_most_once(site, services):
     before = [len(one.starts()) for one in services]
     status, text = site.type(1, DRAIN)
     check(status == 0 and text.endswith("rebooting\n"), text)
+    samples.check_sample(PAGE, REBOOT, text, "is drained")
     for one in services:
         one.stop(1)
     for one in services:
         one.start_peer(1)
     wait(lambda: site.type(1, "raftctl state --all")[1].count("  drained  ") == len(services), "db1 stays drained",
          pause=0.1)
-    check(site.type(1, UNDRAIN)[0] == 0, "db1 is undrained")
+    status, text = site.type(1, UNDRAIN)
+    check(status == 0, "db1 is undrained")
+    samples.check_sample(PAGE, REBOOT, text, "may lead")
     wait(site.is_well, "the check passes", pause=0.1)
     # The check passes while a new leader still waits for its lease.
     wait(lambda: services[0].starts()[before[0]:] and services[3].starts()[before[3]:], "the moved services run")
     moves = [one.starts()[count:] for one, count in zip(services, before)]
-    check(moves == [[2], [], [], [3], []], f"the moves: {moves}")
+    check(moves == [[3], [], [], [2], []], f"the moves: {moves}")
 
 
 def refuses_a_reboot_that_costs_a_majority(site, services):
@@ -147,8 +161,8 @@ def inside(*programs):
         for one in services:
             os.symlink(one.path("cluster.json"), os.path.join(directory, f"{one.name}.json"))
             one.settle()
-        for test in (shows_what_runs_where, serves_all, moves_each_service_at_most_once,
-                     refuses_a_reboot_that_costs_a_majority):
+        for test in (shows_what_runs_where, accepts_the_top_rows_of_the_table, serves_all,
+                     moves_each_service_at_most_once, refuses_a_reboot_that_costs_a_majority):
             test(Site(programs[1], network, directory), services)
             print(f"several services: {test.__name__.replace('_', ' ')}")
     return 0
