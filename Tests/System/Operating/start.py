@@ -11,6 +11,7 @@ Skipped, with a message, if such machines cannot be made.
 """
 
 import itertools
+import json
 import os
 import re
 import socket
@@ -24,9 +25,12 @@ from systemd import check, wait
 
 ADDRESS = "10.0.1.99"
 NIGHTLY = "Run a job once a night"
-# walk.py types the other sections.
-SECTIONS = ("Put the package on each machine", "Start the cluster on three machines", "Try a failover",
-            "Replace a machine", NIGHTLY)
+PACKAGE = "Put the package on each machine"
+CREATE = "Start the cluster on three machines"
+RESCUE = "Rescue the store from a surviving peer"
+START_OVER = "Start over with a new cluster"
+# walk.py follows the first two sections as well, and all sections that are not listed here.
+SECTIONS = (PACKAGE, CREATE, "Try a failover", "Replace a machine", NIGHTLY, RESCUE, START_OVER, "Uninstall")
 
 # How often a hand-over and a crash are repeated, for steadier figures. The client then asks every 2 ms, not 20.
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
@@ -114,11 +118,11 @@ class Start:
             for path in self.nginx:
                 host.copy(path, os.path.basename(path))
             host.write("/var/www/html/name", host.name)
-        for line in ["dpkg -i nginx*.deb", *self.manual.commands("Put the package on each machine")]:
+        for line in ["dpkg -i nginx*.deb", *self.manual.commands(PACKAGE)]:
             for host in hosts:
                 host.begin(line)
-            for host in hosts:
-                host.result(line)
+            printed = "".join(host.result(line) for host in hosts)
+        self.manual.compare_output(PACKAGE, printed)
         check(all(map(runs_nginx, hosts)), "Debian has started nginx")
         self.hosts = sorted(self.hosts + hosts, key=lambda host: host.number)
 
@@ -146,6 +150,13 @@ class Start:
         if other not in self.watch.hosts:
             self.watch.hosts.append(other)
         return done.stdout
+
+    def roll_out(self, section, holding="raftctl update"):
+        """Runs a block with `raftctl update` on db1, and then the commands that it prints. Returns their output."""
+        said = self.type(self.hosts[0], section, holding)
+        lines = re.findall(r"^  (\S.*)$", said.partition("\nNext, ")[2], re.MULTILINE)
+        check(lines, f"update prints no commands: {said}")
+        return "".join(self.type_line(self.hosts[0], line) for line in lines)
 
     def settles(self):
         """Waits until the cluster can lose any machine, and returns the only one that serves."""
@@ -205,7 +216,7 @@ def restart_nginx_alone(start):
 def three_commands(start):
     start.client = Client(ADDRESS)
     start.watch.hosts.append(start.hosts[0])
-    said = start.type(start.hosts[0], "Start the cluster on three machines")
+    said = "".join(start.type(start.hosts[0], CREATE, command) for command in ("init", "invite", "wait"))
     for words in ("  raftctl invite web | ssh db3 raftctl join\n", "Still to invite: db3.",
                   "survives a pause of 2.0 s"):
         check(words in said, f"{words}: {said}")
@@ -231,12 +242,17 @@ def nginx_survives_a_short_loss_of_the_carrier(start):
 
 
 def transfer(start):
+    start.type(start.follower(), "Try a failover", "curl")
     gaps = [start.moves(lambda _: start.type(start.hosts[0], "Try a failover", "transfer"))[1] for _ in range(ROUNDS)]
     return f"the client's gap is {median(gaps)}"
 
 
 def crash(start):
     gaps = [start.moves(lambda leader: start.type(leader, "Try a failover", "KILL"))[1] for _ in range(ROUNDS)]
+    # The followers learn from a later heartbeat that the service has started, and only then know its gap.
+    wait(lambda: " - " not in start.type_line(start.hosts[0], "raftctl history").splitlines()[-1],
+         "history has the gap")
+    start.type(start.hosts[0], "Try a failover", "history")
     return f"the client's gap is {median(gaps)}"
 
 
@@ -327,10 +343,25 @@ def replace_a_machine(start):
     return f"in {start.watch.looks} looks, neither nginx nor the address was on two machines"
 
 
+def start_over(start):
+    """Carries the store from a copy of db1's data directory into a new cluster."""
+    first = start.hosts[0]
+    first.type("raftctl --timeout 30s put cursor 42")
+    wait(lambda: len({peer["commitIndex"] for peer in json.loads(first.type("raftctl state --json"))}) == 1,
+         "all peers have the change")
+    first.write("/root/rescue.json", start.manual.block(RESCUE, "json"))
+    start.type(first, RESCUE)
+    for host in start.hosts:
+        start.type(host, START_OVER, "leave")
+    start.type(first, START_OVER, "import")
+    start.roll_out(START_OVER)
+    check(start.follower().type("raftctl --timeout 30s get cursor").strip() == "42", "the new cluster has the store")
+
+
 def remove_the_package(start):
     host = start.follower()
-    said = host.type("dpkg -r raft")
-    check("nginx.service cannot start while its gate /etc/systemd/system/nginx.service.d/raft-web.conf" in said, said)
+    said = start.type(host, "Uninstall")
+    check("nginx.service cannot start while its gate /etc/systemd/system/nginx.service.d/raft-web2.conf" in said, said)
     # The advice starts nginx beside the cluster's copy.
     start.watch.hosts.remove(host)
     host.type(re.search(r"^  (rm .*)$", said, re.MULTILINE)[1])
@@ -339,7 +370,7 @@ def remove_the_package(start):
 
 STEPS = [install, restart_nginx_alone, three_commands, nginx_survives_a_pause_of_its_machine,
          nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
-         upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, remove_the_package]
+         upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, start_over, remove_the_package]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Start, STEPS))

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Types the manual's whole life of a cluster with no editor, on five machines with a real systemd and Debian's nginx.
 
-Then it writes the files of a cluster by hand. It types every block that is marked as `sh`, except those of other tests.
+Then it writes the files of a cluster by hand. It types every block that is marked as `sh`, except those of other tests,
+and compares every sample of output.
 
 usage: walk.py BIN DEB...    (as for start.py)
 
@@ -9,15 +10,24 @@ Skipped, with a message, if such machines cannot be made.
 """
 
 import json
-import re
 import sys
 
 from hosts import Manual, read, run_steps
-from start import ADDRESS, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
+from start import (
+    ADDRESS,
+    CREATE,
+    SECTIONS,
+    Client,
+    Start,
+    has_address,
+    nginx_processes,
+    runs_nginx,
+)
 from systemd import check, wait
 
 CONFIG = "/etc/raft/web.json"
 KEYS = "/etc/raft/web.key"
+NGINX = "/etc/nginx/nginx.conf"
 BY_HAND = "Write the files by hand"
 
 # start.py waits for the default timing.
@@ -29,12 +39,10 @@ class Walk(Start):
         super().__init__(*arguments)
         # start.py looks more often, at every kind of failover.
         self.watch.pause = 0.02
-        # No Kubernetes runs here.
-        elsewhere = (*SECTIONS[2:], "Run several services", "Kubernetes")
         self.manual = Manual(
             lambda page, title: page in ("Start.md", "Install.md", "Maintenance.md", "Security.md")
-            and title not in elsewhere)
-        self.init, *self.invitations = self.manual.commands("Start the cluster on three machines")
+            and title not in SECTIONS[2:])
+        [self.init] = self.manual.commands(CREATE, "init")
         self.file = json.loads(self.manual.block(BY_HAND, "json"))
 
     @property
@@ -47,21 +55,21 @@ class Walk(Start):
         self.client = Client(address)
 
     def update(self, section, holding=""):
-        """Types a block with `raftctl update`, and then the commands that it prints."""
-        said = self.type(self.first, section, holding)
-        check("Next, type:" in said, said)
-        for line in re.findall(r"^  (\S.*)$", said.split("Next, type:")[1], re.MULTILINE):
-            self.type_line(self.first, line)
+        """Rolls a change out, and checks that it is complete."""
+        self.roll_out(section, holding)
         self.settles()
         findings = self.first.type("raftctl --timeout 30s check --json")
         check("needsRestart" not in findings, findings)
 
-    def undisturbed(self, section):
-        """Types a section, through which nginx must keep its processes."""
+    def undisturbed(self, action):
+        """Runs an action, through which nginx must keep its processes."""
         leader = self.leader()
         processes = nginx_processes(leader)
-        self.type(self.first, section)
+        action()
         check(self.settles() is leader and nginx_processes(leader) == processes, "nginx keeps its processes")
+
+    def reload_and_invite(self):
+        self.undisturbed(lambda: self.type(self.first, "Change the configuration"))
 
     def leader(self):
         return self.host(f"db{self.first.type('raftctl wait --ready').split()[0]}")
@@ -71,11 +79,10 @@ class Walk(Start):
             self.type_line(host, f"raftctl transfer --to {host.name}")
         check(self.settles() is host, f"{host.name} leads")
 
-    def restart_in_turn(self, before="true"):
+    def restart_in_turn(self, section="Restart all peers"):
         leader = self.leader()
         for host in sorted(self.hosts, key=lambda host: host is leader):
-            host.type(before)
-            self.type(host, "Restart all peers")
+            self.type(host, section)
 
     def has_members(self, names):
         said = self.first.type("raftctl members --wait")
@@ -112,19 +119,22 @@ def a_wrong_init(walk):
 def the_right_init(walk):
     walk.ask(ADDRESS)
     walk.watch.hosts.append(walk.first)
-    for line in walk.init + QUICKLY, *walk.invitations:
-        walk.type_line(walk.first, line)
+    walk.manual.compare_output(CREATE, walk.first.type(walk.init + QUICKLY), "init")
+    for command in "invite", "wait":
+        walk.type(walk.first, CREATE, command)
     walk.first.type("raftctl --timeout 30s put cursor 42")
 
 
 def a_new_check(walk):
     walk.update("Change the service", "--check-command")
-    check(all("curl -fs localhost" in host.type("raftctl update web") for host in walk.hosts), "all have the check")
+    walk.type(walk.first, "Preview a change")
+    check(all("curl -fs localhost" in walk.type(host, "Show the current options") for host in walk.hosts),
+          "all have the check")
 
 
 def a_new_address(walk):
     walk.ask("10.0.1.98")
-    walk.update("Change the service", "--floating-ip")
+    walk.update("Replace or remove an option")
     check(not any(ADDRESS in host.type("ip address") for host in walk.hosts), "the old address is gone")
 
 
@@ -135,14 +145,15 @@ def another_timing(walk):
 
 def five_machines(walk):
     walk.install(4, 5)
-    walk.undisturbed("Add machines")
+    walk.undisturbed(lambda: walk.manual.compare("Add machines", walk.roll_out("Add machines"), "the members are"))
     walk.has_members("db1, db2, db3, db4 and db5")
 
 
 def three_machines(walk):
     walk.lead_on(walk.host("db5"))
-    said = walk.type(walk.first, "Remove machines")
-    check("type here: raftctl leave web" in said, said)
+    said = walk.roll_out("Remove machines")
+    check("here: raftctl leave web" in said, said)
+    walk.manual.compare("Remove machines", said, "Stopped")
     walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
         is_plain(gone, runs=False, places="/etc/systemd/system")
@@ -151,9 +162,11 @@ def three_machines(walk):
 
 
 def drain(walk):
+    walk.type(walk.follower(), "Restart all peers")
     leader = walk.settles()
     walk.type(leader, "Work on a machine", "raftctl drain")
     check(not runs_nginx(leader), "it hands over")
+    walk.manual.compare("Work on a machine", walk.type_line(leader, "raftctl state"), "peers agree")
     walk.type(leader, "Work on a machine", "raftctl undrain")
 
 
@@ -162,20 +175,38 @@ def deploy(walk):
     walk.type(former, "Deploy a new version", "raftctl undrain")
     leader = walk.settles()
     leader.write("/usr/local/bin/migrate", "#!/bin/sh\nsleep 0.5; ! systemctl is-active nginx\n", 0o755)
-    walk.type(leader, "Deploy a new version", "pause")
+    walk.type(leader, "Stop the service for a migration")
     check(walk.settles() is leader, "the leader stays")
 
 
-def monitor(walk):
-    walk.type(walk.first, "Start the server")
-    walk.first.type("curl -f 127.0.0.1:7080/metrics && systemctl disable --now raftctl-serve@web")
+def deploy_a_broken_version(walk):
+    leader = walk.settles()
+    followers = [host for host in walk.hosts if host is not leader]
+    good = leader.read(NGINX)
+    for host in followers:
+        host.write(NGINX, good + "nonsense\n")
+    walk.manual.compare("If the new version fails", leader.type("raftctl drain", status=1))
+    walk.client.hears(lambda name: name == leader.name, "the old version runs again")
+    for host in followers:
+        host.write(NGINX, good)
+        # A restart makes the peer forget the failure, for which `wait --ready` would wait 10 s.
+        host.type("systemctl restart raftd@web && raftctl members --wait")
+
+
+def edit_the_file(walk):
+    before = walk.first.read(CONFIG)
+    walk.first.write(CONFIG, before.replace("{", '{ "logLevel": "debug",', 1))
+    walk.reload_and_invite()
+    check(all("debug" in host.read(CONFIG) for host in walk.hosts), "all have the setting")
+    # The next step's invitations carry this to the others.
+    walk.first.write(CONFIG, before)
 
 
 def rotate_the_key(walk):
     before = walk.keys()
     for line in walk.manual.commands("Rotate a key"):
         walk.first.type(line)
-        walk.undisturbed("Change the configuration")
+        walk.reload_and_invite()
     wait(lambda: len(walk.keys()) == 1 and not walk.keys() & before, "all sign with the new key")
     check(all(len(host.read(KEYS).split()) == 1 for host in walk.hosts), "the old key is gone")
 
@@ -190,7 +221,8 @@ def two_are_down(walk):
         host.cut_power()
     wait(lambda: "only 1 of 3 peers answers" in walk.first.enter("raftctl", "state").stdout, "there is no leader")
     check(not runs_nginx(walk.first), "no service without a majority")
-    walk.type(walk.first, "Recover from a lost majority", "--gone")
+    for command in "update", "--gone":
+        walk.type(walk.first, "Recover from a lost majority", command)
     walk.client.hears(lambda name: name == "db1", "the service runs again")
 
 
@@ -199,7 +231,7 @@ def both_are_back(walk):
         host.switch_on()
     for host in walk.hosts[1:]:
         host.boot()
-    walk.type(walk.first, "Recover from a lost majority", "invite")
+    walk.roll_out("Bring the lost machines back")
     walk.has_members("db1, db2 and db3")
     check(walk.follower().type("raftctl --timeout 30s get cursor").strip() == "42", "the store has survived")
 
@@ -209,13 +241,15 @@ def the_plain_service(walk):
         return sum(host.type("journalctl --sync; journalctl -u nginx").count("Started ") for host in walk.hosts)
     walk.lead_on(walk.first)
     before = starts()
-    *lines, last = walk.manual.commands("Go back to the plain service")
-    for line in lines:
-        walk.type_line(walk.first, line)
+    section = "Go back to the plain service"
+    walk.roll_out(section)
+    walk.type(walk.first, section, "ssh")
+    [last] = walk.manual.commands(section, "--undo\n")
     # The recovery could not know whether db4 and db5 had become members again.
     said = walk.first.type(last, status=1)
     check("Check db4 and db5" in said, said)
     said = walk.first.type(f"{last} --force")
+    walk.manual.compare(section, said, "enabled and started")
     for host in walk.hosts:
         is_plain(host, runs=host is walk.first)
     check(starts() == before + 1, f"nginx restarts once: {said}")
@@ -245,13 +279,14 @@ def write_the_files(walk):
 
 
 def switch_keys_on_and_upgrade(walk):
-    walk.type(walk.first, BY_HAND, "keygen")
+    walk.type(walk.first, "Switch signing keys on", "keygen")
     for host in walk.hosts[1:]:
         host.enter("install", "-m640", "-graft", "/dev/stdin", KEYS, given=walk.first.read(KEYS))
     walk.put_file(bootstrap=False, keyFile="web.key", unsigned="accepted")
     walk.restart_in_turn()
+    walk.type(walk.first, "Switch signing keys on", "state")
     walk.put_file(unsigned="refused")
-    walk.restart_in_turn("dpkg -i raft_*.deb")
+    walk.restart_in_turn("Upgrade raft")
     serves_once(walk)
 
 
@@ -264,13 +299,15 @@ def move_and_prefer_a_peer(walk):
         host.type("systemctl reload raftd@web")
     moved.set_address("10.0.1.20")
     walk.type(moved, "Restart all peers")
+    walk.type(leader, "Change the peers by hand")
     check(serves_once(walk) is leader, "the leader stays")
     check("PRIORITY" in walk.type_line(leader, "raftctl state"), "the peers have the priority")
 
 
 STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, five_machines,
-         three_machines, drain, deploy, monitor, rotate_the_key, replace_a_disk, two_are_down, both_are_back,
-         the_plain_service, write_the_files, switch_keys_on_and_upgrade, move_and_prefer_a_peer]
+         three_machines, drain, deploy, deploy_a_broken_version, edit_the_file, rotate_the_key, replace_a_disk,
+         two_are_down, both_are_back, the_plain_service, write_the_files, switch_keys_on_and_upgrade,
+         move_and_prefer_a_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Walk, STEPS))
