@@ -106,7 +106,7 @@ def type_the_recipe(site):
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
     site.watch.hosts = list(site.hosts)
     begin = site.client.answers[-1][0]
-    said = site.type(first, RECIPE)
+    said = site.type(first, RECIPE, "init")
     check("--check-on all" in said, said)
     for host in site.hosts:
         check("--check-on all" in host.type("systemctl cat raftd@web"), f"{host.name} checks its HAProxy")
@@ -125,6 +125,7 @@ def the_address_passes_over_a_dead_spare(site):
     def findings():
         return json.loads(spare.enter("sh", "-c", "raftctl check --json 2>/dev/null").stdout)["findings"]
     wait(lambda: any(found["peers"] == [spare.number] for found in findings()), "raftctl check names the spare")
+    site.type(site.hosts[0], RECIPE, "raftctl check")
 
     def takeovers():
         return spare.type("journalctl -u raftd@web").count(f"added {ADDRESS}")
