@@ -13,16 +13,7 @@ import json
 import sys
 
 from hosts import Manual, read, run_steps
-from start import (
-    ADDRESS,
-    CREATE,
-    SECTIONS,
-    Client,
-    Start,
-    has_address,
-    nginx_processes,
-    runs_nginx,
-)
+from start import ADDRESS, CREATE, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
 from systemd import check, wait
 
 CONFIG = "/etc/raft/web.json"
