@@ -130,7 +130,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: The clean-up of peer {{ $labels.peer }} fails, so its machine may still act as the leader.
+          summary: The cleanup of peer {{ $labels.peer }} fails, so its machine may still act as the leader.
       - alert: RaftConfigurationsDiffer
         expr: max by (cluster, exported_cluster, peer) (raft_other_configurations) > 0
         for: 10m
@@ -142,7 +142,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: Cluster {{ or $labels.exported_cluster $labels.cluster }} has two histories; see raftctl state.
+          summary: Cluster {{ or $labels.exported_cluster $labels.cluster }} has split into two clusters with different cluster ids; see raftctl state.
       - alert: RaftMembersWait
         expr: max by (cluster, exported_cluster) (raft_members_waiting) == 1
         for: 10m
@@ -202,7 +202,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: Peer {{ $labels.peer }} lacks more than 1,000 entries of the log.
+          summary: Peer {{ $labels.peer }} lacks more than 1,000 entries of the Raft log.
       - alert: RaftMetricsStale
         expr: >
           time() - node_textfile_mtime_seconds{file=~".*/raft[.]prom"} > 300

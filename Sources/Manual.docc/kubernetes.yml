@@ -4,7 +4,7 @@ kind: ConfigMap
 metadata: { name: raft }
 data:
   # Keep the full names: a pod has its own in /etc/hosts, so its probes work without DNS.
-  # With this timing, the service survives a pause of 2 s, such as that of a throttled pod.
+  # With this timing, the service survives a stall of 2 s, such as that of a throttled pod.
   cluster.json: |
     {
       "cluster": "scheduler",

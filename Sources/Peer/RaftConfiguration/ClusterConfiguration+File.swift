@@ -43,12 +43,15 @@ extension ClusterConfiguration {
     /// - If there are none, the result is ``localPath``.
     /// - If there is exactly one and `acceptingSoleFile` is true, the result is that file.
     /// - Otherwise, the method throws an error that lists the files to choose from.
+    ///
+    /// `optionsToChoose` returns the command-line options that the error suggests for these files.
     package static func fallbackClusterFilePath(
-        acceptingSoleFile: Bool, in directory: String = systemDirectory
+        acceptingSoleFile: Bool, in directory: String = systemDirectory,
+        optionsToChoose: (_ paths: [String]) -> [String] = { $0.map { "--config \($0)" } }
     ) throws(ConfigurationError) -> String {
         let paths = FileUtilities.paths(matching: "\(directory)/*.json").sorted()
         guard paths.count > (acceptingSoleFile ? 1 : 0) else { return paths.first ?? localPath }
-        let choices = paths.map { "--config \($0)" }.joined(separator: " or ")
+        let choices = optionsToChoose(paths).joined(separator: " or ")
         throw ConfigurationError(file: directory, found: "choose a cluster with \(choices)")
     }
 

@@ -124,10 +124,11 @@ extension ConfigurationValue {
                 file: file, keyPath: path(to: member.key), value: member.value)
             guard keys.contains(member.key) else {
                 let hint =
-                    member.key.didYouMeanHint(from: keys) ?? "; begin the key of a note with _"
-                throw field.invalidValueError(
-                    expecting: "one of the keys " + keys.joined(separator: ", "),
-                    found: "an unknown key" + hint)
+                    member.key.didYouMeanHint(from: keys)
+                    ?? "; begin the key of a note with an underscore."
+                throw ConfigurationError(
+                    file: file, key: field.keyPath,
+                    found: "unknown key\(hint) The known keys are \(keys.joined(separator: ", "))")
             }
             guard !seen.contains(member.key) else {
                 throw field.invalidValueError(expecting: "each key once", found: "it twice")

@@ -100,7 +100,10 @@ extension ConfigurationDigest {
     /// work together.
     package func describeDifference(from other: ConfigurationDigest) -> String? {
         guard other.safety != safety else { return nil }
-        if other.peerCount != peerCount { return "\(other.peerCount) peers, this one \(peerCount)" }
+        if other.peerCount != peerCount {
+            return
+                "\(other.peerCount) peer\(other.peerCount == 1 ? "" : "s"), this one \(peerCount)"
+        }
         let differences = [
             hasSameIDs(as: other) ? nil : "other ids",
             hasSameTiming(as: other) ? nil : "another heartbeat or election timeout",

@@ -99,7 +99,7 @@ extension StorageError: CustomStringConvertible {
     private var remedy: String {
         switch self {
         case .damaged:
-            "move the data directory away and start again (the peer then asks the others before it "
+            "move the data directory elsewhere and start again (the peer then asks the others before it "
                 + "votes); never restore an old copy"
         case .foreign(_, let owner, let expected) where owner.cluster == expected.cluster:
             "a peer keeps its id, and needs a data directory of its own"

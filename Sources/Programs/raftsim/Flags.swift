@@ -43,7 +43,7 @@ extension Flag {
     static let verdict = Flag(
         "--verdict", .none, "test what raftctl check says, by killing each peer in a copy")
     static let hiccups = Flag(
-        "--hiccups", .none, "inject only pauses and other hiccups, which must not end the service")
+        "--hiccups", .none, "inject only stalls and other hiccups, which must not end the service")
     static let defects = Flag(
         "--defects", .none, "break the service on all machines except one, where it must end up")
     static let electionTimeout = Flag(

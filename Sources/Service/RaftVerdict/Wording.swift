@@ -143,7 +143,7 @@ extension Verdict {
         case .logDamaged:
             (
                 "\(names) \(have) a damaged Raft log",
-                "if the others cannot replace it, restart the peer with its data files moved away, "
+                "if the others cannot replace it, restart the peer with its data files moved elsewhere, "
                     + "and run raftctl recover if there is no leader then"
             )
         case .diskReadOnly: ("\(names) \(have) a read-only disk", dmesg)

@@ -44,7 +44,7 @@ package struct CommandSyntax: Sendable {
     let explanation: String
 
     /// The flags that the subcommand accepts in addition to the program's global flags.
-    let flags: [Flag]
+    package let flags: [Flag]
 
     let operands: [Operand]
 

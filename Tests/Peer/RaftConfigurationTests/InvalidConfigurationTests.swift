@@ -46,9 +46,9 @@ private let goodHost =
     "\"host:port\" with an IPv4 address, an IPv6 address in brackets or a DNS name before the port"
 private let goodPort = #""host:port" with a port from 1 to 65535 after the last colon"#
 private let milliseconds = "a whole number of milliseconds"
-let note = "begin the key of a note with _"
+let note = "begin the key of a note with an underscore."
 let allKeys =
-    "one of the keys cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, probing, preempt, bootstrap, keyFile,"
+    "The known keys are cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, probing, preempt, bootstrap, keyFile,"
     + " unsigned, logLevel, peers"
 
 @Suite("Invalid configurations are rejected with a one-line error that names the JSON key")
@@ -238,29 +238,29 @@ struct InvalidConfigurationTests {
         "unknown and duplicate JSON keys are rejected",
         arguments: [
             InvalidConfiguration(
-                "colour", "7", "colour: expected \(allKeys), found an unknown key; \(note)"),
+                "colour", "7", "colour: unknown key; \(note) \(allKeys)"),
             InvalidConfiguration(
                 "clusters", "7",
-                "clusters: expected \(allKeys), found an unknown key; did you mean cluster?"),
+                "clusters: unknown key; did you mean cluster? \(allKeys)"),
             InvalidConfiguration(
                 "Peers", "[]",
-                "Peers: expected \(allKeys), found an unknown key; did you mean peers?"),
+                "Peers: unknown key; did you mean peers? \(allKeys)"),
             InvalidConfiguration(
                 "heartbeat", "100",
-                "heartbeat: expected \(allKeys), found an unknown key; "
-                    + "did you mean heartbeatMilliseconds?"),
+                "heartbeat: unknown key; "
+                    + "did you mean heartbeatMilliseconds? \(allKeys)"),
             InvalidConfiguration(
                 "electionTimeoutMilisecond", "[1,2]",
-                "electionTimeoutMilisecond: expected \(allKeys), found an unknown key; "
-                    + "did you mean electionTimeoutMilliseconds?"),
+                "electionTimeoutMilisecond: unknown key; "
+                    + "did you mean electionTimeoutMilliseconds? \(allKeys)"),
             InvalidConfiguration(
-                "a b", "7", "\"a b\": expected \(allKeys), found an unknown key; \(note)"),
+                "a b", "7", "\"a b\": unknown key; \(note) \(allKeys)"),
             InvalidConfiguration(
-                "", "7", "\"\": expected \(allKeys), found an unknown key; \(note)"),
+                "", "7", "\"\": unknown key; \(note) \(allKeys)"),
             InvalidConfiguration(
                 peer: #""id":2,"adress":"a:1""#,
-                "peers[1].adress: expected one of the keys id, address, priority, found an unknown key; "
-                    + "did you mean address?"),
+                "peers[1].adress: unknown key; did you mean address? "
+                    + "The known keys are id, address, priority"),
             InvalidConfiguration(
                 peer: #""id":2,"id":3"#, "peers[1].id: expected each key once, found it twice"),
             InvalidConfiguration(

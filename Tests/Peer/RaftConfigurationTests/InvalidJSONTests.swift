@@ -93,7 +93,7 @@ struct InvalidJSONTests {
             InvalidConfiguration(
                 file: #"{"keyFile": KEY}"#, "line 1, column 14: expected a comma or }, found a key"),
             InvalidConfiguration(
-                file: #"{"KEY": 1}"#, "(a key): expected \(allKeys), found an unknown key; \(note)"),
+                file: #"{"KEY": 1}"#, "(a key): unknown key; \(note) \(allKeys)"),
             InvalidConfiguration(
                 "cluster", #"["KEY"]"#, #"cluster: expected \#(clusterName), found ["(a key)"]"#),
             InvalidConfiguration(

@@ -66,7 +66,7 @@ struct RepairTests {
         answer(replies, headers: headers, to: &rig)
         #expect(rig.saved == [])
         let step =
-            ". If that does not end, stop this peer, move its data files away and start it. If "
+            ". If that does not end, stop this peer, move its data files elsewhere and start it. If "
             + "there is no leader then, run raftctl recover; the last changes may be lost"
         let state = rig.state()
         let ids = peers.map(NodeID.init)

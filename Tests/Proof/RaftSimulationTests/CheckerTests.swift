@@ -42,7 +42,7 @@ struct CheckerTests {
                 campaign: Campaign(
                     at: .zero, cause: .firstStart, suspectedLeader: nil, of: leader.id),
                 electionDeadline: .zero, transfer: nil, leaseFreeFrom: .zero, roundTrip: .zero))
-        let campaigns = "it stands for election although it is drained or a witness"
+        let campaigns = "it starts an election although it is drained or a witness"
         #expect(
             checker.checkWitnessOrDrainedPeerStaysPassive(of: candidate, 1, at: now) == [campaigns])
         checker.isDrained[1] = false
@@ -218,7 +218,7 @@ struct AcceptedMessageCheckerTests {
                 ])
         #expect(
             checker.checkReceivedMessages(events(), of: 0, in: 0, from: packet(from: -1, serial: 4))
-                == ["it acts on a stranger's datagram", forged])
+                == ["it acts on a foreign peer's datagram", forged])
         #expect(
             checker.checkReceivedMessages([], of: 0, in: 0, from: packet(from: -1, serial: 5)) == []
         )

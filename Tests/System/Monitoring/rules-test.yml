@@ -19,7 +19,7 @@ tests:
       - { series: 'raft_other_histories{cluster="c",peer="2"}', values: 1x13 }
     alert_rule_test:
       - { eval_time: 12m, alertname: RaftMembersWait, exp_alerts: [ { exp_labels: {severity: ticket, cluster: b}, exp_annotations: {summary: "A change of the members of cluster b waits; see raftctl members."} } ] }
-      - { eval_time: 1m, alertname: RaftTwoHistories, exp_alerts: [ { exp_labels: {severity: page, cluster: c}, exp_annotations: {summary: "Cluster c has two histories; see raftctl state."} } ] }
+      - { eval_time: 1m, alertname: RaftTwoHistories, exp_alerts: [ { exp_labels: {severity: page, cluster: c}, exp_annotations: {summary: "Cluster c has split into two clusters with different cluster ids; see raftctl state."} } ] }
   # In cluster a, a follower's standby keeps restarting. In b, so does the only other one. In c, the leader's does.
   - interval: 1m
     input_series:
@@ -134,7 +134,7 @@ tests:
     alert_rule_test:
       - { eval_time: 12m, alertname: RaftStoreFull, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: The store of cluster a is 90 % full.} } ] }
       - { eval_time: 12m, alertname: RaftChangesFail, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: Changes of the store of cluster a fail.} } ] }
-      - { eval_time: 12m, alertname: RaftFollowerLags, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "3"}, exp_annotations: {summary: "Peer 3 lacks more than 1,000 entries of the log."} } ] }
+      - { eval_time: 12m, alertname: RaftFollowerLags, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "3"}, exp_annotations: {summary: "Peer 3 lacks more than 1,000 entries of the Raft log."} } ] }
   - name: all peers of one of two clusters are dead, so that its server has no metrics
     interval: 1m
     input_series:
@@ -179,7 +179,7 @@ tests:
       - { series: 'raft_cleanup_failed{cluster="a",peer="2"}', values: 0 1x9 }
     alert_rule_test:
       - { eval_time: 9m, alertname: RaftCommandKeepsFailing, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "1"}, exp_annotations: {summary: The command of peer 1 has failed more than four times in 5 min.} } ] }
-      - { eval_time: 9m, alertname: RaftCleanupFails, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "2"}, exp_annotations: {summary: "The clean-up of peer 2 fails, so its machine may still act as the leader."} } ] }
+      - { eval_time: 9m, alertname: RaftCleanupFails, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "2"}, exp_annotations: {summary: "The cleanup of peer 2 fails, so its machine may still act as the leader."} } ] }
   - name: one lapsed lease alerts for an hour, and a restart of the peer does not
     interval: 1m
     input_series:

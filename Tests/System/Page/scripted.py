@@ -330,7 +330,7 @@ def walks_as_far_as_it_was_seen(page):
         there.append(page.get(said))
     check([words.split(",")[0].split(":")[0] for words in there] == [
         "Peer 3 follows peer 2", "Peer 2 leads term 2", "Peer 3 has voted for peer 2 in term 2",
-        "Peer 2 stands for election in term 2", "Peer 1 cannot be reached"], f"to the cause: {there}")
+        "Peer 2 starts an election in term 2", "Peer 1 cannot be reached"], f"to the cause: {there}")
     page.holds("text('why-body').includes('Nothing that was seen from here led to it')", "there it ends, in words")
     back = []
     for _ in range(4):

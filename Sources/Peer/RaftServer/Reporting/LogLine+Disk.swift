@@ -67,7 +67,7 @@ extension LogLine {
             return group.isEmpty ? nil : "\(group.asPeers) (\(wait.rawValue))"
         }.joined(separator: " and ")
         let advice =
-            ". If that does not end, stop this peer, move its data files away and start it. If "
+            ". If that does not end, stop this peer, move its data files elsewhere and start it. If "
             + "there is no leader then, run raftctl recover; the last changes may be lost"
         return LogLine(
             .warning, "repairWaits", [.text("others", peers.commaSeparated)],

@@ -156,7 +156,8 @@ extension LogLine {
         return LogLine(
             .warning, "datagramsRefused",
             [.number("count", count), .text("sources", parts.joined(separator: ", "))],
-            "refused \(count) datagrams within a minute: \(parts.joined(separator: ", "))")
+            "refused \(count) datagram\(count == 1 ? "" : "s") within a minute: "
+                + parts.joined(separator: ", "))
     }
 
     static func handingOverToPeerWithService(to successor: NodeID) -> LogLine {

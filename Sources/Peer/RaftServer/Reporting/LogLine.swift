@@ -182,7 +182,8 @@ extension LogLine {
     /// Reports that log lines were discarded, because whatever reads the log was too slow.
     package static func linesLost(_ count: UInt64) -> LogLine {
         LogLine(
-            .warning, "linesLost", [.number("lines", count)], "lost \(count) lines of this log")
+            .warning, "linesLost", [.number("lines", count)],
+            "lost \(count) line\(count == 1 ? "" : "s") of this log")
     }
 
     /// Reports an error that keeps the daemon from starting or from continuing.

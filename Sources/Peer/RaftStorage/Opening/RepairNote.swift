@@ -18,7 +18,8 @@ package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .createdDirectory(let directory): "\(directory): created a new data directory"
         case .tornTail(let file, let offset, let bytes):
-            "\(file), byte \(offset): cut off \(bytes) bytes of a write that was interrupted"
+            "\(file), byte \(offset): cut off \(bytes) byte\(bytes == 1 ? "" : "s") of a write "
+                + "that was interrupted"
         case .damagedCopy(let file, let offset):
             "\(file), byte \(offset): one copy is damaged and the other one is used; "
                 + "check the disk"

@@ -3,7 +3,7 @@
 /* Everything that the lanes show, drawn as it is there, with its meaning. */
 
 const LEGEND = [
-  ["lead", "has won an election, and leads"], ["stand", "stands for election"], ["fall", "no longer leads"],
+  ["lead", "has won an election, and leads"], ["stand", "starts an election"], ["fall", "no longer leads"],
   ["yes", "votes for another peer, or learns of a commit"], ["no", "refuses, or loses"], ["ask", "asks for pre-votes"],
   ["doubt", "misses a heartbeat, or suspects the leader"], ["command", "takes a command"],
   ["crash", "is killed, loses its power or its disk, or does not answer"], ["pause", "is stopped"],

@@ -66,7 +66,7 @@ function linesOf({ id, role, term, leader, votedFor, mayVote, cause }, before, i
   const becomes = (name) => role === name && (isNew || before.role !== name);
   const lines = [
     [before.role === "leader" && (role !== "leader" || isNew && wasSeen), "leadershipLost", `no longer leads term ${before.term}`],
-    [becomes("candidate") && term !== before.term, "electionStarted", `stands for election in term ${term}`],
+    [becomes("candidate") && term !== before.term, "electionStarted", `starts an election in term ${term}`],
     [wasSeen && ![null, id].includes(votedFor) && (isNew || votedFor !== before.vote), "voteGranted",
       `has voted for ${nameOf(votedFor)} in term ${term}`],
     [becomes("leader") && !isOldElection, "leadershipWon", `leads term ${term}${CAUSES[cause] ? `, elected because ${CAUSES[cause].what}` : ""}`],

@@ -25,12 +25,13 @@ extension Command {
 
                 Use --here for the textfile collector of node_exporter. It queries only this
                 machine's peer, so that each peer is reported once instead of by every machine.
-                Replace the old file even if the exit status is 1, as the example does, or the file
-                keeps showing the last metrics of a dead peer.
+                Add --all, so that it keeps working when the machine gets a second cluster. Replace
+                the old file even if the exit status is 1, as the example does, or the file keeps
+                showing the last metrics of a dead peer.
                 """,
             flags: [.metricsHere, .all], excluding: [.json],
             examples: [
-                "cd /var/lib/node_exporter && raftctl metrics --here >raft.new; "
+                "cd /var/lib/node_exporter && raftctl metrics --here --all >raft.new; "
                     + "mv raft.new raft.prom"
             ])
     ) { context in

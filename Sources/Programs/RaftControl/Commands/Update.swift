@@ -255,8 +255,7 @@ extension CommandContext {
             )
         }
         if outcome.isChanged || outcome.needsRestart || rollout.view.membersDifferFromFile {
-            // Scripts find the commands by searching for "Next, type:", so that wording stays.
-            lines += [isDryRun ? "You would then run:" : "Next, type:", ""]
+            lines += [isDryRun ? "You would then run:" : "Next, run:", ""]
             lines += rollout.commands.map { "  \($0)" }
         }
         return lines

@@ -91,9 +91,23 @@ struct CommandContext {
             && ClusterConfiguration.findClusterFile(given: arguments.value(.configuration)) == nil
         return try .load(
             isGuess
-                ? ClusterConfiguration.fallbackClusterFilePath(acceptingSoleFile: true)
+                ? ClusterConfiguration.fallbackClusterFilePath(
+                    acceptingSoleFile: true, optionsToChoose: optionsToChoose(among:))
                 : configurationPath
         )
+    }
+
+    /// Returns the options with which this command can choose among the cluster files in
+    /// `/etc/raft`.
+    private func optionsToChoose(among paths: [String]) -> [String] {
+        let choices = paths.map { path in
+            let name = String((path.split(separator: "/").last ?? "").dropLast(".json".count))
+            return ClusterConfiguration.isValidClusterName(name)
+                ? "--cluster \(name)" : "--config \(path)"
+        }
+        let command = Raftctl.commands.first { $0.syntax.name == arguments.command }
+        let acceptsAll = command?.syntax.flags.contains { $0.name == Flag.all.name } == true
+        return choices + (acceptsAll ? [Flag.all.name] : [])
     }
 
     /// Loads the cluster file and the keys, and returns a client for querying the peers.

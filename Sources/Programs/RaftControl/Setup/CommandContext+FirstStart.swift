@@ -63,7 +63,8 @@ extension CommandContext {
             // Once the service has ended, the output of its health check is only in the journal.
             let log =
                 "journalctl --sync; journalctl -o cat -u \(installation.paths.peerUnit) -S @\(startSeconds)"
-            let line = try? runInShell("\(log) | tac | grep -om 1 'the check of .* in a row.*'")
+            let pattern = "the check of .*(, once| in a row).*"
+            let line = try? runInShell("\(log) | tac | grep -Eom 1 '\(pattern)'")
             throw CommandError(line ?? "the service \(reason); see journalctl -e")
         }
         guard start == .pending else { return }

@@ -40,7 +40,7 @@ struct AcceptedMessageChecker: Sendable {
         guard case .datagram = packet.input else { return [] }
         var violations: [String] = []
         if packet.sender < 0, !events.isEmpty {
-            violations.append("it acts on a stranger's datagram")
+            violations.append("it acts on a foreign peer's datagram")
         }
         for case .received(let message, let sender, let sequence) in events {
             let received = Envelope(

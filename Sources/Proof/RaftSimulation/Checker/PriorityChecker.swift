@@ -63,7 +63,7 @@ struct PriorityChecker: Sendable {
         let isBoundByDrain = isDrained[index] && reclaimedTerms[index] != term
         let isReluctant = isBoundByDrain || priority(of: node.id, at: index) == 0
         if case .candidate = node.role, isReluctant, node.log.last == .zero {
-            return ["it stands for election although it is drained or a witness"]
+            return ["it starts an election although it is drained or a witness"]
         }
         guard node.isLeader else {
             leaderships[index] = nil

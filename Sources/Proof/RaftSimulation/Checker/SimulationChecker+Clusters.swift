@@ -178,7 +178,7 @@ extension SimulationChecker {
                 let reason = file.mayBootstrap
                     ? machines[index].bootstrapViolation : "its file forbids that"
             {
-                violations.append("it founds a cluster, although \(reason)")
+                violations.append("it bootstraps a cluster, although \(reason)")
             }
         }
         latestClusterChain = clusters[own].clusterChain

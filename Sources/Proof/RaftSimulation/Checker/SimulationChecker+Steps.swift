@@ -175,7 +175,7 @@ extension SimulationChecker {
                 !commands.lateCleanups.contains(index),
                 peers[index].guardProcess?.logic.isRetryingCleanup != true
             {
-                violations.append("it hands over while its clean-up runs")
+                violations.append("it hands over while its cleanup runs")
             }
         default: break
         }
@@ -258,10 +258,10 @@ extension SimulationChecker {
         var violations: [String] = []
         // A daemon does not know about a command that an earlier daemon failed to kill.
         if peer.command?.peerIncarnation == peer.incarnation {
-            violations.append("its command starts beside its last one, which is not gone")
+            violations.append("its command starts before its last one is gone")
         }
         if peer.isCleaningUp {
-            violations.append("its command starts beside a clean-up, which is not gone")
+            violations.append("its command starts before a cleanup is gone")
         }
         // A standby starts in term zero, and is checked later, when its guard confirms a lease.
         guard term != .zero else { return violations }

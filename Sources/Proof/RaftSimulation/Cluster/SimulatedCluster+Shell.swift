@@ -28,7 +28,7 @@ extension SimulatedCluster {
             command.peerIncarnation == peers[index].guardProcess?.peerIncarnation,
             !command.isStandingBy
         {
-            reportViolations(["its clean-up starts beside its command"], by: index)
+            reportViolations(["its cleanup starts while its command runs"], by: index)
         }
         // A cleanup that has failed once is likely to fail again.
         let odds = peers[index].guardProcess?.logic.isRetryingCleanup == true ? 2 : 8

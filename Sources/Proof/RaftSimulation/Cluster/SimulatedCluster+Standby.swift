@@ -159,7 +159,7 @@ extension SimulatedCluster {
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
             reportViolation(
-                "its standby gets a lease beside a clean-up, which is not gone", by: index)
+                "its standby gets a lease before a cleanup is gone", by: index)
         }
         reportViolations(
             checker.commands.checkCommandStart(of: index, in: term, at: localTime(of: index)),

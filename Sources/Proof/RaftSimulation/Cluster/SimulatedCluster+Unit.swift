@@ -141,7 +141,7 @@ extension SimulatedCluster {
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
-            reportViolation("its unit starts beside a clean-up", by: index)
+            reportViolation("its unit starts while a cleanup runs", by: index)
         }
         reportViolations(
             checker.commands.checkUnitStart(of: index, at: localTime(of: index)), by: index)

@@ -38,7 +38,7 @@ extension Lesson {
             """)
         lesson.narrate(
             .whenPeerLogs(2, .electionStarted),
-            "Peer 3 misses the leader too, so peer 2 may stand for election in term 2.",
+            "Peer 3 misses the leader too, so peer 2 may start an election in term 2.",
             [.logged(3, "suspects leader 1"), .is(2, .candidate, in: 2)],
             "If peer 3 still heard the leader, it would say no, and nothing would change.")
         lesson.narrate(
@@ -51,7 +51,7 @@ extension Lesson {
             """, notes: [2: "no lease, no service"])
         lesson.narrate(
             .nextEvent(.command, to: 2),
-            "The lease of peer 1 has run out, so the service starts beside peer 2.",
+            "The lease of peer 1 has run out, so the service starts on the machine of peer 2.",
             [.leaseEnded(of: 1), .serviceRuns(on: 2, token: 2)],
             "Its fencing token is 2, the new term.", view: .unfolded)
         cluster = ScriptedCluster(lessonOf: 3)

@@ -52,7 +52,8 @@ extension Lesson {
             notes: sides
         )
         lesson.narrate(
-            .nextEvent(.command, to: 2), "Only then does the service start beside peer 2.",
+            .nextEvent(.command, to: 2),
+            "Only then does the service start on the machine of peer 2.",
             [.leaseEnded(of: 1), .serviceRuns(on: 2, token: 2)])
         lesson.narrate(
             .firstSatisfying(.all((1...5).map { .savedMembers(of: $0, new) })),

@@ -40,7 +40,7 @@ extension Lesson {
             """)
         lesson.narrate(
             .nextEvent(.command, to: 3),
-            "Only then does the service start beside peer 3, with token 2.",
+            "Only then does the service start on the machine of peer 3, with token 2.",
             [.serviceEnded(on: 1), .leaseEnded(of: 1), .serviceRuns(on: 3, token: 2)])
         lesson.narrate(
             .whenPeerLogs(1, .leadershipLost),

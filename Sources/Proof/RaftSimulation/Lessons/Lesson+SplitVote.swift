@@ -4,7 +4,7 @@ extension Lesson {
     static var splitVote: Lesson {
         var lesson = Lesson(
             "split-vote", "A split vote",
-            "Two peers stand for election at the same time, and neither gets a majority.")
+            "Two peers start an election at the same time, and neither gets a majority.")
         let race = SplitVoteScenario()
         let one = race.first
         let other = race.second
@@ -83,7 +83,7 @@ extension Lesson {
             [.logged(2, "suspects leader 1"), .logged(5, "suspects leader 1")])
         lesson.narrate(
             .whenPeerLogs(2, .preVoteStarted),
-            "They stand in turn, 10 ms apart: peer 2 is the first.",
+            "They start elections in turn, 10 ms apart: peer 2 is the first.",
             [.votes(for: 2, by: [2]), .electionTimer(of: 3, expiresIn: 10)],
             notes: [3: .timer, 4: .timer, 5: .timer])
         lesson.narrate(

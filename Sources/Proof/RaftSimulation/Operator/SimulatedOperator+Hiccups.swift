@@ -9,10 +9,10 @@ internal import RaftWire
 /// The raw value is the text for the trace.
 enum Hiccup: String, CaseIterable {
     case network = "a silent network"
-    case machine = "a pause of the leader's machine"
-    case daemon = "a pause of the leader's daemon"
-    case guardian = "a pause of the leader's guard"
-    case followers = "a pause of the followers' machines"
+    case machine = "a stall of the leader's machine"
+    case daemon = "a stall of the leader's daemon"
+    case guardian = "a stall of the leader's guard"
+    case followers = "a stall of the followers' machines"
     case interface = "a blink of the leader's interface"
     case narrowPath = "a path that drops long datagrams"
 }

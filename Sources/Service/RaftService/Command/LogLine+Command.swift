@@ -104,9 +104,12 @@ extension LogLine {
 
     /// Returns the phrase for the log that says how many health checks have failed in a row.
     private static func describeConsecutiveFailures(_ count: UInt32) -> String {
-        count == 0
-            ? "which does not count during the start period (--check-grace)"
-            : "\(count) times in a row"
+        // `raftctl init` and `join` search the journal for the last two phrases.
+        switch count {
+        case 0: "which does not count during the start period (--check-grace)"
+        case 1: "once"
+        default: "\(count) times in a row"
+        }
     }
 
     static func healthCheckFinished(_ name: String, _ result: HealthCheckResult) -> LogLine {

@@ -160,10 +160,10 @@ extension RealProcesses {
             arguments: [
                 (
                     #"{"cluster": "demo", "peers": [], "colour": "red"}"#,
-                    "colour: expected one of the keys cluster, heartbeatMilliseconds, "
+                    "colour: unknown key; begin the key of a note with an underscore. "
+                        + "The known keys are cluster, heartbeatMilliseconds, "
                         + "electionTimeoutMilliseconds, probing, "
-                        + "preempt, bootstrap, keyFile, unsigned, logLevel, peers, found an unknown key; "
-                        + "begin the key of a note with _"
+                        + "preempt, bootstrap, keyFile, unsigned, logLevel, peers"
                 ),
                 (
                     #"{"cluster": "demo", "heartbeatMilliseconds": 50, "peers": []}"#,
