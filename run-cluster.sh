@@ -590,7 +590,7 @@ reload_peers() {
 # Takes the lock that keeps two runs of this script from changing the cluster at once. Exits if the
 # other run does not release it within 3 s.
 lock() {
-    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be made"
+    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be created"
     exec 9>>"$run_dir/lock"
     flock -w 3 9 || fail 75 "$(<"$run_dir/lock") is still running; wait for it, or interrupt it"
     printf '%s %s (process %d)\n' "$script" "$command" $$ >"$run_dir/lock"
@@ -748,7 +748,7 @@ choose_data_directory() {
 start_cluster() {
     fail_if_running
     read_cluster_file
-    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be made"
+    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be created"
     build
     lock
     fail_if_running

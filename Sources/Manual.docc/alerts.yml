@@ -94,7 +94,7 @@ groups:
         expr: max by (cluster, exported_cluster, peer) (increase(raft_command_interruptions_total[1h])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: A lapsed lease has ended the service on peer {{ $labels.peer }} within the last hour; see raftctl check.
+          summary: An expired lease has stopped the service on peer {{ $labels.peer }} within the last hour; see raftctl check.
       # With metrics --here there is no verdict, and a witness looks like a successor. So there, the second part fires
       # if the drained peers leave only one other.
       - alert: RaftSuccessorsDrained

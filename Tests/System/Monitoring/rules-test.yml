@@ -186,7 +186,7 @@ tests:
       - { series: 'raft_command_interruptions_total{cluster="a",peer="1"}', values: 0 0 1x65 }
       - { series: 'raft_command_interruptions_total{cluster="a",peer="2"}', values: 3 3 0x65 }
     alert_rule_test:
-      - { eval_time: 55m, alertname: RaftCommandInterrupted, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "1"}, exp_annotations: {summary: "A lapsed lease has ended the service on peer 1 within the last hour; see raftctl check."} } ] }
+      - { eval_time: 55m, alertname: RaftCommandInterrupted, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "1"}, exp_annotations: {summary: "An expired lease has stopped the service on peer 1 within the last hour; see raftctl check."} } ] }
       - { eval_time: 63m, alertname: RaftCommandInterrupted, exp_alerts: [] }
   # The drain in cluster b ends in time. Clusters c and d have no verdict, and d has another successor.
   - name: drained successors alert after an hour
