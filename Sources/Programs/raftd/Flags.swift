@@ -78,9 +78,10 @@ let syntax = ProgramSyntax(
         .init(
             "Signals",
             """
-            SIGTERM and SIGINT stop raftd. A leader first stops the service, and then hands
-            over to another peer. A second signal kills the service at once. SIGHUP reloads
-            the cluster file and the key file, and logs which changes need a restart.
+            SIGTERM and SIGINT stop raftd. A leader first stops the service, and then
+            hands over to another peer. A second signal kills the service at once. SIGHUP
+            reloads the cluster file and the key file, and logs which changes need a
+            restart.
             """),
         .init(
             "Exit status",

@@ -204,6 +204,7 @@ struct ReplayWarningTests {
     }
 
     private func warning(about count: Int, from host: String = "10.0.0.2") -> String {
-        "refused \(count) datagrams within a minute: \(count) from \(host) (replayed)"
+        let datagrams = count == 1 ? "1 datagram" : "\(count) datagrams"
+        return "refused \(datagrams) within a minute: \(count) from \(host) (replayed)"
     }
 }

@@ -50,7 +50,7 @@ extension LogLine {
     static func unsignedDatagramsReminder(_ count: UInt64) -> LogLine {
         LogLine(
             .warning, "unsignedBelieved", [.number("count", count)],
-            "accepted \(count) unsigned datagrams within a minute, because \"unsigned\" is "
-                + "\"accepted\"; remove that once all peers sign")
+            "accepted \(count) unsigned datagram\(count == 1 ? "" : "s") within a minute, "
+                + "because \"unsigned\" is \"accepted\"; remove that once all peers sign")
     }
 }

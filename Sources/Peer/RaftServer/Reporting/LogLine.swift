@@ -84,13 +84,14 @@ extension LogLine {
             saved.isEmpty ? "data directory is empty" : "saved state is at term \(saved.term)"
         let peers = settings.peers.count
         let addresses = ([startup.endpoint] + startup.otherEndpoints).map(\.description)
+        let position = peers == 1 ? "the only peer" : "one of \(peers) peers"
         return LogLine(
             .info, "listening",
             [
                 .text("address", "\(startup.endpoint)"), .number("peers", UInt64(peers)),
                 .term(saved.term),
             ] + (settings.version.map { [.text("version", $0)] } ?? []),
-            "listens at \(addresses.joined(separator: " and ")), one of \(peers) peers of "
+            "listens at \(addresses.joined(separator: " and ")), \(position) of "
                 + "cluster \(settings.cluster); \(savedState)"
                 + (settings.version.map { "; version \($0)" } ?? ""))
     }
