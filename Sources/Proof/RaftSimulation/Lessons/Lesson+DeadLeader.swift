@@ -51,7 +51,7 @@ extension Lesson {
             """, notes: [2: "no lease, no service"])
         lesson.narrate(
             .nextEvent(.command, to: 2),
-            "The lease of peer 1 has run out, so the service starts on the machine of peer 2.",
+            "The lease of peer 1 has run out, so peer 2 starts the service.",
             [.leaseEnded(of: 1), .serviceRuns(on: 2, token: 2)],
             "Its fencing token is 2, the new term.", view: .unfolded)
         cluster = ScriptedCluster(lessonOf: 3)
