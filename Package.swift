@@ -119,6 +119,8 @@ let package = Package(
             name: "CRaftOldGlibc", path: "Sources/Programs/CRaftOldGlibc", publicHeadersPath: ".",
             linkerSettings: [.linkedLibrary("m")]),
         .target(name: "CRaftPage", path: "Sources/Programs/CRaftPage", exclude: ["Source"]),
+        .target(
+            name: "CRaftPlayground", path: "Sources/Programs/CRaftPlayground", exclude: ["Source"]),
         module("Programs/RaftPage", "CRaftPage", "RaftAuthentication", "RaftJSON"),
         module(
             "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
@@ -139,6 +141,9 @@ let package = Package(
             "RaftDaemon", "RaftGuard", "RaftHost", "RaftJSON", "RaftPOSIX", "RaftResources",
             "RaftServer",
             "RaftService", "RaftStorage"),
+        program(
+            "Programs/raftplay", "CRaftPlayground", "Raft", "RaftAuthentication", "RaftCommandLine",
+            "RaftHTTP", "RaftHTTPSockets", "RaftJSON", "RaftPOSIX", "RaftPage", "RaftWire"),
         program(
             "Programs/raftsim", "Raft", "RaftCommandLine", "RaftExploration", "RaftPOSIX",
             "RaftPage", "RaftSimulation"),

@@ -24,6 +24,8 @@ script=$0
 page_pid=''
 # The directory that contains raftd and raftctl.
 bin=''
+# The programs that the command needs. Only `play` adds one.
+programs=(raftd raftctl)
 # The service, which is the user's command that runs on the leader, and its working directory.
 service=()
 service_directory=$PWD
@@ -48,6 +50,9 @@ usage: $script [start] [N] [-- COMMAND...]
        $script demo [--page] [N] [-- COMMAND...]
            kill three leaders and freeze a fourth, and show how each one is
            replaced; --page shows it in a browser as well
+       $script play [N]
+           start another N peers (default 5) that you can kill, freeze and cut
+           off in a browser, and watch their votes
        $script install [--prefix DIR]
            build a release, and install programs, manual pages, completions and
            systemd units (default /usr/local)
@@ -109,14 +114,14 @@ is_one_of() {
 
 # The programs ----------------------------------------------------------------------------------
 
-# Succeeds if the directory `$1` has both programs, and no source file is newer than the file `$2`.
-# Without `$2`, the sources are compared with both programs. The documentation in Sources is
+# Succeeds if the directory `$1` has the programs, and no source file is newer than the file `$2`.
+# Without `$2`, the sources are compared with each program. The documentation in Sources is
 # ignored, because it is not part of the programs.
 is_built() {
-    local bin=$1 stamp=${2:-} since newer
-    [[ -x $bin/raftd && -x $bin/raftctl ]] || return 1
-    for since in "${stamp:-$bin/raftd}" "${stamp:-$bin/raftctl}"; do
-        [[ -e $since ]] || return 1
+    local bin=$1 stamp=${2:-} program since newer
+    for program in "${programs[@]}"; do
+        since=${stamp:-$bin/$program}
+        [[ -x $bin/$program && -e $since ]] || return 1
         newer=$(find "$checkout/Package.swift" "$checkout/Sources" -name '*.docc' -prune -o \
             -type f ! -name '*.md' -newer "$since" -print -quit)
         [[ -z $newer ]] || return 1
@@ -151,24 +156,31 @@ run_quietly() {
 # Sets `bin` to a directory with up-to-date programs. If there is none, builds the programs in debug
 # mode, which compiles faster.
 build() {
+    local targets names='raftd and raftctl' stamp=$run_dir/built
+    if [[ $command == play ]]; then
+        names='the playground'
+        # A plain build leaves raftplay out, so its timestamp says nothing about raftplay.
+        stamp=$run_dir/built-playground
+    fi
     bin=$checkout/.build/release
     if is_built "$bin"; then return; fi
     bin=$checkout/.build/debug
-    if is_built "$bin" "$run_dir/built"; then return; fi
+    if is_built "$bin" "$stamp"; then return; fi
     command -v swift >/dev/null ||
         fail 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
     if [[ -x $bin/raftd ]]; then
-        print_line "${dim}Building raftd and raftctl, unless they are up to date.$reset" >&2
+        print_line "${dim}Building $names, if anything has changed.$reset" >&2
     else
-        print_line "${dim}Building raftd and raftctl; the first time takes a minute or two.$reset" >&2
+        print_line "${dim}Building $names; the first time takes a minute or two.$reset" >&2
     fi
     # Create the timestamp file before the build, so that an edit during the build counts as newer.
     touch "$run_dir/building.$$"
-    if ! run_quietly env RAFT_ONLY=raftd,raftctl swift build --package-path "$checkout" >&2; then
+    targets=$(IFS=, && print_line "${programs[*]}")
+    if ! run_quietly env RAFT_ONLY="$targets" swift build --package-path "$checkout" >&2; then
         rm "$run_dir/building.$$"
-        fail 70 "raftd and raftctl could not be built; see above"
+        fail 70 "$names could not be built; see above"
     fi
-    mv "$run_dir/building.$$" "$run_dir/built"
+    mv "$run_dir/building.$$" "$stamp"
 }
 
 # Builds only if raftctl is missing, so that `status` does not start a rebuild after an edit.
@@ -788,6 +800,7 @@ ${bold}Next:$reset
   $script restart $leader
   $script resize $((size == 5 ? 3 : 5))
   $script logs
+  $script play    (break a cluster in your browser)
   $script stop
 EOF
 }
@@ -1088,6 +1101,16 @@ demo() {
     if [[ -n $page_pid ]]; then await_viewer "stop"; fi
 }
 
+# The playground --------------------------------------------------------------------------------
+
+# Replaces this script with raftplay, which starts its own peers and stops them when it ends.
+play() {
+    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be made"
+    programs+=(raftplay)
+    build
+    exec "$bin/raftplay" --peers "${1:-5}" --lessons "$checkout/lessons"
+}
+
 # The command line ------------------------------------------------------------------------------
 
 # Sets `command`, `options`, `operands` and `service`. Options may appear anywhere before "--".
@@ -1160,6 +1183,11 @@ demo)
     expect_optional_size
     allow_options --page
     demo "$operand"
+    ;;
+play)
+    allow_options
+    [[ ${operands[*]} =~ ^[3-5]?$ ]] || usage_error "play takes a number from 3 to 5"
+    play "$operand"
     ;;
 status | state | stop)
     expect_no_operand

@@ -19,10 +19,22 @@ package struct ClusterVisualizationPage: Sendable {
     /// It is `'self'` for the live page, and `'none'` for a page that plays recordings.
     private let connectSource: String
 
+    private var style = PageSource.style
+    private var scripts = PageSource.scripts
+
     /// Creates a page that plays recorded runs of the simulator.
     ///
     /// - Parameter recordings: The JSON object that the article "Recordings" describes.
     package init(playing recordings: String) { self.init(recordings, fetchingFrom: "'none'") }
+
+    /// Creates a page that another program extends, and that may fetch from that program's server.
+    ///
+    /// The playground uses this, so that its own files are not compiled into `raftctl`.
+    package init(_ data: String, addingStyle extraStyle: String, script extraScript: String) {
+        self.init(data, fetchingFrom: "'self'")
+        style += extraStyle
+        scripts = PageSource.scripts(adding: [extraScript])
+    }
 
     private init(_ data: String, fetchingFrom connectSource: String) {
         self.data = data
@@ -39,8 +51,8 @@ package struct ClusterVisualizationPage: Sendable {
     ///
     /// It allows only the page's own style sheet and script, which it identifies by their digests.
     package var contentSecurityPolicy: String {
-        "default-src 'none'; script-src \(PageSource.scripts.cspHashSource); "
-            + "style-src \(PageSource.style.cspHashSource); img-src data:; connect-src \(connectSource); "
+        "default-src 'none'; script-src \(scripts.cspHashSource); "
+            + "style-src \(style.cspHashSource); img-src data:; connect-src \(connectSource); "
             + "base-uri 'none'; form-action 'none'"
     }
 
@@ -59,17 +71,17 @@ package struct ClusterVisualizationPage: Sendable {
         switch line {
         case #"<meta http-equiv="Content-Security-Policy" content="">"#:
             #"<meta http-equiv="Content-Security-Policy" content="\#(contentSecurityPolicy)">"#
-        case #"<link rel="stylesheet" href="page.css">"#: "<style>\(PageSource.style)</style>"
+        case #"<link rel="stylesheet" href="page.css">"#: "<style>\(style)</style>"
         case #"<script type="application/json" id="data"></script>"#:
             #"<script type="application/json" id="data">\#(data.escapedForScriptElement)</script>"#
-        case #"<script src="start.js"></script>"#: "<script>\(PageSource.scripts)</script>"
+        case #"<script src="start.js"></script>"#: "<script>\(scripts)</script>"
         case let line where line.hasPrefix("<script src="): nil
         default: String(line)
         }
     }
 }
 
-/// A server-rendered web page that has the same style as ``Page`` and reloads itself every 5 s.
+/// A server-rendered web page that has the same style as ``ClusterVisualizationPage`` and reloads itself every 5 s.
 package struct ServerRenderedPage: Sendable {
     /// A script that applies the light or dark theme that the user chose on a live page, or else
     /// the system's theme.
@@ -113,7 +125,12 @@ private enum PageSource {
     }
     static var template: String { files[0] }
     static let style = "\n" + files[1]
-    static let scripts = "\n" + files[2...].joined(separator: "\n")
+    static let scripts = scripts(adding: [])
+
+    /// Returns all scripts as one text, with the extra ones just before `start.js`, which runs last.
+    static func scripts(adding extraScripts: [String]) -> String {
+        "\n" + (files[2...].dropLast() + extraScripts + files.suffix(1)).joined(separator: "\n")
+    }
 }
 
 extension String {

@@ -40,6 +40,14 @@ package struct Request: Hashable, Sendable {
     /// The value of the `Content-Encoding` header, or `nil` if there is none.
     package var contentEncoding: String?
 
+    /// The value of the `Origin` header, in which a browser names the site that sent the request.
+    ///
+    /// It is `nil` if there is none.
+    package var origin: String?
+
+    /// The value of the `Authorization` header, or `nil` if there is none.
+    package var authorization: String?
+
     package var content: [UInt8] = []
 
     /// The host that the request is addressed to, in lowercase and without the port.

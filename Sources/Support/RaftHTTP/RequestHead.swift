@@ -20,6 +20,8 @@ struct RequestHead {
         request.ifNoneMatch = fields.values["if-none-match"]
         request.contentRange = fields.values["content-range"]
         request.contentEncoding = fields.values["content-encoding"]
+        request.origin = fields.values["origin"]
+        request.authorization = fields.values["authorization"]
         self.request = request
         framing = try fields.framing(limits)
         expectsContinue = fields.expectsContinue && line.isHTTP11
@@ -155,7 +157,7 @@ private struct HeaderFields {
 
     private static let knownNames = [
         "host", "content-length", "connection", "transfer-encoding", "if-match", "if-none-match",
-        "content-range", "content-encoding", "expect",
+        "content-range", "content-encoding", "expect", "origin", "authorization",
     ]
 
     private mutating func addField(named name: String, value: String) throws(Status) {
@@ -173,7 +175,8 @@ private struct HeaderFields {
             }
         case "content-length": contentLengths.append(value)
         case "transfer-encoding": transferEncodings.append(value.lowercased())
-        case "if-match", "if-none-match", "content-range", "content-encoding":
+        case "if-match", "if-none-match", "content-range", "content-encoding", "origin",
+            "authorization":
             // Several lines with the same field name form one comma-separated list (RFC 9110,
             // §5.3).
             values[name] = values[name].map { "\($0), \(value)" } ?? value

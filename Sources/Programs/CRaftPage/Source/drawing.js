@@ -38,7 +38,7 @@ class Drawing extends Lanes {
     this.drawFolds();
     this.drawAxis();
     this.drawSpans();
-    if (this.isFar || recording.isGrowing) this.drawGaps();
+    if (this.isFar || recording.marksGaps) this.drawGaps();
     this.drawServices();
     recording.peers.forEach((_, peer) => this.drawLane(peer));
     if (!this.isFar) this.drawDatagrams(selected);
@@ -84,6 +84,8 @@ class Drawing extends Lanes {
     this.captions = [];
     const ways = new Set();
     for (const datagram of recording.datagrams) {
+      // The label of a datagram that a story has not reached could otherwise appear before the cursor.
+      if (datagram.at > recording.horizon) continue;
       const piece = this.scale.pieceAtTime(datagram.at);
       if (piece.isFold && !piece.isOpen && !near.has(datagram)) continue;
       // Two that are sent at once are drawn side by side.
@@ -109,14 +111,8 @@ class Drawing extends Lanes {
     const isFuture = datagram.at > this.cursor.time;
     const down = datagram.to > datagram.from ? 1 : -1;
     const start = [from, this.y(datagram.from) + down * 6 * unit];
-    let end = [to, this.y(datagram.to) - down * 6 * unit];
     const isLost = datagram.arrives === undefined;
-    // It is lost before it comes to the lane of anybody else.
-    if (isLost) end = [from + 10 * unit * Math.abs(datagram.to - datagram.from), start[1] + down * 0.3 * this.laneHeight];
-    // A beginner should see which peer misses it.
-    if (isLost && this.recording.isPlain) {
-      end = [this.x(datagram.at + 0.8 * this.recording.latency), this.y(datagram.to) - down * 0.25 * this.laneHeight];
-    }
+    const end = isLost ? this.endOfLostArrow(datagram, start) : [to, this.y(datagram.to) - down * 6 * unit];
     const isHeartbeat = family === "heartbeat";
     c.globalAlpha = isNear ? 1 : isFuture ? 0.32 : isHeartbeat ? 0.6 : 0.95;
     this.arrow(start, end, family, datagram.says.reply !== undefined, isNear || isWrite ? 2.6 : isHeartbeat ? 1 : 1.6);
@@ -129,6 +125,17 @@ class Drawing extends Lanes {
     const least = !this.recording.isPlain ? (isHeartbeat ? 90 : 26) : isHeartbeat && datagram.says.reply ? Infinity : isHeartbeat ? 20 : 0;
     const isWanted = isNear || isWrite || this.pixels * this.recording.latency >= least * unit;
     if (isWanted) this.captions.push([datagram, start, end, isHeartbeat ? colours.quiet : colours[family]]);
+  }
+
+  /** Where the arrow of a lost datagram ends, given where it starts. */
+  endOfLostArrow(datagram, [x, y]) {
+    const down = datagram.to > datagram.from ? 1 : -1;
+    // A beginner should see which peer misses it.
+    if (this.recording.isPlain) {
+      return [this.x(datagram.at + 0.8 * this.recording.latency), this.y(datagram.to) - down * 0.25 * this.laneHeight];
+    }
+    // It is lost before it comes to the lane of anybody else.
+    return [x + 10 * this.unit * Math.abs(datagram.to - datagram.from), y + down * 0.3 * this.laneHeight];
   }
 
   /** Puts words beside an arrow where there is room. */

@@ -23,9 +23,9 @@ class Cursor {
 }
 
 class Player {
-  constructor(page) {
+  constructor(page, drawing = new Drawing(page.lanes, page.overview)) {
     this.page = page;
-    this.drawing = new Drawing(page.lanes, page.overview);
+    this.drawing = drawing;
     this.why = new WhyPanel(page["why-body"], (item) => this.explain(item));
     this.list = new EventList(page["event-list"], (event) => this.select(event));
     this.cards = new StateCards(page.cards);
@@ -52,7 +52,7 @@ class Player {
   show(recording) {
     this.recording = recording;
     plainSince = recording.isPlain ? recording.begin : undefined;
-    this.scale = new TimeScale(recording);
+    this.scale = recording.makeScale();
     this.selected = undefined;
     this.isPlaying = this.isFollowing = false;
     this.drawing.show(recording, this.scale);

@@ -96,6 +96,12 @@ class Recording {
   /** Whether it goes on while it is looked at. */
   get isGrowing() { return false; }
 
+  /** Whether the times without a leader are marked even in a close view. */
+  get marksGaps() { return this.isGrowing; }
+
+  /** Returns the time axis that suits this recording. */
+  makeScale() { return new TimeScale(this); }
+
   /** For each peer, the stretches in which it looks the same. */
   get stretches() { return this.peers.map((_, peer) => stretchesOf(this, peer)); }
 

@@ -1,6 +1,6 @@
 "use strict";
 
-/* Puts the page together: recorded runs with their story, or a live cluster. */
+/* Puts the page together: recorded runs with their story, a live cluster, or the playground. */
 
 const page = Object.fromEntries([...document.querySelectorAll("[id]")].map((one) => [one.id, one]));
 const data = JSON.parse(page.data.textContent || "null") ?? {};
@@ -82,4 +82,6 @@ page["help-button"].addEventListener("click", () => {
   drawLegend();
 });
 
-window.player = data.live ? new LiveCluster(data.live).player : startRecorded();
+// Only the page that raftplay serves has the playground's scripts.
+if (data.playground) window.player = new Playground(data.playground).player;
+else window.player = data.live ? new LiveCluster(data.live).player : startRecorded();

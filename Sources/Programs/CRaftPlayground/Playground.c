@@ -1,0 +1,28 @@
+#include "CRaftPlayground.h"
+
+// CRaftPage/Page.c explains why the files are embedded by the C compiler.
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const char style[] = {
+#embed "Source/playground.css"
+    , 0};
+
+static const char script[] = {
+#embed "Source/observed.js"
+    ,
+#embed "Source/explanations.js"
+    ,
+#embed "Source/stretched.js"
+    ,
+#embed "Source/peers.js"
+    ,
+#embed "Source/replay.js"
+    ,
+#embed "Source/layout.js"
+    ,
+#embed "Source/playground.js"
+    , 0};
+
+const char *playground_style(void) { return style; }
+
+const char *playground_script(void) { return script; }

@@ -1,0 +1,91 @@
+/* Rearranges the lessons' page for the playground, and adds the elements that only the playground has. */
+
+/** The entries of the lessons' legend that can appear in the playground. */
+const PLAYGROUND_LEGEND = new Set([
+  "lead", "stand", "fall", "yes", "crash", "pause", "start", "leader", "candidate", "follower", "paused", "down", "lease",
+  "timer", "term", "vote", "reply", "preVote", "heartbeat", "transfer", "lost", "ballots",
+]);
+
+const PLAYGROUND_KEYS = {
+  "Tab, Enter": "reach and press any button",
+  "← →": "select the previous or the next message, and show its JSON",
+  "Space": "pause or continue, unless a button has the focus",
+};
+
+/** Creates an element, and makes it known under its id like those of the HTML file. */
+function addToPage(name, id, attributes, ...children) {
+  page[id] = element(name, { id, ...attributes }, ...children);
+  return page[id];
+}
+
+function buildPlaygroundPage(playground) {
+  document.body.classList.add("playground", "brief");
+  document.body.dataset.mode = "live";
+  document.title = "Raft playground";
+  buildHeader(playground);
+  buildExplanation(playground);
+  page.peers = playground.panel.element;
+  page["lanes-box"].after(page.peers);
+  buildFooter(playground.settings);
+  buildHelp();
+  addEventListener("resize", () => playground.player.layOut());
+}
+
+function buildHeader(playground) {
+  // The headline is the page's only status, so that a screen reader announces each change of leader.
+  page.news.remove();
+  page.title.setAttribute("role", "status");
+  page.title.textContent = "Connecting…";
+  page.details.hidden = false;
+  page.details.title = "Also show pre-votes, probes and repeated messages";
+  // The player's own listener would open the panels of a lesson.
+  page.details.replaceWith(page.details = page.details.cloneNode(true));
+  page.details.addEventListener("click", () => {
+    page.details.ariaPressed = String(page.details.ariaPressed !== "true");
+    playground.toggleDetails();
+  });
+  const backToLive = () => {
+    playground.showLive();
+    page.replay.focus();
+  };
+  page.details.before(
+    addToPage("button", "back-to-live", { type: "button", class: "primary", onclick: backToLive }, "Back to live"),
+    addToPage("button", "replay", { type: "button", onclick: () => playground.replay() }, "Replay this election"));
+}
+
+function buildExplanation({ player }) {
+  page.story.hidden = false;
+  page.story.ariaLabel = "What just happened";
+  page.passage.after(addToPage("p", "rule", { class: "quiet" }));
+  page["passage-back"].ariaLabel = "Previous step";
+  page["passage-back"].title = "Previous step (←)";
+  page["passage-on"].title = "Next step (→)";
+  page["passage-back"].addEventListener("click", () => player.story.goBack());
+  page["passage-on"].addEventListener("click", () => player.story.goOn());
+  page.story.append(addToPage("pre", "datagram", { "hidden": true, "tabindex": "0", "aria-label": "The datagram" }));
+  page.headline.after(addToPage("div", "replay-controls", { "role": "group", "aria-label": "Replay" },
+    addToPage("span", "replay-position", { class: "quiet" }), page["passage-back"],
+    addToPage("button", "replay-play", { type: "button", onclick: () => player.toggle() }, "Pause"), page["passage-on"]));
+}
+
+function buildFooter({ hasLessons }) {
+  const lessons = hasLessons
+    ? [element("a", { href: "lessons/index.html", target: "_blank" }, "Lessons about Raft")]
+    : ["For lessons, run ", element("code", {}, "swift run raftsim --stories lessons"), " and reload."];
+  page.source.append(
+    element("span", {}, "Click an arrow to read its datagram. Arrows are drawn wider than they are, and each peer "
+      + "reports its own timer and lease every 50 ms."),
+    element("span", {}, ...lessons));
+}
+
+function buildHelp() {
+  LEGEND.splice(0, LEGEND.length, ...LEGEND.filter(([name]) => PLAYGROUND_LEGEND.has(name)));
+  const keys = Object.entries(PLAYGROUND_KEYS).flatMap(([key, effect]) => (
+    [element("dt", {}, element("kbd", {}, key)), element("dd", {}, effect)]));
+  const faults = Object.values(FAULT_WORDS).flatMap(({ button, help }) => (
+    [element("dt", {}, element("b", {}, button)), element("dd", {}, help)]));
+  page.help.querySelector(".keys").replaceChildren(...faults, ...keys);
+  // The letter keys of a lesson zoom and fold, which the playground does not offer.
+  page.letters.checked = false;
+  page.letters.closest("p").hidden = true;
+}

@@ -1,0 +1,235 @@
+/* Turns the server's records (see Timeline.swift) into a recording that the lessons' player can draw.
+
+   A peer's state comes from two sources. Its replies to GetState show everything, but arrive only every 50 ms, and an
+   election is over sooner than that. So its datagrams count too: a peer that sends a RequestVote is a candidate, and
+   one that sends an AppendEntries is the leader. */
+
+/** The time from the tail of an arrow to its head, in microseconds. The relay sees a datagram at one instant only, so
+    this is nominal, and `StretchedScale` makes it wide enough to see. */
+const FLIGHT_TIME = 0.5;
+
+/** For how long after a broadcast its other copies, or the replies to it, are drawn side by side, in microseconds. */
+const BROADCAST_TIME = 3e5;
+
+/** For how long an equal datagram counts as a repetition, in microseconds. */
+const REPEAT_TIME = { heartbeat: 5e5, other: 2.5e6 };
+
+/** For each fault, the cause of its event in a recording, and that of the event that undoes it. */
+const FAULT_CAUSES = {
+  "kill": { begin: "killed", end: "started" },
+  "power-off": { begin: "lostPower", end: "started" },
+  "freeze": { begin: "paused", end: "resumed" },
+  "cut-off": { begin: "linksCut", end: "linksMended" },
+};
+
+/** The datagrams of the paper's election, and the guard's shortcut. All other kinds are details. */
+const MAIN_KINDS = new Set(["vote", "voteReply", "heartbeat", "append", "heartbeatReply", "transfer"]);
+
+class ObservedRecording extends Recording {
+  /** In a replay, each datagram has its own place on the time axis. Live, the copies of a broadcast share one. */
+  constructor(settings, { isReplay }) {
+    super({
+      title: "Playground", peers: settings.peers, plain: true, end: 0, events: [], datagrams: [],
+      heartbeat: settings.heartbeatMilliseconds * 1000,
+      electionTimeout: settings.electionTimeoutMilliseconds.map((milliseconds) => milliseconds * 1000),
+    });
+    this.isReplay = isReplay;
+    this.majority = Math.floor(this.peers.length / 2) + 1;
+    /** How wide an arrow is drawn, measured in the time that takes up the same width. */
+    this.latency = isReplay ? 1e6 : 2.5e5;
+    /** The times at which arrows start. */
+    this.departures = [];
+  }
+
+  get isGrowing() { return !this.isReplay; }
+
+  get marksGaps() { return true; }
+
+  makeScale() { return new StretchedScale(this); }
+
+  /** Replaces the contents of the recording with what these records show. */
+  load(records, showsDetails) {
+    this.begin = records[0].at;
+    this.end = Math.max(this.end, records.at(-1).at + FLIGHT_TIME);
+    this.events = [];
+    this.datagrams = [];
+    this.lives = this.peers.map(() => []);
+    for (const item of this.arrange(records, showsDetails)) {
+      if (item.isDatagram) this.observeDatagram(item);
+      else this.observePeer(item);
+    }
+    this.timers = this.lives.map((life) => life.map(({ at, after }) => ({ at, timer: after.timer })));
+  }
+
+  /** Parses the datagrams among the records, decides which get an arrow and where, and returns all in that order. */
+  arrange(records, showsDetails) {
+    const faults = this.peers.map(() => null);
+    const lastShown = new Map();
+    const broadcasts = new Map();
+    const items = [];
+    this.departures = [];
+    for (const record of records) {
+      if (record.datagram === undefined) {
+        faults[this.peers.indexOf(record.peer)] = record.fault;
+        items.push(record);
+        continue;
+      }
+      const datagram = this.parseDatagram(record);
+      items.push(datagram);
+      datagram.isShown = showsDetails || (this.isMain(datagram, faults) && !isRepetition(datagram, lastShown));
+      if (!datagram.isShown) continue;
+      // The copies of a broadcast, and the replies to them, have the same sequence number.
+      const key = `${datagram.says.seq} ${datagram.kind}`;
+      if (!this.isReplay && datagram.at - broadcasts.get(key) < BROADCAST_TIME) {
+        datagram.at = broadcasts.get(key);
+      } else {
+        broadcasts.set(key, datagram.at);
+        this.departures.push(datagram.at);
+      }
+    }
+    return items.sort((one, other) => one.at - other.at);
+  }
+
+  parseDatagram({ at, from, to, lostAt, datagram: text }) {
+    const says = JSON.parse(text);
+    return {
+      at, text, says, kind: kindOf(says), isDatagram: true, from: this.peers.indexOf(from), to: this.peers.indexOf(to),
+      lostAt: lostAt === null ? undefined : this.peers.indexOf(lostAt),
+    };
+  }
+
+  /** Returns whether a datagram is shown even without details. Pre-votes are if their sender cannot reach a
+      majority, because they explain why its term does not climb. */
+  isMain({ kind, from, to }, faults) {
+    const isMajorityLost = faults.filter((fault) => !fault).length < this.majority;
+    if (kind === "preVote") return isMajorityLost || faults[from] === "cut-off";
+    if (kind === "preVoteReply") return isMajorityLost && !faults[to];
+    return MAIN_KINDS.has(kind);
+  }
+
+  observeDatagram(datagram) {
+    const { at, from, to, kind, lostAt, says: { args, reply } } = datagram;
+    const sender = this.latestState(from);
+    if (kind === "vote" && args.term > sender.term) {
+      this.update(from, at, { role: "candidate", term: args.term, vote: args.candidateId, leader: null, timer: null });
+    } else if (kind === "voteReply" && reply.voteGranted && reply.term >= sender.term && sender.role !== "leader") {
+      this.update(from, at, { role: "follower", term: reply.term, vote: this.peers[to] });
+    } else if ((kind === "heartbeat" || kind === "append") && args.term >= sender.term) {
+      this.update(from, at, { role: "leader", term: args.term, leader: args.leaderId, timer: null });
+    } else if (kind === "heartbeatReply" && reply.success && reply.term >= sender.term) {
+      this.update(from, at, { role: "follower", term: reply.term, leader: this.peers[to] });
+    }
+    const arrives = datagram.isShown ? at + FLIGHT_TIME : at;
+    if (datagram.isShown) {
+      this.datagrams.push({
+        ...datagram, index: this.datagrams.length, arrives: lostAt === undefined ? arrives : undefined,
+      });
+    }
+    if (lostAt !== undefined) return;
+    if (kind === "voteReply") this.countVote(datagram, arrives);
+    if (kind === "transfer") this.update(to, at, { takeOverOrder: args });
+  }
+
+  /** Adds a reply to the tally of the candidate that receives it. */
+  countVote({ from, to, says: { reply } }, at) {
+    const { votes, term } = this.latestState(to);
+    if (!votes || reply.term < term) return;
+    const side = reply.voteGranted ? "granted" : "refused";
+    this.update(to, at, { votes: { ...votes, [side]: [...new Set([...votes[side], this.peers[from]])] } });
+  }
+
+  observePeer({ at, peer: id, fault, report }) {
+    const peer = this.peers.indexOf(id);
+    const before = this.latestState(peer);
+    if (fault !== (before.fault ?? null)) {
+      const because = fault ? FAULT_CAUSES[fault].begin : FAULT_CAUSES[before.fault].end;
+      // A frozen peer cannot say what has become of its timer and its lease.
+      const state = fault === "freeze" ? { fault, timer: null, lease: null } : { fault };
+      this.append({ peer, at, because, state });
+    } else if (!report && before.process === "running") {
+      this.append({ peer, at, because: "unreachable" });
+    }
+    if (!report) return;
+    const { role, term, vote, leader, holdsLease, timer } = report;
+    this.update(peer, at, {
+      role, term, vote, leader, lease: holdsLease ? before.lease ?? [at, null] : null,
+      timer: timer === null ? null : at + timer * 1000,
+    });
+  }
+
+  /** Records that a running peer has a new state. */
+  update(peer, at, changes) {
+    const before = this.latestState(peer);
+    // The last datagrams of a dead or frozen peer must not bring it back to life.
+    if (before.fault && before.fault !== "cut-off") return;
+    const isNewTerm = changes.term > before.term;
+    const after = { ...before, ...(isNewTerm && { vote: null, leader: null, votes: null }), ...changes };
+    after.votes = after.role === "candidate" ? after.votes ?? { granted: [this.peers[peer]], refused: [] } : null;
+    if (after.role !== "leader") after.lease = null;
+    const kind = transitionOf(before, after, this.peers[peer]);
+    const says = kind ? [{ kind, text: TRANSITION_WORDS[kind](after, before) }] : [];
+    this.append({ peer, at, because: "reported", state: after, says });
+  }
+
+  /** Adds an event, but never before the previous one, because the player finds events by a binary search. */
+  append(event) {
+    this.addEvent({ ...event, at: Math.max(event.at, this.events.at(-1)?.at ?? 0) });
+  }
+
+  latestState(peer) { return this.lives[peer].at(-1)?.after ?? this.firstStates[peer]; }
+
+  /** The events with a transition of this kind, such as "leadershipWon". */
+  transitions(kind) { return this.events.filter((event) => event.says[0]?.kind === kind); }
+
+  /** The events that begin or end a fault. A fault that the records begin with is left out, because it is older. */
+  get faultEvents() {
+    return this.events.filter(({ previous, before, after }) => previous && (before.fault ?? null) !== (after.fault ?? null));
+  }
+
+  /** The times without a leader. */
+  get gaps() {
+    // The lanes begin a moment after the records do, which is no gap.
+    return super.gaps.filter(({ from }) => from > this.begin);
+  }
+}
+
+/** Returns whether an equal datagram was shown a moment ago, and remembers this one otherwise. */
+function isRepetition({ at, from, to, kind, says }, lastShown) {
+  const { term, voteGranted } = says.args ?? says.reply;
+  // The guard sends its order to one follower after the other, and only the first one matters.
+  const key = `${from} ${kind === "transfer" ? "" : to} ${kind} ${term} ${voteGranted}`;
+  const isAppendEntries = says.rpc === "AppendEntries";
+  if (at - lastShown.get(key) < REPEAT_TIME[isAppendEntries ? "heartbeat" : "other"]) return true;
+  lastShown.set(key, at);
+  return false;
+}
+
+/** Returns the most important difference between two states of a peer, under the name of its log event. */
+function transitionOf(before, after, id) {
+  if (before.process === "none") return undefined;
+  const isNewTerm = after.term > before.term;
+  if (after.role === "leader") return before.role !== "leader" || isNewTerm ? "leadershipWon" : undefined;
+  if (before.role === "leader") return "leadershipLost";
+  if (after.role === "candidate") return isNewTerm ? "electionStarted" : undefined;
+  if (after.vote !== null && after.vote !== id && (isNewTerm || before.vote === null)) return "voteGranted";
+  if (after.leader !== null && (isNewTerm || after.leader !== before.leader)) return "following";
+  return undefined;
+}
+
+/** What the tooltip says about the sign of each transition. */
+const TRANSITION_WORDS = {
+  leadershipWon: ({ term }) => `leads term ${term}`,
+  leadershipLost: (_, { term }) => `no longer leads term ${term}`,
+  electionStarted: ({ term }) => `starts an election in term ${term}`,
+  voteGranted: ({ term, vote }) => `votes for peer ${vote} in term ${term}`,
+  following: ({ term, leader }) => `follows peer ${leader}, the leader of term ${term}`,
+};
+
+/** Returns the index of the peer that acts as the leader, or -1 if there is none.
+
+    A frozen leader does not act. A cut-off leader does until its lease ends, or until a later term has a leader. */
+function actingLeaderOf(states) {
+  const leaderTerm = Math.max(...states.map(({ role, term }) => (role === "leader" ? term : 0)));
+  return states.findIndex(({ process, role, term, fault, lease }) => (
+    process === "running" && role === "leader" && term === leaderTerm && (!fault || lease)));
+}

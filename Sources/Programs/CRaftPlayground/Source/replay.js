@@ -1,0 +1,104 @@
+/* The replay of an election, one message at a time. The player treats it like the story of a lesson. */
+
+/** How long an arrow takes to grow, and how long a step stays when the replay plays by itself, in milliseconds. */
+const STEP_ANIMATION = 450;
+const STEP_DURATION = 2500;
+
+/** How much of the time before the first step is shown, in microseconds. It includes the old leader's last heartbeat. */
+const LEAD_IN = 1.1e6;
+
+/** Returns the events and datagrams of the last election in a recording, from the fault that caused it until the
+    followers have answered the new leader. */
+function electionSteps(recording) {
+  const wins = recording.transitions("leadershipWon");
+  const win = wins.at(-1);
+  if (!win) return [];
+  const previousWin = wins.at(-2)?.at ?? -1;
+  const candidacies = recording.transitions("electionStarted").filter(({ at }) => at > previousWin && at <= win.at);
+  const start = (candidacies[0] ?? win).at;
+  const faults = recording.faultEvents.filter(({ at }) => at > previousWin && at <= start);
+  const cause = faults.findLast(({ before }) => before.role === "leader") ?? faults.at(-1);
+  const isPartOfElection = ({ at, kind, says }) => {
+    const { term } = says.args ?? says.reply;
+    if (says.rpc === "AppendEntries") return term === win.after.term && at < win.at + BROADCAST_TIME;
+    if (kind === "transfer") return term === win.after.term - 1;
+    return says.rpc === "RequestVote" && at > start - BROADCAST_TIME && at < win.at + BROADCAST_TIME;
+  };
+  // The sort is stable, so an event comes before the datagram that revealed it.
+  return [cause, ...candidacies, win, ...recording.datagrams.filter(isPartOfElection)]
+    .filter(Boolean).sort((one, other) => one.at - other.at);
+}
+
+class Replay {
+  constructor(player, recording, steps) {
+    this.player = player;
+    this.recording = recording;
+    this.steps = steps;
+    this.position = 0;
+    /** How long the current step has been shown, in milliseconds. */
+    this.elapsed = 0;
+  }
+
+  /** The time that the cursor moves to for a step: the head of its arrow, or the moment of its event. */
+  endOf(step) { return step.isDatagram ? step.at + FLIGHT_TIME : step.at; }
+
+  /** Fits the whole election into the picture. */
+  frame() {
+    const { scale, drawing } = this.player;
+    const from = scale.drawn(this.steps[0].at - LEAD_IN);
+    const to = scale.drawn(this.endOf(this.steps.at(-1)));
+    // The room on the right is for the tally of votes and for the last label.
+    drawing.view = { from, to: to + (to - from) * 0.06 };
+  }
+
+  /** Shows a step. Unless it `isAnimated`, the cursor is at the step's end at once. */
+  goTo(position, isAnimated) {
+    const step = this.steps[position];
+    if (!step) return;
+    this.position = position;
+    this.elapsed = isAnimated ? 0 : STEP_ANIMATION;
+    this.departure = this.player.scale.drawn(this.player.cursor.time);
+    this.player.selected = step;
+    this.moveCursor();
+  }
+
+  moveCursor() {
+    const { player, player: { scale } } = this;
+    const step = this.steps[this.position];
+    const share = this.elapsed / STEP_ANIMATION;
+    if (share >= 1) {
+      player.moveTo(this.endOf(step), step.isEvent ? step.index : this.lastEventOf(step));
+    } else {
+      player.moveTo(scale.time(this.departure + share * (scale.drawn(this.endOf(step)) - this.departure)));
+    }
+  }
+
+  lastEventOf(datagram) { return this.recording.indexAt(this.endOf(datagram)); }
+
+  get isAtEnd() { return this.position === this.steps.length - 1; }
+
+  /** Lets this many milliseconds pass. A replay that plays by itself goes on to the next step when one has been read. */
+  advance(passed) {
+    const wasMoving = this.elapsed < STEP_ANIMATION;
+    this.elapsed += passed;
+    if (wasMoving) this.moveCursor();
+    if (!this.player.isPlaying || this.elapsed < STEP_DURATION) return;
+    if (this.isAtEnd) this.player.pause();
+    else this.goTo(this.position + 1, !prefersReducedMotion());
+  }
+
+  /** Hides what comes after the cursor. The player calls this whenever the cursor has moved. */
+  follow({ time }) { this.recording.horizon = time; }
+
+  goOn() {
+    this.player.pause();
+    this.goTo(this.position + 1, !prefersReducedMotion());
+  }
+
+  goBack() {
+    this.player.pause();
+    this.goTo(this.position - 1, false);
+  }
+}
+
+function prefersReducedMotion() { return matchMedia("(prefers-reduced-motion: reduce)").matches; }
