@@ -649,6 +649,38 @@ def tells_every_story(browser, directory):
         keeps_services_within_leases(browser, name)
 
 
+def check_lanes_fit(browser, where):
+    """Fails if the reader has to scroll to see a lane or the Next button."""
+    settle(browser)
+    hidden = browser.run("""['lanes', 'passage-on'].filter((id) =>
+        page[id].getBoundingClientRect().bottom + scrollY > innerHeight)""")
+    check(not hidden, f"{where}: below the edge of the window: {hidden}")
+
+
+def fits_a_small_window(browser, directory):
+    """At 1280 x 720, every step of every lesson shows all lanes and the Next button without scrolling."""
+    browser.resize(1280, 720)
+    for name in STORIES:
+        browser.open(f"file://{directory}/{name}.html")
+        for place in range(browser.run("data.passages.length")):
+            browser.run(f"player.story.tell({place})")
+            check_lanes_fit(browser, f"{name}, step {place + 1}")
+            shows_its_words(browser, name, place + 1)
+    browser.open(f"file://{directory}/split-vote.html#4")
+    browser.run("page['passage-more'].open = true")
+    check_lanes_fit(browser, "with the longer explanation open")
+    browser.resize(1280, 660)
+    check_lanes_fit(browser, "after the window has shrunk")
+    browser.resize(1280, 900)
+
+
+def marks_every_fold(browser, directory):
+    """A lesson that begins with a simplified run hides the marks of folds, so its second run must not be folded."""
+    browser.open(f"file://{directory}/split-vote.html")
+    browser.run("player.story.tell(data.passages.length - 1)")
+    check(browser.run("player.scale.isAllOpen || player.drawing.restsHeight > 0"), "a rest is folded without a mark")
+
+
 def plays_a_story(browser, directory):
     """Page Down plays one step and stops, and once more is there at once; Play goes on by itself."""
     browser.open(f"file://{directory}/{STORIES[0]}.html")
@@ -745,6 +777,10 @@ def main():
             browser.use_theme(False)
             tells_every_story(browser, directory)
             print("light: tells every story")
+            fits_a_small_window(browser, directory)
+            print("light: fits a small window")
+            marks_every_fold(browser, directory)
+            print("light: marks every fold")
             plays_a_story(browser, directory)
             print("light: plays a story")
             lists_the_lessons(browser, directory)

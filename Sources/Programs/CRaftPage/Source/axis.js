@@ -2,13 +2,17 @@
 
 /* Maps moments and peers to places in the picture, and draws the axis of time above the lanes. */
 
+/** In a lower lane, the labels of neighbouring peers would overlap, so the page scrolls instead. */
+const MIN_LANE_HEIGHT = 64;
+/** The margin below the last lane. */
+const BELOW_LANES = 10;
+
 class Axis extends Brush {
   layOut() {
     const unit = this.unit = parseFloat(getComputedStyle(document.documentElement).fontSize) / 15;
     const width = this.canvas.parentElement.clientWidth || 300;
     const count = this.recording.peers.length;
     this.isNarrow = width < 560 * unit;
-    this.laneHeight = (count <= 3 ? 112 : count <= 5 ? 92 : count <= 7 ? 74 : 64) * unit;
     /** At which share of a lane its peer is: the terms below need as much room in every lane. */
     this.middle = count <= 7 ? 0.54 : 0.46;
     /** The buttons of the rests have a row of their own, above the marks of the axis. */
@@ -16,9 +20,23 @@ class Axis extends Brush {
     this.restsHeight = hasRests ? 26 * unit : 0;
     this.axisHeight = this.restsHeight + (hasRests ? 24 : 30) * unit;
     this.top = this.axisHeight + (this.spans.length ? 24 : 4) * unit + (this.services.length || this.requests.length ? 30 * unit : 0);
+    this.laneHeight = this.chooseLaneHeight(count);
     this.plot = { left: (this.isNarrow ? 68 : 92) * unit, right: width - (!this.hasLog || this.isNarrow ? 12 : this.recording.commands ? 156 : 132) * unit };
-    this.resize(width, this.top + count * this.laneHeight + 10 * unit);
+    this.resize(width, this.top + count * this.laneHeight + BELOW_LANES * unit);
     this.overview.layOut();
+  }
+
+  /** Returns the height of each of `count` lanes, in pixels. A lesson shrinks its lanes to fit the window, so that the
+      reader sees the sentence and every peer at once. `this.top` must already be set. */
+  chooseLaneHeight(count) {
+    const { unit } = this;
+    const preferred = (count <= 3 ? 112 : count <= 5 ? 92 : count <= 7 ? 74 : 64) * unit;
+    const { classList } = document.body;
+    // Paper has no window to fit, and a narrow picture needs the full height for the log above each lane.
+    if (!classList.contains("lesson") || classList.contains("printed") || this.isNarrow) return preferred;
+    const firstLaneTop = this.canvas.getBoundingClientRect().top + scrollY + this.top;
+    const available = document.documentElement.clientHeight - firstLaneTop - BELOW_LANES * unit;
+    return Math.min(preferred, Math.max(MIN_LANE_HEIGHT * unit, Math.floor(available / count)));
   }
 
   get pixels() { return (this.plot.right - this.plot.left) / (this.view.to - this.view.from); }

@@ -12,6 +12,7 @@ class Story {
     this.steps = passages;
     player.story = this;
     page.story.hidden = false;
+    document.body.classList.add("lesson");
     page.speed.parentElement.hidden = true;
     this.links = this.steps.map((_, place) => element("a", { href: `#${place + 1}`, title: `Step ${place + 1}` }, `${place + 1}`));
     page.steps.append(...this.links);
@@ -20,6 +21,9 @@ class Story {
     page["passage-on"].addEventListener("click", () => this.goOn());
     page["passage-back"].addEventListener("click", () => this.goBack());
     addEventListener("hashchange", () => this.tell(location.hash.slice(1) - 1));
+    // The lanes get the part of the window that the narration leaves free.
+    addEventListener("resize", () => player.layOut());
+    new ResizeObserver(() => player.layOut()).observe(page.story);
   }
 
   /** Goes to a step: a little farther than its event, so that one sees what begins there. */
@@ -41,6 +45,8 @@ class Story {
   look(place, isClose) {
     const { recording, at, sights, notes } = this.steps[place];
     this.turnTo(recording);
+    // Without "Details", nothing marks a folded rest, so the time axis would skip it unnoticed.
+    if (document.body.classList.contains("brief") && !this.player.scale.isAllOpen) this.player.toggleFolds();
     const before = this.steps[place - 1];
     const start = before?.recording === recording && !isClose ? before.at : at;
     this.player.frameMoments([start, at, ...sights], notes.length ? 0.42 : undefined);
