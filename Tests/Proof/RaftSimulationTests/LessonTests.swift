@@ -57,6 +57,15 @@ struct LessonTests {
         }
     }
 
+    @Test("the run with the split vote shows no pre-vote, and the lesson says that it is left out")
+    func splitVoteLeavesOutPreVotes() throws {
+        let lesson = try #require(Lesson.all.first { $0.name == "split-vote" })
+        let recording = try #require(lesson.recordings.first)
+        #expect(!recording.datagrams.contains { $0.content.contains(#""preVote":true"#) })
+        #expect(!recording.events.contains { $0.hasObservation(.preVoteStarted) })
+        #expect(lesson.passages.first?.details?.contains("leaves out the pre-votes") == true)
+    }
+
     @Test(
         "the first two lessons introduce their technical terms in order, at most one per step",
         arguments: zip(

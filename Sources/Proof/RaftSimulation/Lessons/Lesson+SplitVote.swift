@@ -5,99 +5,119 @@ extension Lesson {
         var lesson = Lesson(
             "split-vote", "A split vote",
             "Two peers stand for election at the same time, and neither gets a majority.")
+        lesson.narrateSplitVote()
+        lesson.narrateElectionSlots()
+        return lesson
+    }
+
+    private mutating func narrateSplitVote() {
         let race = SplitVoteScenario()
         let one = race.first
         let other = race.second
-        lesson.addScriptedRun(race.runWithSplitVote(), as: "Timers alone, as in the paper")
-        lesson.narrate(
+        addScriptedRun(race.runWithSplitVote(), as: "With random timers alone") {
+            $0 = $0.simplified(from: SplitVoteScenario.start, showingTimers: true)
+        }
+        narrate(
             .nextEvent(.lostPower, to: 1),
-            "Peer 1, the leader, loses its power: no more heartbeats reset the election timers.",
+            "Peer 1, the leader, loses its power, so its heartbeats no longer restart the election timers.",
             [.eventHappened(.lostPower, to: 1), .electionTimeouts(between: 300, and: 600)],
             """
-            The grey slopes are the timers. With each heartbeat, a follower draws a new length at \
-            random, between 300 and 600 ms.
-            """)
-        lesson.narrate(
-            .whenPeerLogs(other, .preVoteStarted),
-            "By chance, the timers of peers \(race.candidateNames) run out within a millisecond.",
-            [.bothLogged(one, other, .preVoteStarted, within: .milliseconds(1))],
-            """
-            That is rare. This run was chosen from \(race.seed) runs, in which everything else was \
-            the same.
+            The grey slopes are the timers. With each heartbeat, a follower picks a new random \
+            timeout between 300 and 600 ms. The picture shows a real run, but leaves out the \
+            pre-votes that raftd adds to the basic algorithm.
             """, view: .unfolded)
-        lesson.narrate(
+        narrate(
+            .nextEvent(.timeout, to: other),
+            "By chance, the timers of peers \(race.candidateNames) run out less than a millisecond apart.",
+            [.bothTimedOut(one, other, within: .milliseconds(1))],
+            "That is rare. The simulator tried \(race.seed) runs to find this one.",
+            view: .close, notes: [one: "timeout", other: "timeout"])
+        narrate(
             .whenPeerLogs(other, .electionStarted),
-            "Both enter term 2, vote for themselves and ask for votes.",
+            "Both peers become candidates in term 2, vote for themselves, and ask the others for votes.",
             [.is(one, .candidate, in: 2), .is(other, .candidate, in: 2)],
             """
-            For this story, one datagram was lost and two were late. Otherwise peer \
-            \(max(one, other)) would have heard that peer \(min(one, other)) asks, and would have \
-            let it go first.
-            """)
-        lesson.narrate(
+            The short delay after each timeout is the pre-vote, which the picture leaves out. It \
+            would normally make peer \(max(one, other)) let peer \(min(one, other)) go first. To \
+            force a split vote, the simulator drops one pre-vote request and delays two vote \
+            requests.
+            """, notes: [one: "candidate", other: "candidate"])
+        narrate(
             .firstSatisfying(race.splitVoteAssertion(for: other)),
-            "Each has two of five votes, and the fifth voter is dead: the votes are split.",
+            "The vote is split: each candidate has two votes, but needs three of the five.",
             [
                 race.splitVoteAssertion(for: one), race.splitVoteAssertion(for: other),
                 .eventHappened(.lostPower, to: 1),
             ],
-            "The circles are the answers: a full one is a yes, and a crossed one is a no.",
-            view: .close,
+            """
+            The circles show the answers to each candidate: a full circle is a yes, and a crossed \
+            circle is a no. The empty circle is peer 1, which is down and cannot break the tie.
+            """, view: .close,
             notes: [race.voters[0]: "voted for \(one)", race.voters[1]: "voted for \(other)"])
-        lesson.narrate(
+        narrate(
             .whenPeerLogs(other, .electionLost),
-            "Both give up, so term 2 has no leader, and each sets a new random timer.",
+            "Both candidates give up and set new random timers, so term 2 has no leader.",
             [
                 .logged(one, "lost the election for term 2"),
                 .logged(other, "lost the election for term 2"),
             ],
+            """
+            The candidates keep asking peer 1, but get no answer. In the Raft paper, a candidate \
+            waits for a whole election timeout and then tries again. In raftd, a candidate that \
+            was refused a vote gives up sooner, and retries after a shorter random delay.
+            """, notes: [one: .timer, other: .timer])
+        let earlyTimeout = LessonAssertion.onePeerTimesOut(among: [one, other], aheadBy: 20)
+        narrate(
+            .firstSatisfying(earlyTimeout),
+            "This time, one timer runs out well before the other.", [earlyTimeout],
             notes: [one: .timer, other: .timer])
-        lesson.narrate(
-            .whenAnyPeerLogs(.preVoteStarted),
-            "This time the timers differ: one runs out well before the other.",
-            [.onePeerStartsPreVote(among: [one, other], aheadBy: 20)],
-            view: .unfolded, notes: [one: .timer, other: .timer])
-        lesson.narrate(
+        narrate(
             .whenAnyPeerLogs(.leadershipWon),
-            "That peer asks alone, gets the votes, and leads term 3.",
+            "That peer is the only candidate, so it wins the election and leads term 3.",
             [.anyPeerLeads(term: 3)],
             """
-            This is why timeouts are random: it is unlikely that two peers draw the same twice. \
-            There may be terms without a leader, but never two leaders in one term.
+            This is why the timeouts are random: two peers are unlikely to time out together twice \
+            in a row. A term may have no leader, but it never has two.
             """)
-        var cluster = ScriptedCluster(lessonOf: 5)
+    }
+
+    private mutating func narrateElectionSlots() {
+        var cluster = ScriptedCluster(lessonOf: 5, hasService: false)
         cluster.run(for: .milliseconds(120))
         cluster.powerOff(1)
         cluster.run(for: .milliseconds(400))
-        lesson.addScriptedRun(cluster, as: "As raftd does it")
-        lesson.narrate(
+        addScriptedRun(cluster, as: "As raftd does it")
+        narrate(
             .nextEvent(.lostPower, to: 1),
-            "The same again, but now the followers do not only wait.",
-            [.eventHappened(.lostPower, to: 1)])
-        lesson.narrate(
+            "In a second run, the leader loses its power again, and raftd avoids the split vote.",
+            [.eventHappened(.lostPower, to: 1)],
+            "This picture shows every message, including those that raftd adds to the basic algorithm."
+        )
+        narrate(
             .whenPeerLogs(5, .leaderSuspected),
-            """
-            They ask the silent leader, get no answer, and suspect it long before a timer runs \
-            out.
-            """,
-            [.logged(2, "suspects leader 1"), .logged(5, "suspects leader 1")])
-        lesson.narrate(
+            "The followers probe the silent leader, get no answer, and suspect it before their timers run out.",
+            [.logged(2, "suspects leader 1"), .logged(5, "suspects leader 1")],
+            "A probe is a message that asks the leader whether it is still there.")
+        narrate(
             .whenPeerLogs(2, .preVoteStarted),
-            "They stand in turn, 10 ms apart: peer 2 is the first.",
+            "The followers take turns to start an election, 10 ms apart, and peer 2 goes first.",
             [.votes(for: 2, by: [2]), .electionTimer(of: 3, expiresIn: 10)],
+            "Peer 2 begins with a pre-vote, which asks the others whether they would vote for it.",
             notes: [3: .timer, 4: .timer, 5: .timer])
-        lesson.narrate(
+        narrate(
             .whenPeerLogs(2, .leadershipWon),
-            "Peer 2 leads term 2 before the next peer's turn has come.",
+            "Peer 2 wins the election and leads term 2 before it is the next peer's turn.",
             [.logged(2, "leads term 2 with 3 of 5 votes")],
-            "So votes are split only if datagrams are lost, or if the peers are far apart.")
-        return lesson
+            "So a vote is split only if messages are lost, or take longer than a turn to arrive.")
     }
 }
 
 /// A run in which the leader of five peers dies, and two followers become candidates at nearly the
 /// same time.
 private struct SplitVoteScenario {
+    /// The time at which the lesson's picture begins, when peer 1 has already been elected.
+    static let start = TrueTime(microseconds: 20_000)
+
     private let cluster: ScriptedCluster
 
     /// The seed of the run.
@@ -120,7 +140,8 @@ private struct SplitVoteScenario {
         var seed: UInt64 = 0
         while true {
             seed += 1
-            var cluster = ScriptedCluster(lessonOf: 5, isProbing: false, seed: seed)
+            var cluster = ScriptedCluster(
+                lessonOf: 5, hasService: false, isProbing: false, seed: seed)
             cluster.run(for: .milliseconds(120))
             let timers = (2...5).sorted {
                 cluster.timeUntilElection(of: $0) < cluster.timeUntilElection(of: $1)

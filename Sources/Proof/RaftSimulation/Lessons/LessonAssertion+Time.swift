@@ -34,15 +34,15 @@ extension LessonAssertion {
         }
     }
 
-    /// Asserts that one of `peers` is starting a pre-vote well ahead of all other peers.
+    /// Asserts that one of `peers` is timing out well ahead of all other peers.
     ///
-    /// No other peer's election timer may expire within the given number of milliseconds.
-    static func onePeerStartsPreVote(among peers: [Int], aheadBy duration: Int64) -> LessonAssertion
-    {
-        timingAssertion("one candidate asks again, \(duration) ms or more before any other peer") {
+    /// No other peer's election timer may expire within the given number of milliseconds. Only a
+    /// simplified recording has timeout events.
+    static func onePeerTimesOut(among peers: [Int], aheadBy duration: Int64) -> LessonAssertion {
+        timingAssertion("one peer times out \(duration) ms or more before any other peer") {
             scene in
             guard let first = scene.peer, peers.contains(first),
-                scene.event.hasObservation(.preVoteStarted)
+                scene.event.cause.kind == .timeout
             else { return false }
             return scene.peers.filter { $0 != first }.allSatisfy { other in
                 let deadline = scene.state(of: other)?.electionDeadline ?? .never

@@ -80,18 +80,15 @@ struct LessonAssertion: Sendable {
         }
     }
 
-    /// Asserts that two peers logged the same kind of event at nearly the same time.
+    /// Asserts that the latest election timeouts of two peers are at most `duration` apart.
     ///
-    /// Their latest events of this kind may be at most `duration` apart.
-    static func bothLogged(
-        _ one: Int, _ other: Int, _ kind: Observation.Kind, within duration: Duration
-    ) -> LessonAssertion {
-        LessonAssertion(
-            text: "\(kind) at peer \(one) and at peer \(other), at most \(duration) apart"
-        ) {
+    /// Only a simplified recording has timeout events.
+    static func bothTimedOut(_ one: Int, _ other: Int, within duration: Duration) -> LessonAssertion
+    {
+        LessonAssertion(text: "peer \(one) and peer \(other) timed out at most \(duration) apart") {
             scene in
-            guard let one = scene.lastEvent(of: one, where: { $0.hasObservation(kind) })?.time,
-                let other = scene.lastEvent(of: other, where: { $0.hasObservation(kind) })?.time
+            guard let one = eventHappened(.timeout, to: one).check(scene),
+                let other = eventHappened(.timeout, to: other).check(scene)
             else { return nil }
             return abs(one - other) <= duration.microseconds ? min(one, other) : nil
         }

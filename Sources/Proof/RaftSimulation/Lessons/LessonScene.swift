@@ -121,7 +121,9 @@ struct TimelineLabel: ExpressibleByStringInterpolation, Sendable {
 
     func resolvedText(for peer: Int, in scene: LessonScene) -> String {
         let state = scene.state(of: peer)
-        if text == nil, state?.inspection.votes != nil { return "timer has run out" }
+        // A simplified recording has a timeout event in place of the pre-votes.
+        let isTimingOut = scene.peer == peer && scene.event.cause.kind == .timeout
+        if text == nil, isTimingOut || state?.inspection.votes != nil { return "timer has run out" }
         // In a recording that is simplified for beginners, times count from the start of the
         // picture.
         let origin = scene.recording.isSimplified ? scene.recording.begin : .zero
