@@ -35,7 +35,7 @@ final class PlaygroundCluster {
         peers = try (1...size).map { try PlaygroundPeer(NodeID($0), raftd: raftd, in: directory) }
         relay = Relay(between: peers, codec: codec)
         poller = try StatePoller(codec: codec)
-        try FileUtilities.write(configuration + "\n", to: directory.clusterFile)
+        try FileUtilities.write(configuration, to: directory.clusterFile)
         for peer in peers { try peer.start() }
     }
 
@@ -47,7 +47,7 @@ final class PlaygroundCluster {
             // With probing, the followers would notice a silent leader before their timers run
             // out. Without it, they hold the election that the paper describes.
             json.write(false, "probing")
-            json.writeList("peers", of: peers) { peer, json in
+            json.writeList(of: peers, "peers") { peer, json in
                 json.write(peer.id.number, "id")
                 json.write("\(peer.relaySocket.localAddress)", "address")
             }

@@ -42,7 +42,8 @@ final class StatePoller {
     func receiveReports(from peers: [PlaygroundPeer]) throws(SystemError) -> [StateReport] {
         try socket.receiveWaiting(atMost: 64).compactMap { datagram in
             guard case .reply(.state(let report), _, round)? = try? codec.decode(datagram.bytes),
-                peers.contains(where: { $0.id == report.id && $0.privateAddress == datagram.source })
+                peers.contains(where: { $0.id == report.id && $0.privateAddress == datagram.source }
+                )
             else { return nil }
             return report
         }

@@ -80,10 +80,10 @@ struct Timeline {
 
     private mutating func addRecord(_ writeFields: (inout JSONWriter) -> Void) {
         let time = max(.now, (recent.last?.time ?? start) + .microseconds(1))
-        let record = JSONWriter.objectLine { json in
-            json.write(UInt64((time - start).microseconds), "at")
-            writeFields(&json)
-        }
+        var json = JSONWriter()
+        json.write(UInt64((time - start).microseconds), "at")
+        writeFields(&json)
+        let record = String(decoding: json.finish(), as: UTF8.self)
         unpublished.append(record)
         recent.append((time, record))
         while recent.count > Self.maximumRecords || time - recent[0].time > Self.keptDuration {

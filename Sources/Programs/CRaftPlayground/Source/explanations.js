@@ -1,14 +1,15 @@
 /* The sentences that say what has just happened and why. An explanation has a `text`, and the `rule` behind it. */
 
-/** The rules, each with its source. The quotations are from Figure 2 of the Raft paper (Ongaro and Ousterhout, 2014). */
+/** The rules, each with its source. Figure 2 is that of the Raft paper (Ongaro and Ousterhout, 2014). */
 const PLAYGROUND_RULES = {
   heartbeat: "Figure 2, Leaders: send heartbeats to each server, and “repeat during idle periods to prevent election "
     + "timeouts”.",
   timeout: "Figure 2, Followers: “If election timeout elapses without receiving AppendEntries RPC from current leader "
     + "or granting vote to candidate: convert to candidate”.",
-  campaign: "Figure 2, Candidates: increment currentTerm, vote for self, and “send RequestVote RPCs to all other servers”.",
-  grant: "Figure 2, RequestVote: grant the vote “if votedFor is null or candidateId, and candidate’s log is at least as "
-    + "up-to-date as receiver’s log”.",
+  campaign: "Figure 2, Candidates: increment currentTerm, vote for self, and “send RequestVote RPCs to all other "
+    + "servers”.",
+  grant: "Figure 2, RequestVote: grant the vote “if votedFor is null or candidateId, and candidate’s log is at least "
+    + "as up-to-date as receiver’s log”.",
   majority: "Figure 2, Candidates: “If votes received from majority of servers: become leader”.",
   higherTerm: "Figure 2, All Servers: “If RPC request or response contains term T > currentTerm: set currentTerm = T, "
     + "convert to follower”.",
@@ -21,7 +22,8 @@ const PLAYGROUND_RULES = {
   preVote: "Not in Figure 2: the pre-vote is an addition (Raft dissertation, §9.6).",
   lease: "Not in Figure 2: the lease is an addition. It ends before the next leader’s lease can begin.",
   stepDown: "Not in Figure 2: a leader without a majority steps down (Raft dissertation, §6.2).",
-  timeoutNow: "Not in Figure 2: TimeoutNow skips the election timeout (Raft dissertation, §3.10). The vote is the usual one.",
+  timeoutNow: "Not in Figure 2: TimeoutNow skips the election timeout (Raft dissertation, §3.10). The vote is the "
+    + "usual one.",
   extension: "Not in Figure 2: raftd adds this message to the paper’s two.",
 };
 
@@ -33,26 +35,30 @@ function explanation(text, rule) { return { text, rule: PLAYGROUND_RULES[rule] }
 
 /** Returns the explanation for the present moment of the live view. */
 function explainPresent(recording) {
-  const states = recording.states(Infinity);
+  const states = recording.latestStates;
   const leader = actingLeaderOf(states);
-  const healthy = states.filter(({ fault }) => !fault).length;
+  const healthy = countHealthy(states);
   if (healthy < recording.majority) return explainLostMajority(recording, states, healthy);
   const news = latestNews(recording);
   if (news) return explainEvent(recording, news);
   if (leader < 0) {
-    return explanation("There is no leader. The first follower whose election timer runs out will ask for votes.", "timeout");
+    return explanation("There is no leader. The first follower whose election timer runs out will ask for "
+      + "votes.", "timeout");
   }
   return explanation(`Peer ${recording.peers[leader]} sends a heartbeat every second, and each one resets a follower’s `
     + "election timer. Break the leader with one of its buttons, and watch the others replace it.", "heartbeat");
 }
 
+function countHealthy(states) { return states.filter(({ fault }) => !fault).length; }
+
 /** Returns the recent event that matters most, or `undefined` if the cluster has been calm. */
 function latestNews(recording) {
   const wins = recording.transitions("leadershipWon");
-  const lostLeases = recording.events.filter(({ before, after }) => before.lease && !after.lease && after.role === "leader"
-    && after.process === "running");
-  const minor = [...lostLeases, ...recording.transitions("leadershipLost")]
-    .filter((event) => !wins.some((win) => win.at <= event.at && event.at < win.at + RESULT_TIME) || !event.after.fault);
+  // A cut-off leader steps down shortly after its successor is elected, which must not hide that result.
+  const isOvershadowed = ({ at, after }) => (
+    after.fault && wins.some((win) => win.at <= at && at < win.at + RESULT_TIME));
+  const minor = [...recording.expiredLeases, ...recording.transitions("leadershipLost")]
+    .filter((event) => !isOvershadowed(event));
   // The first election needs no explanation, because the viewer has not done anything yet.
   const results = wins.filter((win) => win.after.term > 1);
   const latest = [...recording.faultEvents, ...results, ...minor].sort((one, other) => one.index - other.index).at(-1);
@@ -63,18 +69,18 @@ function explainLostMajority(recording, states, healthy) {
   const { peers, majority } = recording;
   const leader = states.findIndex(({ role, process }) => role === "leader" && process === "running");
   if (leader >= 0) {
-    return explanation(`Peer ${peers[leader]} can no longer reach a majority (${majority} of ${peers.length} peers), so it `
-      + "cannot renew its lease and will step down.", "stepDown");
+    return explanation(`Peer ${peers[leader]} can no longer reach a majority (${majority} of ${peers.length} peers), `
+      + "so it cannot renew its lease and will step down.", "stepDown");
   }
   if (states.every(({ process }) => process !== "running")) {
-    return explanation(`No peer is running, and a leader needs ${majority} of ${peers.length} votes. Restore ${majority} `
-      + "peers.", "majority");
+    return explanation(`No peer is running, and a leader needs ${majority} of ${peers.length} votes. Restore `
+      + `${majority} peers.`, "majority");
   }
   const term = Math.max(...states.map((state) => state.term));
-  const votes = Math.max(1, healthy);
-  return explanation(`No leader can be elected: that takes a majority of ${majority} votes, and at most ${votes} can be `
-    + `collected. The term stays at ${term}, because a peer first asks with a pre-vote whether it could win, and raises `
-    + "its term only if a majority says yes.", "noMajority");
+  const reachable = healthy > 1 ? `only ${healthy} peers can reach each other` : "no peer can reach another";
+  return explanation(`A leader needs a majority of ${majority} votes, but ${reachable}. The term stays at ${term}, `
+    + "because a peer first asks with a pre-vote whether it could win, and raises its term only if a majority says "
+    + "yes.", "noMajority");
 }
 
 // Events --------------------------------------------------------------------------------------------------------------
@@ -93,22 +99,34 @@ function explainEvent(recording, event) {
           + "so it steps down and follows.", "higherTerm")
         : explanation(`${name} has heard from no majority for an election timeout, so it steps down.`, "stepDown");
     case "voteGranted": return explanation(`${eventSentence(recording, event)}.`, "grant");
-    case "following": return explanation(`${eventSentence(recording, event)}.`, "respond");
-    default:
-      return before.lease && !after.lease
-        ? explanation(`${name} has lost its lease, because no majority answers its heartbeats. It would stop its `
-          + "service now, before another peer can start it.", "lease")
-        : explanation(`${eventSentence(recording, event)}.`, "persistent");
+    default: return explainQuietEvent(name, event);
   }
+}
+
+/** Explains an event that has no sign in the picture. */
+function explainQuietEvent(name, { before, after }) {
+  if (before.lease && !after.lease) {
+    return explanation(`${name} has lost its lease, because no majority answers its heartbeats. It would stop its `
+      + "service now, before another peer can start it.", "lease");
+  }
+  if (after.lease && !before.lease) {
+    return explanation(`${name} now holds the lease, because a majority has answered its heartbeats and no earlier `
+      + "lease can still be running. It would start its service now.", "lease");
+  }
+  if (after.process !== "running") return explanation(`${name} does not answer.`);
+  return explanation(`${name} reports that it is a ${after.role} in term ${after.term}.`);
 }
 
 function explainFault(name, { before, after: { fault } }) {
   const what = {
-    "kill": "was killed with kill -9", "power-off": "has lost its power", "freeze": "is frozen", "cut-off": "is cut off",
+    "kill": "was killed with kill -9",
+    "power-off": "has lost its power",
+    "freeze": "is frozen",
+    "cut-off": "is cut off",
   }[fault];
   if (before.role !== "leader") {
-    return explanation(`${name} ${what}. It was not the leader, and the others are still a majority, so they can do `
-      + "without it.", "majority");
+    return explanation(`${name} ${what}. It was not the leader, and the cluster works as long as a majority of its `
+      + "peers can reach each other.", "majority");
   }
   if (fault === "kill") {
     return explanation(`${name}, the leader, ${what}. Its guard, a small companion process, survives and sees that at `
@@ -120,7 +138,9 @@ function explainFault(name, { before, after: { fault } }) {
 }
 
 function explainRestore(name, fault) {
-  if (fault === "freeze") return explanation(`${name} continues, and reads the datagrams that have waited for it.`, "respond");
+  if (fault === "freeze") {
+    return explanation(`${name} continues, and reads the datagrams that have waited for it.`, "respond");
+  }
   if (fault === "cut-off") {
     return explanation(`${name} is connected again. If the others have moved on to a later term, it adopts that term.`,
       "higherTerm");
@@ -129,37 +149,42 @@ function explainRestore(name, fault) {
     "persistent");
 }
 
-/** Returns why a peer became a candidate, as the beginning of a sentence. */
-function candidacyReason(recording, name, { before, after: { term, takeOverOrder } }) {
-  if (takeOverOrder?.term === term - 1) {
-    const sender = takeOverOrder.leaderDead ? `The guard of peer ${takeOverOrder.leaderId}` : `Peer ${takeOverOrder.leaderId}`;
-    return `${sender} sent TimeoutNow, so ${name.toLowerCase()} did not wait for its timer. It`;
+/** Returns why a peer became a candidate. The cause is the one that the winner's heartbeats name. */
+function candidacyReason(recording, name, { at, index, before, after: { term } }) {
+  const peer = name.toLowerCase();
+  const lastFault = recording.faultEvents.findLast((event) => event.at <= at);
+  const isMajorityBack = lastFault && !lastFault.after.fault && at - lastFault.at < recording.timeout[1]
+    && countHealthy(recording.states(index)) === recording.majority;
+  if (before.role === "candidate") return `Nobody has won term ${term - 1}, so ${peer} has tried again.`;
+  if (isMajorityBack) return `A majority can be reached again, so ${peer}’s pre-vote has succeeded.`;
+  switch (recording.causes.get(term)) {
+    case "timeout": return `${name}’s election timer ran out without a heartbeat.`;
+    case "refused": return `The dead leader’s guard sent TimeoutNow, so ${peer} did not wait for its timer.`;
+    case "handover": return `The leader sent TimeoutNow, so ${peer} did not wait for its timer.`;
+    case "start": return `The cluster has just started, so ${peer} did not wait for its timer.`;
+    default: return `${name} found that the cluster had no leader.`;
   }
-  if (term === 1) return `The cluster is new, and ${name.toLowerCase()} goes first. It`;
-  if (before.role === "candidate") return `Nobody has won term ${term - 1}, so ${name.toLowerCase()} tries again. It`;
-  // A timer that had run out long before was not the reason for this moment: a majority was missing until now.
-  const isAfterLostMajority = recording.datagrams.some(({ kind, says }) => kind === "preVoteReply" && says.reply.term === term - 1)
-    && recording.faultEvents.some((event) => !event.after.fault);
-  if (isAfterLostMajority) return `A majority is back, and ${name.toLowerCase()} was the first to win a pre-vote. It`;
-  return `${name}’s election timer ran out without a heartbeat. It`;
 }
 
 function explainCandidacy(recording, name, event) {
-  const { term, takeOverOrder } = event.after;
-  const rule = takeOverOrder?.term === term - 1 ? "timeoutNow" : "timeout";
-  return explanation(`${candidacyReason(recording, name, event)} becomes a candidate in term ${term}, and votes for itself.`, rule);
+  const { term } = event.after;
+  const rules = { timeout: "timeout", refused: "timeoutNow", handover: "timeoutNow" };
+  return explanation(`${candidacyReason(recording, name, event)} It becomes a candidate in term ${term}, and votes for `
+    + "itself.",
+    rules[recording.causes.get(term)] ?? "campaign");
 }
 
 function explainWin(recording, name, event) {
   const { peers, majority } = recording;
   const { term } = event.after;
-  const candidacy = recording.transitions("electionStarted").find((one) => one.peer === event.peer && one.after.term === term);
+  const candidacy = recording.transitions("electionStarted")
+    .find((one) => one.peer === event.peer && one.after.term === term);
   if (recording.isReplay || !candidacy) {
-    return explanation(`${name} has the votes of a majority (at least ${majority} of ${peers.length}), so it leads term `
-      + `${term}.`, "majority");
+    return explanation(`${name} has the votes of a majority (at least ${majority} of ${peers.length}), so it leads `
+      + `term ${term}.`, "majority");
   }
-  return explanation(`${candidacyReason(recording, name, candidacy)} asked for votes, got a majority, and now leads term `
-    + `${term}.`, "majority");
+  return explanation(`${candidacyReason(recording, name, candidacy)} It asked for votes, got a majority, and now leads `
+    + `term ${term}.`, "majority");
 }
 
 // Datagrams -----------------------------------------------------------------------------------------------------------
@@ -185,19 +210,25 @@ function explainContent(recording, datagram) {
     case "preVote":
       return explanation(`${sender} asks ${receiver} with a pre-vote whether it could win term ${args.term}, without `
         + "raising its own term yet.", "preVote");
-    case "preVoteReply":
-      return explanation(`${sender} replies that it would ${reply.voteGranted ? "" : "not "}vote for ${receiver}.`, "preVote");
+    case "preVoteReply": {
+      const verb = reply.voteGranted ? "would" : "would not";
+      return explanation(`${sender} replies that it ${verb} vote for ${receiver}.`, "preVote");
+    }
     case "heartbeat":
       return explanation(`${sender}, the leader of term ${args.term}, sends ${receiver} a heartbeat: an AppendEntries `
         + "without entries.", "heartbeat");
     case "append": return explanation(`${sender}, the leader, sends ${receiver} entries for its log.`, "replicate");
     case "heartbeatReply":
-      return reply.success
-        ? explanation(`${sender} accepts ${receiver} as the leader of term ${reply.term}, and resets its election timer.`, "respond")
-        : explanation(`${sender}, which is in term ${reply.term}, rejects an AppendEntries from ${receiver}.`, "staleTerm");
+      if (reply.success) {
+        return explanation(`${sender} accepts ${receiver} as the leader of term ${reply.term}, and resets its election `
+          + "timer.", "respond");
+      }
+      return explanation(`${sender}, which is in term ${reply.term}, rejects an AppendEntries from `
+        + `${receiver}.`, "staleTerm");
     case "transfer": {
       const origin = args.leaderDead ? `The guard of the dead ${sender.toLowerCase()}` : sender;
-      return explanation(`${origin} sends TimeoutNow, which tells ${receiver} to start an election at once.`, "timeoutNow");
+      return explanation(`${origin} sends TimeoutNow, which tells ${receiver} to start an election at `
+        + "once.", "timeoutNow");
     }
     default:
       return explanation(`${sender} sends ${receiver} ${reply ? "its reply to " : ""}a ${rpc} message.`, "extension");
@@ -210,6 +241,7 @@ function explainVoteReply(recording, { at, from, says: { reply } }, sender, rece
       + `${reply.term}.`, "grant");
   }
   const { term, vote } = recording.state(from, recording.indexAt(at));
-  const reason = term === reply.term && vote !== null ? `, because it has already voted for peer ${vote} in term ${term}` : "";
+  const hasVoted = term === reply.term && vote !== null;
+  const reason = hasVoted ? `, because it has already voted for peer ${vote} in term ${term}` : "";
   return explanation(`${sender} refuses its vote to ${receiver}${reason}.`, "grant");
 }

@@ -2,8 +2,8 @@
 
 /** The entries of the lessons' legend that can appear in the playground. */
 const PLAYGROUND_LEGEND = new Set([
-  "lead", "stand", "fall", "yes", "crash", "pause", "start", "leader", "candidate", "follower", "paused", "down", "lease",
-  "timer", "term", "vote", "reply", "preVote", "heartbeat", "transfer", "lost", "ballots",
+  "lead", "stand", "fall", "yes", "crash", "cut", "pause", "start", "leader", "candidate", "follower",
+  "paused", "down", "lease", "timer", "vote", "reply", "preVote", "heartbeat", "transfer", "lost", "ballots",
 ]);
 
 const PLAYGROUND_KEYS = {
@@ -46,6 +46,7 @@ function buildHeader(playground) {
   });
   const backToLive = () => {
     playground.showLive();
+    playground.showPanels();
     page.replay.focus();
   };
   page.details.before(
@@ -65,7 +66,8 @@ function buildExplanation({ player }) {
   page.story.append(addToPage("pre", "datagram", { "hidden": true, "tabindex": "0", "aria-label": "The datagram" }));
   page.headline.after(addToPage("div", "replay-controls", { "role": "group", "aria-label": "Replay" },
     addToPage("span", "replay-position", { class: "quiet" }), page["passage-back"],
-    addToPage("button", "replay-play", { type: "button", onclick: () => player.toggle() }, "Pause"), page["passage-on"]));
+    addToPage("button", "replay-play", { type: "button", onclick: () => player.toggle() }, "Pause"),
+    page["passage-on"]));
 }
 
 function buildFooter({ hasLessons }) {
@@ -73,8 +75,8 @@ function buildFooter({ hasLessons }) {
     ? [element("a", { href: "lessons/index.html", target: "_blank" }, "Lessons about Raft")]
     : ["For lessons, run ", element("code", {}, "swift run raftsim --stories lessons"), " and reload."];
   page.source.append(
-    element("span", {}, "Click an arrow to read its datagram. Arrows are drawn wider than they are, and each peer "
-      + "reports its own timer and lease every 50 ms."),
+    element("span", {}, "Click an arrow to read its datagram. Time is stretched at each arrow. Timers and leases are "
+      + "reported by the peers every 50 ms."),
     element("span", {}, ...lessons));
 }
 

@@ -11,6 +11,9 @@ const FLIGHT_TIME = 0.5;
 /** For how long after a broadcast its other copies, or the replies to it, are drawn side by side, in microseconds. */
 const BROADCAST_TIME = 3e5;
 
+/** How soon after a heartbeat a report must come to count as showing the timer that the heartbeat has reset. */
+const REPORT_DELAY = 2e5;
+
 /** For how long an equal datagram counts as a repetition, in microseconds. */
 const REPEAT_TIME = { heartbeat: 5e5, other: 2.5e6 };
 
@@ -19,8 +22,12 @@ const FAULT_CAUSES = {
   "kill": { begin: "killed", end: "started" },
   "power-off": { begin: "lostPower", end: "started" },
   "freeze": { begin: "paused", end: "resumed" },
-  "cut-off": { begin: "linksCut", end: "linksMended" },
+  "cut-off": { begin: "cutOff", end: "reconnected" },
 };
+
+// The lessons cut single links, and have no words for cutting off a whole peer.
+WORLD_WORDS.cutOff = { mark: "cut", text: "is cut off" };
+WORLD_WORDS.reconnected = { mark: "start", text: "is connected again" };
 
 /** The datagrams of the paper's election, and the guard's shortcut. All other kinds are details. */
 const MAIN_KINDS = new Set(["vote", "voteReply", "heartbeat", "append", "heartbeatReply", "transfer"]);
@@ -35,10 +42,14 @@ class ObservedRecording extends Recording {
     });
     this.isReplay = isReplay;
     this.majority = Math.floor(this.peers.length / 2) + 1;
-    /** How wide an arrow is drawn, measured in the time that takes up the same width. */
-    this.latency = isReplay ? 1e6 : 2.5e5;
-    /** The times at which arrows start. */
+    /** How wide an arrow is drawn, measured in the real time that takes up the same width. */
+    this.latency = isReplay ? 7e5 : 2.5e5;
+    /** The times at which arrows start, each with the width of its arrows. */
     this.departures = [];
+    /** The moments at which the cluster gained or lost its leader. */
+    this.leaderChanges = [];
+    /** For each term, why its election was held, as the leader's heartbeats say. */
+    this.causes = new Map();
   }
 
   get isGrowing() { return !this.isReplay; }
@@ -54,7 +65,11 @@ class ObservedRecording extends Recording {
     this.events = [];
     this.datagrams = [];
     this.lives = this.peers.map(() => []);
-    for (const item of this.arrange(records, showsDetails)) {
+    this.leaderChanges = [];
+    this.causes.clear();
+    const items = this.arrange(records, showsDetails);
+    this.attachResetTimers(items);
+    for (const item of items) {
       if (item.isDatagram) this.observeDatagram(item);
       else this.observePeer(item);
     }
@@ -67,6 +82,7 @@ class ObservedRecording extends Recording {
     const lastShown = new Map();
     const broadcasts = new Map();
     const items = [];
+    const lastTerm = Math.max(...records.map(({ report }) => (report?.role === "leader" ? report.term : 0)));
     this.departures = [];
     for (const record of records) {
       if (record.datagram === undefined) {
@@ -80,14 +96,31 @@ class ObservedRecording extends Recording {
       if (!datagram.isShown) continue;
       // The copies of a broadcast, and the replies to them, have the same sequence number.
       const key = `${datagram.says.seq} ${datagram.kind}`;
-      if (!this.isReplay && datagram.at - broadcasts.get(key) < BROADCAST_TIME) {
+      const isAppendEntries = datagram.says.rpc === "AppendEntries";
+      const isStep = this.isReplay && (!isAppendEntries || termOf(datagram) === lastTerm);
+      if (!isStep && datagram.at - broadcasts.get(key) < BROADCAST_TIME) {
         datagram.at = broadcasts.get(key);
       } else {
         broadcasts.set(key, datagram.at);
-        this.departures.push(datagram.at);
+        // Live, votes get more room than heartbeats, because they have labels to read.
+        const needsRoom = !this.isReplay && ["vote", "voteReply", "transfer"].includes(datagram.kind);
+        this.departures.push({ at: datagram.at, width: this.latency * (needsRoom ? 3 : 1) });
       }
     }
     return items.sort((one, other) => one.at - other.at);
+  }
+
+  /** Gives each reply to a heartbeat the timer that its sender reported next. The heartbeat has reset that timer, and
+      the picture should show the reset there, and not up to 50 ms later. */
+  attachResetTimers(items) {
+    const nextReports = new Map();
+    for (const item of [...items].reverse()) {
+      if (!item.isDatagram) nextReports.set(this.peers.indexOf(item.peer), item);
+      const next = nextReports.get(item.from);
+      if (item.kind === "heartbeatReply" && next?.report?.timer && next.at - item.at < REPORT_DELAY) {
+        item.resetTimer = next.at + next.report.timer * 1000;
+      }
+    }
   }
 
   parseDatagram({ at, from, to, lostAt, datagram: text }) {
@@ -113,25 +146,24 @@ class ObservedRecording extends Recording {
     if (kind === "vote" && args.term > sender.term) {
       this.update(from, at, { role: "candidate", term: args.term, vote: args.candidateId, leader: null, timer: null });
     } else if (kind === "voteReply" && reply.voteGranted && reply.term >= sender.term && sender.role !== "leader") {
-      this.update(from, at, { role: "follower", term: reply.term, vote: this.peers[to] });
+      // Granting a vote resets the timer, to a value that is unknown until the next report.
+      this.update(from, at, { role: "follower", term: reply.term, vote: this.peers[to], timer: null });
     } else if ((kind === "heartbeat" || kind === "append") && args.term >= sender.term) {
       this.update(from, at, { role: "leader", term: args.term, leader: args.leaderId, timer: null });
+      this.causes.set(args.term, args.cause);
     } else if (kind === "heartbeatReply" && reply.success && reply.term >= sender.term) {
-      this.update(from, at, { role: "follower", term: reply.term, leader: this.peers[to] });
+      const timer = datagram.resetTimer ?? sender.timer;
+      this.update(from, at, { role: "follower", term: reply.term, leader: this.peers[to], timer });
     }
-    const arrives = datagram.isShown ? at + FLIGHT_TIME : at;
     if (datagram.isShown) {
-      this.datagrams.push({
-        ...datagram, index: this.datagrams.length, arrives: lostAt === undefined ? arrives : undefined,
-      });
+      const arrives = lostAt === undefined ? at + FLIGHT_TIME : undefined;
+      this.datagrams.push({ ...datagram, index: this.datagrams.length, arrives });
     }
-    if (lostAt !== undefined) return;
-    if (kind === "voteReply") this.countVote(datagram, arrives);
-    if (kind === "transfer") this.update(to, at, { takeOverOrder: args });
+    if (kind === "voteReply" && lostAt === undefined) this.countVote(datagram);
   }
 
   /** Adds a reply to the tally of the candidate that receives it. */
-  countVote({ from, to, says: { reply } }, at) {
+  countVote({ at, from, to, says: { reply } }) {
     const { votes, term } = this.latestState(to);
     if (!votes || reply.term < term) return;
     const side = reply.voteGranted ? "granted" : "refused";
@@ -171,27 +203,51 @@ class ObservedRecording extends Recording {
     this.append({ peer, at, because: "reported", state: after, says });
   }
 
-  /** Adds an event, but never before the previous one, because the player finds events by a binary search. */
+  /** Adds an event, and records whether the cluster has gained or lost its leader by it. */
   append(event) {
-    this.addEvent({ ...event, at: Math.max(event.at, this.events.at(-1)?.at ?? 0) });
+    this.addEvent(event);
+    // The first records have not shown every peer yet, so the leader may still be among the others.
+    if (this.lives.some((life) => !life.length)) return;
+    const leader = this.latestStates[actingLeaderOf(this.latestStates)];
+    const hasLeader = Boolean(leader && !leader.fault);
+    if (hasLeader === this.leaderChanges.at(-1)?.hasLeader) return;
+    this.leaderChanges.push({ at: event.at, hasLeader, isCutOff: leader?.fault === "cut-off" });
   }
 
   latestState(peer) { return this.lives[peer].at(-1)?.after ?? this.firstStates[peer]; }
 
+  get latestStates() { return this.peers.map((_, peer) => this.latestState(peer)); }
+
   /** The events with a transition of this kind, such as "leadershipWon". */
   transitions(kind) { return this.events.filter((event) => event.says[0]?.kind === kind); }
 
+  /** The events in which a leader's lease has run out while it was still running. */
+  get expiredLeases() {
+    return this.events.filter(({ before, after }) => (
+      before.lease && !after.lease && after.role === "leader" && after.process === "running"));
+  }
+
   /** The events that begin or end a fault. A fault that the records begin with is left out, because it is older. */
   get faultEvents() {
-    return this.events.filter(({ previous, before, after }) => previous && (before.fault ?? null) !== (after.fault ?? null));
+    return this.events.filter(({ previous, before, after }) => (
+      previous && (before.fault ?? null) !== (after.fault ?? null)));
   }
 
   /** The times without a leader. */
   get gaps() {
-    // The lanes begin a moment after the records do, which is no gap.
-    return super.gaps.filter(({ from }) => from > this.begin);
+    return this.leaderChanges.flatMap(({ at: from, hasLeader, isCutOff }, index) => {
+      if (hasLeader) return [];
+      const to = this.leaderChanges[index + 1]?.at ?? this.end;
+      // The first gap began before the records did, so its length is unknown.
+      const what = isCutOff ? "reachable leader" : "leader";
+      const name = index === 0 || to - from < 1 ? `no ${what}` : `${roundSpanWords(to - from)} without a ${what}`;
+      return [{ from, to, tone: "bad", names: [name] }];
+    });
   }
 }
+
+/** Returns the term in a datagram, or `undefined` if it has none. */
+function termOf({ says }) { return (says.args ?? says.reply).term; }
 
 /** Returns whether an equal datagram was shown a moment ago, and remembers this one otherwise. */
 function isRepetition({ at, from, to, kind, says }, lastShown) {
@@ -212,7 +268,6 @@ function transitionOf(before, after, id) {
   if (before.role === "leader") return "leadershipLost";
   if (after.role === "candidate") return isNewTerm ? "electionStarted" : undefined;
   if (after.vote !== null && after.vote !== id && (isNewTerm || before.vote === null)) return "voteGranted";
-  if (after.leader !== null && (isNewTerm || after.leader !== before.leader)) return "following";
   return undefined;
 }
 
@@ -222,7 +277,6 @@ const TRANSITION_WORDS = {
   leadershipLost: (_, { term }) => `no longer leads term ${term}`,
   electionStarted: ({ term }) => `starts an election in term ${term}`,
   voteGranted: ({ term, vote }) => `votes for peer ${vote} in term ${term}`,
-  following: ({ term, leader }) => `follows peer ${leader}, the leader of term ${term}`,
 };
 
 /** Returns the index of the peer that acts as the leader, or -1 if there is none.

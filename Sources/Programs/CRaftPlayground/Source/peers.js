@@ -3,15 +3,16 @@
 /** For each fault, the text on its button, what the peer is then, and what the button does. */
 const FAULT_WORDS = {
   "kill": { button: "Kill", state: "killed", help: "kill -9 the process. Its guard survives, and tells the others." },
-  "power-off": { button: "Power off", state: "powered off", help: "Kill the process and its guard, so that nobody is told." },
+  "power-off": { button: "Power off", state: "powered off", help: "Kill the process and its guard. Nobody is told." },
   "freeze": { button: "Freeze", state: "frozen", help: "kill -STOP the process, as if it hung." },
   "cut-off": { button: "Cut off", state: "cut off", help: "Drop all its datagrams. The process keeps running." },
 };
 
 class PeerRow {
   /** `perform` is called with the peer's id and the name of an action. */
-  constructor(id, longestTimeout, perform) {
-    this.longestTimeout = longestTimeout;
+  constructor(id, { peers, timeout }, perform) {
+    this.size = peers.length;
+    this.longestTimeout = timeout[1];
     this.role = element("span", { class: "role" });
     this.bar = element("span");
     this.gaugeText = element("span");
@@ -28,7 +29,7 @@ class PeerRow {
 
   /** Shows the peer's state at a time. `isFirst` says whether its timer will run out before all others. */
   showState(state, time, isFirst) {
-    const { fault, process, role, term, lease, timer } = state;
+    const { fault, process, role, term, lease, timer, votes } = state;
     const isRunning = process === "running";
     const condition = FAULT_WORDS[fault]?.state ?? (process === "away" ? "does not answer" : "");
     const words = [condition, isRunning && `${role} in term ${term}`];
@@ -38,9 +39,11 @@ class PeerRow {
     const remaining = Math.max(0, timer - time);
     if (isRunning && role === "leader") {
       this.showGauge("lease", lease ? 1 : 0, lease ? "holds the lease" : "has no lease");
+    } else if (votes) {
+      this.showGauge("urgent", votes.granted.length / this.size, `has ${votes.granted.length} of ${this.size} votes`);
     } else if (isRunning && timer !== null) {
       const text = `times out ${isFirst ? "first, " : ""}in ${(remaining / 1e6).toFixed(1)} s`;
-      this.showGauge(isFirst ? "first" : "timer", remaining / this.longestTimeout, text);
+      this.showGauge(isFirst ? "urgent" : "timer", remaining / this.longestTimeout, text);
     } else {
       this.showGauge("none", 0, "");
     }
@@ -62,8 +65,8 @@ class PeerRow {
 }
 
 class PeerPanel {
-  constructor({ peers, timeout }, perform) {
-    this.rows = peers.map((id) => new PeerRow(id, timeout[1], perform));
+  constructor(recording, perform) {
+    this.rows = recording.peers.map((id) => new PeerRow(id, recording, perform));
     this.element = element("div", { id: "peers" }, ...this.rows.map((row) => row.element));
   }
 

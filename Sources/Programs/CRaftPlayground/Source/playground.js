@@ -24,7 +24,10 @@ class PlaygroundPlayer extends Player {
     this.why = { show() {} };
   }
 
+  /** The playground has no list of events and no slider. */
   showList() {}
+
+  update() { this.redraw(); }
 
   /** The picture may be dragged back as far as there are records. */
   get room() { return { from: Math.min(0, this.scale.end - LIVE_WIDTH), to: this.scale.end + LIVE_WIDTH / 5 }; }
@@ -214,7 +217,7 @@ class Playground {
   showPanels() {
     const { player, player: { recording, cursor, isFollowing, story, selected } } = this;
     // Live, the panels do not wait for the cursor, so that a click shows its effect at once.
-    const states = recording.states(isFollowing ? Infinity : cursor.index);
+    const states = isFollowing ? recording.latestStates : recording.states(cursor.index);
     this.panel.showStates(states, isFollowing ? recording.end : cursor.time);
     this.panel.showFaults(this.settings.peers.map((id) => this.records.findLast(({ peer }) => peer === id) ?? {}));
     this.showHeadline(states);
@@ -223,8 +226,7 @@ class Playground {
     setWords(page.passage, text);
     setWords(page.rule, rule);
     page.story.classList.toggle("problem", text === this.problem?.text);
-    setWords(page.datagram, selected?.text ?? "");
-    page.datagram.hidden = !selected?.isDatagram;
+    showDatagram(selected?.isDatagram ? selected.text : "");
 
     document.body.dataset.mode = story ? "replay" : isFollowing ? "live" : "paused";
     if (!story) return;
@@ -236,8 +238,11 @@ class Playground {
     const { isFollowing, story, recording } = this.player;
     const leader = actingLeaderOf(states);
     const { term, fault } = states[leader] ?? {};
-    const fact = leader < 0 ? "No leader" : `Peer ${recording.peers[leader]} leads term ${term}${fault ? ", but is cut off" : ""}`;
-    const headline = story ? `Replay: ${fact}` : !this.isConnected ? "Not connected" : isFollowing ? fact : `Paused: ${fact}`;
+    let headline = leader < 0 ? "No leader" : `Peer ${recording.peers[leader]} leads term ${term}`;
+    if (fault) headline += ", but is cut off";
+    if (story) headline = `Replay: ${headline}`;
+    else if (!this.isConnected) headline = "Not connected";
+    else if (!isFollowing) headline = `Paused: ${headline}`;
     setWords(page.title, headline);
     const tone = leader < 0 ? "bad" : fault ? "warning" : "good";
     page.headline.dataset.tone = story || this.isConnected ? tone : "unknown";
@@ -252,4 +257,12 @@ class Playground {
     if (isFollowing) return explainPresent(recording);
     return { text: "The picture is paused, but the cluster keeps running. Click an arrow to read its datagram." };
   }
+}
+
+/** Shows a datagram's JSON exactly as it was sent, and stresses the call over the envelope before it. */
+function showDatagram(text) {
+  page.datagram.hidden = !text;
+  if (text === page.datagram.textContent) return;
+  const call = Math.max(0, text.indexOf('"rpc":'));
+  page.datagram.replaceChildren(text.slice(0, call), element("b", {}, text.slice(call)));
 }

@@ -4,11 +4,11 @@
 const STEP_ANIMATION = 450;
 const STEP_DURATION = 2500;
 
-/** How much of the time before the first step is shown, in microseconds. It includes the old leader's last heartbeat. */
+/** How much of the time before the first step is shown, in microseconds. It has room for the last heartbeat. */
 const LEAD_IN = 1.1e6;
 
 /** Returns the events and datagrams of the last election in a recording, from the fault that caused it until the
-    followers have answered the new leader. */
+    followers have answered the new leader and it holds the lease. */
 function electionSteps(recording) {
   const wins = recording.transitions("leadershipWon");
   const win = wins.at(-1);
@@ -18,14 +18,16 @@ function electionSteps(recording) {
   const start = (candidacies[0] ?? win).at;
   const faults = recording.faultEvents.filter(({ at }) => at > previousWin && at <= start);
   const cause = faults.findLast(({ before }) => before.role === "leader") ?? faults.at(-1);
-  const isPartOfElection = ({ at, kind, says }) => {
-    const { term } = says.args ?? says.reply;
+  const lease = recording.lives[win.peer].find(({ at, before, after }) => at >= win.at && after.lease && !before.lease);
+  const isPartOfElection = (datagram) => {
+    const { at, kind, says } = datagram;
+    const term = termOf(datagram);
     if (says.rpc === "AppendEntries") return term === win.after.term && at < win.at + BROADCAST_TIME;
     if (kind === "transfer") return term === win.after.term - 1;
     return says.rpc === "RequestVote" && at > start - BROADCAST_TIME && at < win.at + BROADCAST_TIME;
   };
   // The sort is stable, so an event comes before the datagram that revealed it.
-  return [cause, ...candidacies, win, ...recording.datagrams.filter(isPartOfElection)]
+  return [cause, ...candidacies, win, lease, ...recording.datagrams.filter(isPartOfElection)]
     .filter(Boolean).sort((one, other) => one.at - other.at);
 }
 
@@ -77,7 +79,7 @@ class Replay {
 
   get isAtEnd() { return this.position === this.steps.length - 1; }
 
-  /** Lets this many milliseconds pass. A replay that plays by itself goes on to the next step when one has been read. */
+  /** Lets this many milliseconds pass. A replay that plays by itself then goes on to the next step. */
   advance(passed) {
     const wasMoving = this.elapsed < STEP_ANIMATION;
     this.elapsed += passed;

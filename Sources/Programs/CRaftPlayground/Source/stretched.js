@@ -4,16 +4,16 @@
    a whole election would fit into one pixel. So the time axis is stretched wherever an arrow starts. The order of
    events, and the times on the axis, stay true. */
 
-/** A time axis on which every arrow is `recording.latency` wide. */
+/** A time axis on which every arrow has a visible width. */
 class StretchedScale extends TimeScale {
   cut() {
     const { begin, end, departures } = this.recording;
     this.pieces = [];
     let last = begin;
-    for (const at of departures) {
+    for (const { at, width } of departures) {
       this.pieces.push({ from: last, to: at });
       last = at + FLIGHT_TIME;
-      this.pieces.push({ from: at, to: last, isArrow: true });
+      this.pieces.push({ from: at, to: last, arrowWidth: width });
     }
     this.pieces.push({ from: last, to: end });
     this.measure();
@@ -24,7 +24,7 @@ class StretchedScale extends TimeScale {
     this.width = 0;
     for (const piece of this.pieces) {
       piece.start = this.width;
-      piece.width = piece.isArrow ? this.recording.latency : piece.to - piece.from;
+      piece.width = piece.arrowWidth ?? piece.to - piece.from;
       this.width += piece.width;
     }
   }
@@ -41,7 +41,7 @@ class PlaygroundDrawing extends Drawing {
   layOut() {
     super.layOut();
     this.plot.left = 10 * this.unit;
-    this.middle = 0.56;
+    this.middle = 0.68;
     page.peers.style.setProperty("--lane-height", `${this.laneHeight}px`);
     page.peers.style.setProperty("--lanes-top", `${this.top}px`);
   }
@@ -55,6 +55,23 @@ class PlaygroundDrawing extends Drawing {
   seesFar() { return false; }
 
   drawNames() {}
+
+  /** The panel and the leader's bar already show the terms. */
+  drawTerms() {}
+
+  /** Names the shape of each election timer where it enters the picture. */
+  drawTimers(peer, base) {
+    super.drawTimers(peer, base);
+    const time = this.scale.time(this.view.from);
+    if (!this.recording.timerSpans(peer, time, time).length) return;
+    const { colours, plot, unit } = this;
+    this.label("election timer", plot.left + 6 * unit, base - 8 * unit, colours.quiet, { weight: "" });
+  }
+
+  /** A time without a leader can fill the whole picture, so its colour is paler than in a lesson. */
+  box(left, top, width, height, colour, alpha) {
+    super.box(left, top, width, height, colour, colour === this.colours.alarm ? 0.12 : alpha);
+  }
 
   /** Marks the whole seconds since the playground was started. */
   drawAxis() {
@@ -85,17 +102,42 @@ class PlaygroundDrawing extends Drawing {
     });
   }
 
-  /** Leaves out the arrows that have not started yet, whose tails would show at the edge. */
+  /** Also says where a lease has run out. */
+  drawLane(peer) {
+    const { colours, unit } = this;
+    for (const { at } of this.recording.expiredLeases.filter((event) => event.peer === peer)) {
+      const x = this.x(at);
+      const y = this.y(peer);
+      this.line([[x, y - 32 * unit], [x, y - 11 * unit]], colours.alarm, 2 * unit);
+      this.label("lease ends", x - this.textWidth("lease ends", 11, "600") - 4 * unit, y - 40 * unit, colours.alarm);
+    }
+    super.drawLane(peer);
+  }
+
   drawDatagram(datagram, ...rest) {
-    if (datagram.at < this.recording.horizon) super.drawDatagram(datagram, ...rest);
+    // The tail of an arrow that has not started yet would show at the edge of the picture.
+    if (datagram.at >= this.recording.horizon) return;
+    super.drawDatagram(datagram, ...rest);
+    // Live, there is no room to label every heartbeat, so only those of every fourth second get a label.
+    if (datagram.kind === "heartbeat" && !this.recording.isReplay && Math.floor(datagram.at / 1e6) % 4 === 0) {
+      const { start, end } = this.shapes.at(-1);
+      this.captions.push([datagram, start, end, this.colours.heartbeat]);
+    }
   }
 
   /** A lost arrow ends near the peer whose fault has stopped it. */
   endOfLostArrow(datagram, [x, y]) {
     const direction = Math.sign(datagram.to - datagram.from);
-    const width = this.recording.latency * this.pixels;
-    if (datagram.lostAt === datagram.to) return [x + 0.8 * width, this.y(datagram.to) - direction * 0.22 * this.laneHeight];
-    return [x + width * 0.8 / Math.abs(datagram.to - datagram.from), y + direction * 0.3 * this.laneHeight];
+    const width = this.x(datagram.at + FLIGHT_TIME) - x;
+    if (datagram.lostAt === datagram.to) {
+      return [x + 0.8 * width, this.y(datagram.to) - direction * 0.16 * this.laneHeight];
+    }
+    return [x + width * 0.8 / Math.abs(datagram.to - datagram.from), y + direction * 0.24 * this.laneHeight];
+  }
+
+  /** On a projector, a heartbeat needs a thicker line than in a lesson. */
+  arrow(start, end, family, isReply, width) {
+    super.arrow(start, end, family, isReply, Math.max(1.5, width));
   }
 
   /** Names a live broadcast only once, on its longest arrow. */
