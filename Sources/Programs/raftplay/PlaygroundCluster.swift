@@ -18,8 +18,9 @@ final class PlaygroundCluster {
 
     private static let name = "playground"
 
-    /// How often a peer is recorded even if nothing has changed. The page forgets old records, and
-    /// must still find every peer's state among the recent ones.
+    /// How often a peer is recorded even if nothing has changed.
+    ///
+    /// The page forgets old records, and must still find every peer's state among the recent ones.
     private static let repeatInterval = Duration.milliseconds(500)
 
     let peers: [PlaygroundPeer]

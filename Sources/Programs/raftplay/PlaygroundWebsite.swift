@@ -47,7 +47,9 @@ final class PlaygroundWebsite {
 
     private var origin: String { "http://\(listener.localAddress)" }
 
-    /// The address for the viewer to open. A browser never sends the part after `#` by itself.
+    /// The address for the viewer to open.
+    ///
+    /// The token comes after the `#`, so the browser sends it only when the page asks it to.
     var address: String { "\(origin)/#\(token)" }
 
     /// The descriptor that the event loop must wait on.

@@ -38,7 +38,7 @@ final class StatePoller {
         awaitedPeers = Set(running.map(\.id))
     }
 
-    /// Returns the replies to the current round that have arrived. Check each with ``isCurrent``.
+    /// Returns the replies to the current round that have arrived, even if they are outdated.
     func receiveReports(from peers: [PlaygroundPeer]) throws(SystemError) -> [StateReport] {
         try socket.receiveWaiting(atMost: 64).compactMap { datagram in
             guard case .reply(.state(let report), _, round)? = try? codec.decode(datagram.bytes),

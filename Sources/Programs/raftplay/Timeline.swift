@@ -17,11 +17,13 @@ import RaftWire
 /// The timeline keeps only the latest seconds, for a page that opens late, and the seconds around
 /// the latest election, for its replay.
 struct Timeline {
-    /// How far back the kept records go. This covers the width of the live view.
+    /// How far back the kept records go, which covers the width of the live view.
     private static let keptDuration = Duration.seconds(15)
 
-    /// The most records in either list. A calm cluster makes about 20 in a second, but a client
-    /// that writes to the store can cause thousands.
+    /// The most records in either list.
+    ///
+    /// A calm cluster makes about 20 in a second, but a client that writes to the store can cause
+    /// thousands.
     private static let maximumRecords = 2_000
 
     /// How long the record of an election continues after its winner was seen, so that it includes

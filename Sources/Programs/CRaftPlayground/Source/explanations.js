@@ -183,8 +183,12 @@ function explainWin(recording, name, event) {
     return explanation(`${name} has the votes of a majority (at least ${majority} of ${peers.length}), so it leads `
       + `term ${term}.`, "majority");
   }
-  return explanation(`${candidacyReason(recording, name, candidacy)} It asked for votes, got a majority, and now leads `
-    + `term ${term}.`, "majority");
+  const result = `${candidacyReason(recording, name, candidacy)} It asked for votes, got a majority, and now leads `
+    + `term ${term}.`;
+  const expiry = recording.expiredLeases
+    .findLast(({ at, after }) => after.fault && Math.abs(event.at - at) < RESULT_TIME);
+  const oldLeader = expiry ? ` The cut-off peer ${peers[expiry.peer]} has lost its lease.` : "";
+  return explanation(result + oldLeader, "majority");
 }
 
 // Datagrams -----------------------------------------------------------------------------------------------------------

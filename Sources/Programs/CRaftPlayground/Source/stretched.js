@@ -97,7 +97,7 @@ class PlaygroundDrawing extends Drawing {
       const top = this.top + peer * this.laneHeight;
       for (const [, from, to] of this.visible(cuts)) {
         this.box(from, top, to - from, this.laneHeight, colours.paused, 0.22);
-        this.label("cut off", Math.max(from, this.plot.left) + 6 * unit, top + 10 * unit, colours.ink);
+        this.label("cut off", Math.max(from, this.plot.left) + 6 * unit, top + 27 * unit, colours.ink);
       }
     });
   }
