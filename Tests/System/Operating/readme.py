@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Pastes the commands of the README's section "Try it" into a shell, and tests run-cluster.sh with a service.
+"""Pastes the commands that the README and Playground.md give a newcomer into a shell, and tests run-cluster.sh.
 
 usage: readme.py RAFTD RAFTCTL
 
@@ -18,6 +18,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
+import samples  # noqa: E402, RUF100
 from cluster import check, free_ports, wait  # noqa: E402, RUF100
 
 
@@ -54,14 +55,18 @@ def shapes(output):
     return {" ".join(line.split()) for line in output.splitlines()}
 
 
-def the_readme_shows_what_its_commands_print(clone):
-    section = (TOP / "README.md").read_text().split("\n## Try it\n")[1].split("\n## ")[0]
-    blocks = re.findall(r"^```(\w*)\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
-    printed = clone.paste("".join(text for language, text in blocks if language == "sh"))
-    shown = "".join(text for language, text in blocks if not language)
-    check("connection refused" in shown and "running for" in shown, f"the README shows a kill and a service:\n{shown}")
-    missing = shapes(shown) - shapes(printed)
-    check(not missing, f"{missing} is not in:\n{printed}")
+def check_sections(clone, page, *sections):
+    """Pastes the commands of each section, and compares their output with the section's sample."""
+    for section in sections:
+        commands, shown = (text for title, _, text in samples.blocks(page) if title == section)
+        printed = clone.paste(commands)
+        missing = shapes(shown) - shapes(printed)
+        check(not missing, f"{section}: {missing} is not in:\n{printed}")
+
+
+def the_readme_and_the_manual_show_what_their_commands_print(clone):
+    check_sections(clone, TOP / "README.md", "Try it")
+    check_sections(clone, samples.MANUAL / "Playground.md", "Run the demo in a terminal", "Watch a service move")
 
 
 def a_restarted_peer_runs_the_same_service_in_the_same_directory(clone):
@@ -125,7 +130,8 @@ def the_demo_shows_the_service_move(clone):
 
 
 def main():
-    for test in (the_readme_shows_what_its_commands_print, a_restarted_peer_runs_the_same_service_in_the_same_directory,
+    for test in (the_readme_and_the_manual_show_what_their_commands_print,
+                 a_restarted_peer_runs_the_same_service_in_the_same_directory,
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
                  wrong_usage_starts_nothing, the_compiler_is_heard_only_if_the_build_fails,
                  a_terminal_shows_the_progress_of_a_build_without_remarks,

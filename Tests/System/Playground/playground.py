@@ -34,6 +34,7 @@ class Playground:
         self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
                                         env=os.environ | {"TMPDIR": str(self.clone / "tmp")})
         lines = [self.process.stdout.readline() for _ in range(4)]
+        self.output = "".join(lines)
         found = re.fullmatch(r"Open ((http://127\.0\.0\.1:(\d+))/#([0-9a-f]{32}))\n", lines[0])
         check(found, f"the first line has the address: {lines}")
         self.address, self.origin, self.port, self.token = found.groups()

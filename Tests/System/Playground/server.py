@@ -12,7 +12,13 @@ from pathlib import Path
 
 from playground import Playground
 
+import samples  # isort: skip
 from cluster import check, wait  # isort: skip
+
+
+def the_manual_shows_what_it_prints(programs):
+    with Playground(programs, "5") as play:
+        samples.check_sample("Playground.md", "Start the playground", play.output)
 
 
 def an_action_needs_the_token_and_the_own_origin(programs):
@@ -114,7 +120,8 @@ def wrong_usage_starts_nothing(programs):
 
 
 def main():
-    for test in (an_action_needs_the_token_and_the_own_origin, a_bad_request_gets_a_reason_and_changes_nothing,
+    for test in (the_manual_shows_what_it_prints, an_action_needs_the_token_and_the_own_origin,
+                 a_bad_request_gets_a_reason_and_changes_nothing,
                  it_listens_only_on_the_loopback_address, it_serves_the_lessons_once_they_are_generated,
                  no_peer_outlives_the_playground_not_even_a_frozen_one,
                  a_peer_that_is_killed_from_a_terminal_can_be_restored, wrong_usage_starts_nothing):
