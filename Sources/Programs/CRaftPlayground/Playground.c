@@ -8,6 +8,8 @@ static const char style[] = {
     , 0};
 
 static const char script[] = {
+#embed "Source/arrows.js"
+    ,
 #embed "Source/observed.js"
     ,
 #embed "Source/explanations.js"

@@ -9,7 +9,7 @@ import RaftWire
 /// `raftd` does not know that it is in the playground. Everything on the page comes from three
 /// sources: the datagrams that pass the ``Relay``, the peers' replies to the ``StatePoller``, and
 /// the faults that the viewer has caused. This type puts them into the ``Timeline`` in the order in
-/// which they happened. ``PlaygroundWebsite`` streams the timeline to the page, whose
+/// which it reads them. ``PlaygroundWebsite`` streams the timeline to the page, whose
 /// `observed.js` turns it into a recording for the lessons' player.
 final class PlaygroundCluster {
     /// The timing is slow enough to watch, in milliseconds.
@@ -23,12 +23,26 @@ final class PlaygroundCluster {
     /// The page forgets old records, and must still find every peer's state among the recent ones.
     private static let repeatInterval = Duration.milliseconds(500)
 
+    /// How long a running peer may be silent before the page says that it does not answer.
+    private static let silenceTimeout = Duration.seconds(2)
+
+    /// How long the first election may take, which is normally a fraction of a second.
+    private static let startTimeout = Duration.seconds(30)
+
+    /// What has been observed of one peer.
+    private struct Observations {
+        var lastReport: StateReport?
+        var lastRecorded = Instant.zero
+        var lastHeard = Instant.now
+    }
+
     let peers: [PlaygroundPeer]
     var timeline = Timeline()
 
     private var relay: Relay
     private let poller: StatePoller
-    private var lastRecorded: [NodeID: (time: Instant, report: StateReport?)] = [:]
+    private let startDeadline = Instant.now + startTimeout
+    private var observations: [NodeID: Observations] = [:]
 
     /// Writes the cluster file, and starts the peers.
     init(size: UInt64, raftd: String, in directory: ClusterDirectory) throws {
@@ -61,23 +75,32 @@ final class PlaygroundCluster {
     /// When ``advance()`` must be called at the latest.
     var deadline: Instant { poller.deadline }
 
-    /// Returns whether the cluster has elected its first leader, and throws if a peer has exited
-    /// before that.
+    /// Returns whether the cluster has elected its first leader, and throws if it will not.
     func hasStarted() throws(StartFailure) -> Bool {
-        if let peer = peers.first(where: \.isDown) { throw StartFailure(peer: peer.id) }
-        return timeline.leaderTerm > .zero
+        if let peer = peers.first(where: \.isDown) {
+            throw StartFailure(description: "peer \(peer.id.number) has exited; see above")
+        }
+        if timeline.leaderTerm > .zero { return true }
+        guard Instant.now < startDeadline else {
+            throw StartFailure(description: "the peers have not elected a leader in time")
+        }
+        return false
     }
 
     /// Forwards the waiting datagrams, and records what the peers have done.
     func advance() throws {
-        // Any datagram that a peer sent before its report is already waiting at the relay, so
-        // reading in this order puts that datagram into the timeline first.
-        let reports = try poller.receiveReports(from: peers)
+        // The replies are read first, so that any datagram that makes one outdated is seen before
+        // that reply is recorded.
+        let replies = try poller.receiveReplies(from: peers)
         try forwardDatagrams()
         for peer in peers {
             if try peer.detectExit() { recordFault(of: peer) }
-            let report = reports.first { $0.id == peer.id && poller.isCurrent($0) }
-            recordIfNecessary(peer, report: report)
+            if let reply = replies.last(where: { $0.report.id == peer.id }) {
+                observations[peer.id, default: Observations()].lastHeard = .now
+                if poller.isUpToDate(reply) { recordIfNew(reply.report, of: peer) }
+            } else {
+                recordIfSilent(peer)
+            }
         }
         try poller.queryIfDue(peers, at: .now)
     }
@@ -98,41 +121,48 @@ final class PlaygroundCluster {
     private func forwardDatagrams() throws(SystemError) {
         for datagram in try relay.forwardWaitingDatagrams() {
             timeline.add(datagram)
-            poller.invalidateReport(of: datagram.sender)
+            poller.invalidateReplies(of: datagram.sender)
+            observations[datagram.sender, default: Observations()].lastHeard = .now
         }
     }
 
     private func recordFault(of peer: PlaygroundPeer) {
-        poller.invalidateReport(of: peer.id)
-        record(peer, report: nil)
+        poller.invalidateReplies(of: peer.id)
+        // A restored peer needs a moment before it can answer.
+        observations[peer.id, default: Observations()].lastHeard = .now
+        recordWithoutReport(peer)
     }
 
-    /// Records a peer if its report differs from the previous one, or if that one is old.
-    private func recordIfNecessary(_ peer: PlaygroundPeer, report: StateReport?) {
-        let last = lastRecorded[peer.id] ?? (.zero, nil)
-        let age = Instant.now - last.time
-        guard let report else {
-            // A running peer normally answers soon, so it gets more time than a dead one.
-            let limit = Self.repeatInterval * (peer.isRunning ? 4 : 1)
-            if age >= limit { record(peer, report: nil) }
-            return
-        }
-        if age >= Self.repeatInterval || report.differsVisibly(from: last.report, after: age) {
-            record(peer, report: report)
-        }
-    }
-
-    private func record(_ peer: PlaygroundPeer, report: StateReport?) {
+    /// Records a report if it differs from the previous one, or if that one is old.
+    private func recordIfNew(_ report: StateReport, of peer: PlaygroundPeer) {
+        let known = observations[peer.id, default: Observations()]
+        let age = Instant.now - known.lastRecorded
+        guard
+            age >= Self.repeatInterval || report.differsVisibly(from: known.lastReport, after: age)
+        else { return }
         timeline.add(peer, report: report)
-        lastRecorded[peer.id] = (.now, report)
+        observations[peer.id]?.lastReport = report
+        observations[peer.id]?.lastRecorded = .now
+    }
+
+    /// Records a peer at intervals while it is dead or frozen, or does not answer.
+    private func recordIfSilent(_ peer: PlaygroundPeer) {
+        guard let known = observations[peer.id] else { return }
+        let isSilent = !peer.isRunning || Instant.now - known.lastHeard >= Self.silenceTimeout
+        if isSilent, Instant.now - known.lastRecorded >= Self.repeatInterval {
+            recordWithoutReport(peer)
+        }
+    }
+
+    private func recordWithoutReport(_ peer: PlaygroundPeer) {
+        timeline.add(peer, lastReport: observations[peer.id]?.lastReport)
+        observations[peer.id]?.lastRecorded = .now
     }
 }
 
-/// The error that a peer has exited before the first election.
+/// The reason why the playground's cluster has not started.
 struct StartFailure: Error, CustomStringConvertible {
-    let peer: NodeID
-
-    var description: String { "peer \(peer.number) could not start; its message is above" }
+    let description: String
 }
 
 extension StateReport {

@@ -64,6 +64,7 @@ final class PlaygroundPeer {
     /// Breaks a peer that has no fault.
     func apply(_ fault: Fault) {
         switch fault {
+        // Releasing the process sends SIGKILL to its group, which the guard is not in.
         case .kill: process = nil
         case .powerOff: killWithGuard()
         case .freeze: process?.send(.stop)

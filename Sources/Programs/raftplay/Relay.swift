@@ -16,7 +16,7 @@ struct Relay {
         let bytes: [UInt8]
 
         /// The peer whose fault kept the datagram from arriving, or `nil` if it was delivered.
-        let lostAt: NodeID?
+        let blockedBy: NodeID?
     }
 
     /// How many queries of clients the relay remembers, so that it can pass their replies back.
@@ -54,17 +54,17 @@ struct Relay {
     private func forward(
         _ bytes: [UInt8], from sender: PlaygroundPeer, to receiver: PlaygroundPeer
     ) -> ObservedDatagram {
-        let lostAt: NodeID?
+        let blockedBy: NodeID?
         if sender.fault == .cutOff {
-            lostAt = sender.id
+            blockedBy = sender.id
         } else if receiver.fault == .cutOff || receiver.isDown {
-            lostAt = receiver.id
+            blockedBy = receiver.id
         } else {
-            lostAt = nil
+            blockedBy = nil
             _ = sender.relaySocket.send(bytes, to: receiver.privateAddress)
         }
         return ObservedDatagram(
-            sender: sender.id, receiver: receiver.id, bytes: bytes, lostAt: lostAt)
+            sender: sender.id, receiver: receiver.id, bytes: bytes, blockedBy: blockedBy)
     }
 
     /// Passes a query of a client such as `raftctl` to a peer, or the peer's reply to that client.

@@ -6,6 +6,12 @@ import RaftWire
 ///
 /// The queries bypass the relay, so the page can also show what a cut-off peer believes.
 final class StatePoller {
+    /// A peer's report, and the round of queries that it answers.
+    struct Reply {
+        let report: StateReport
+        let round: UInt64
+    }
+
     /// The time between two rounds of queries.
     private static let interval = Duration.milliseconds(50)
 
@@ -16,8 +22,8 @@ final class StatePoller {
     private let codec: DatagramCodec
     private var round: UInt64 = 0
 
-    /// The peers whose reply to the current round of queries would still be up to date.
-    private var awaitedPeers: Set<NodeID> = []
+    /// For each peer, the round during which it last sent a datagram or got a fault.
+    private var lastActiveRound: [NodeID: UInt64] = [:]
 
     init(codec: DatagramCodec) throws(SystemError) {
         self.codec = codec
@@ -33,28 +39,29 @@ final class StatePoller {
         round += 1
         let query = try codec.encode(.query(.state, sequence: round))
         // Queries to a frozen peer would pile up in its socket.
-        let running = peers.filter(\.isRunning)
-        for peer in running { _ = socket.send(query, to: peer.privateAddress) }
-        awaitedPeers = Set(running.map(\.id))
+        for peer in peers where peer.isRunning { _ = socket.send(query, to: peer.privateAddress) }
     }
 
-    /// Returns the replies to the current round that have arrived, even if they are outdated.
-    func receiveReports(from peers: [PlaygroundPeer]) throws(SystemError) -> [StateReport] {
+    /// Returns the replies that have arrived, even if they are outdated.
+    func receiveReplies(from peers: [PlaygroundPeer]) throws(SystemError) -> [Reply] {
         try socket.receiveWaiting(atMost: 64).compactMap { datagram in
-            guard case .reply(.state(let report), _, round)? = try? codec.decode(datagram.bytes),
-                peers.contains(where: { $0.id == report.id && $0.privateAddress == datagram.source }
-                )
+            let sender = peers.first { $0.privateAddress == datagram.source }
+            guard
+                case .reply(.state(let report), _, let round)? = try? codec.decode(datagram.bytes),
+                report.id == sender?.id
             else { return nil }
-            return report
+            return Reply(report: report, round: round)
         }
     }
 
-    /// Marks a peer's reply to the current round as outdated, because the peer has done something
-    /// since it was asked.
+    /// Marks a peer's replies to the queries so far as outdated, because the peer has done
+    /// something since it was asked.
     ///
     /// Suppose that peer 2 replies "follower", and then asks for votes. If the playground happened
     /// to read the reply last, the page would turn the candidate back into a follower.
-    func invalidateReport(of peer: NodeID) { awaitedPeers.remove(peer) }
+    func invalidateReplies(of peer: NodeID) { lastActiveRound[peer] = round }
 
-    func isCurrent(_ report: StateReport) -> Bool { awaitedPeers.contains(report.id) }
+    func isUpToDate(_ reply: Reply) -> Bool {
+        reply.round > lastActiveRound[reply.report.id, default: 0]
+    }
 }

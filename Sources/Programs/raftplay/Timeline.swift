@@ -9,10 +9,12 @@ import RaftWire
 /// time. There are three kinds:
 ///
 /// ```json
-/// {"at":10,"from":1,"to":2,"lostAt":null,"datagram":"the datagram's text"}
-/// {"at":11,"peer":2,"fault":null,"report":{"role":"follower","term":1,"timer":3900}}
-/// {"at":12,"peer":1,"fault":"kill"}
+/// {"at":10,"from":1,"to":2,"blockedBy":null,"datagram":"the datagram's text"}
+/// {"at":11,"peer":2,"fault":null,"report":{"role":"follower","term":1,"timer":3900,…}}
+/// {"at":12,"peer":1,"fault":"kill","lastReport":{"role":"leader","term":1,…}}
 /// ```
+///
+/// The third kind says that a peer's fault has changed, or else that the peer does not answer.
 ///
 /// The timeline keeps only the latest seconds, for a page that opens late, and the seconds around
 /// the latest election, for its replay.
@@ -20,7 +22,7 @@ struct Timeline {
     /// How far back the kept records go, which covers the width of the live view.
     private static let keptDuration = Duration.seconds(15)
 
-    /// The most records in either list.
+    /// How many recent records are kept at most.
     ///
     /// A calm cluster makes about 20 in a second, but a client that writes to the store can cause
     /// thousands.
@@ -53,23 +55,37 @@ struct Timeline {
         addRecord { json in
             json.write(datagram.sender.number, "from")
             json.write(datagram.receiver.number, "to")
-            json.write(datagram.lostAt?.number, "lostAt")
+            json.write(datagram.blockedBy?.number, "blockedBy")
             json.write(String(decoding: datagram.bytes, as: UTF8.self), "datagram")
         }
     }
 
-    /// Adds a peer's fault, together with its report if it has just answered a query.
-    mutating func add(_ peer: PlaygroundPeer, report: StateReport?) {
-        if let report, report.role == .leader, report.term > leaderTerm {
+    /// Adds the report with which a peer has just answered.
+    mutating func add(_ peer: PlaygroundPeer, report: StateReport) {
+        if report.role == .leader, report.term > leaderTerm {
             leaderTerm = report.term
             electionRecords = recentRecords
             electionEnd = .now + Self.electionTail
         }
+        addRecord(of: peer, report, under: "report")
+    }
+
+    /// Adds a peer's fault or silence.
+    ///
+    /// The record repeats the peer's last report. A page that has forgotten that report would
+    /// otherwise mistake a restored peer's old term and vote for new ones.
+    mutating func add(_ peer: PlaygroundPeer, lastReport: StateReport?) {
+        addRecord(of: peer, lastReport, under: "lastReport")
+    }
+
+    private mutating func addRecord(
+        of peer: PlaygroundPeer, _ report: StateReport?, under key: String
+    ) {
         addRecord { json in
             json.write(peer.id.number, "peer")
             json.write(peer.fault?.rawValue, "fault")
             guard let report else { return }
-            json.writeObject("report") { json in
+            json.writeObject(key) { json in
                 json.write(report.role.rawValue, "role")
                 json.write(report.term.number, "term")
                 json.write(report.votedFor?.number, "vote")
@@ -91,9 +107,8 @@ struct Timeline {
         while recent.count > Self.maximumRecords || time - recent[0].time > Self.keptDuration {
             recent.removeFirst()
         }
-        if time < electionEnd {
+        if time < electionEnd, electionRecords.count < 2 * Self.maximumRecords {
             electionRecords.append(record)
-            if electionRecords.count > Self.maximumRecords { electionRecords.removeFirst() }
         }
     }
 }

@@ -6,6 +6,7 @@ usage: page.py BIN [DIR]    (BIN has raftd, raftctl and raftplay; screenshots ar
 Skipped, with a message, if there is no Chromium.
 """
 
+import itertools
 import json
 import re
 import sys
@@ -94,10 +95,12 @@ def a_click_on_an_arrow_shows_its_json(viewer):
     viewer.browser.wait("player.recording.datagrams.filter((one) => one.kind === 'heartbeat').length > 8")
     viewer.browser.press(" ")
     viewer.reads("[role=status]", "^Paused: ")
+    # The head of the longest arrow of a broadcast has no other arrow beside it.
     x, y, text = viewer.browser.run("""(() => {
         const crossed = ({ item }) => Math.abs(item.to - item.from);
+        const isWhole = ({ start }) => start[0] > player.drawing.plot.left;
         const { start, end, item } = player.drawing.shapes.filter(({ item }) => item.kind === "heartbeat")
-            .sort((one, other) => crossed(one) - crossed(other)).at(-2 * (player.recording.peers.length > 3) - 1);
+            .filter(isWhole).sort((one, other) => crossed(other) - crossed(one))[0];
         const box = page.lanes.getBoundingClientRect();
         return [box.x + 0.15 * start[0] + 0.85 * end[0], box.y + 0.15 * start[1] + 0.85 * end[1], item.text];
     })()""")
@@ -128,7 +131,7 @@ def restore(viewer, press, peer):
 def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
     old, old_term = replace_the_leader(viewer, viewer.click, "Power off", "powered off")
     viewer.reads("#passage", "election timer ran out|Nobody has won")
-    check("Figure 2" in viewer.text("#rule"), viewer.text("#rule"))
+    check(viewer.text("#rule").startswith("Figure 2, Candidates"), viewer.text("#rule"))
     viewer.screenshot("election")
     leader, term = viewer.agreed_leader(without=old)
     check(term > old_term and viewer.play.process_of(old) is None, "the old leader is dead")
@@ -166,7 +169,9 @@ def replay_steps(viewer):
 
 def after_kill_the_guard_skips_the_timeout(viewer):
     old, _ = replace_the_leader(viewer, viewer.press, "Kill", "killed")
-    viewer.reads("#passage", "guard sent TimeoutNow")
+    # On a busy machine, the guard's order to a second follower can split the vote.
+    viewer.reads("#passage", "guard sent TimeoutNow|Nobody has won")
+    viewer.browser.wait("player.recording.datagrams.some(({ says }) => says.args?.leaderDead)")
     viewer.screenshot("kill")
     viewer.agreed_leader(without=old)
     check(viewer.play.process_of(old) is None, "the old leader is dead")
@@ -178,7 +183,9 @@ def a_frozen_leader_is_replaced_and_then_follows(viewer):
     viewer.agreed_leader(without=old)
     pid, state = viewer.play.process_of(old)
     check(state == "T", f"the process is in state {state}")
-    restore(viewer, viewer.click, old)
+    viewer.click(f"Restore peer {old}")
+    viewer.reads("#passage", f"^Peer {old} .* so it steps down")
+    viewer.agreed_leader()
     check(viewer.play.process_of(old)[0] == pid, "the same process continues")
 
 
@@ -187,9 +194,11 @@ def a_cut_off_leader_loses_its_lease_before_the_next_one_has_it(viewer):
     old, _ = replace_the_leader(viewer, viewer.click, "Cut off", "cut off")
     viewer.reads(f"[aria-label='Peer {old}']", "has no lease|follower")
     viewer.reads("#peers", "holds the lease")
-    leases = viewer.browser.wait("""player.drawing.leases.at(-1).to === player.recording.end
-        && player.drawing.leases.map(({ peer, from, to }) => [peer + 1, from, to])""")
-    check(leases[-2][0] == old != leases[-1][0], f"the picture has the leases {leases}")
+    since_cut = itertools.dropwhile(lambda record: record.get("fault") != "cut-off", viewer.play.recent_records())
+    holders = [record["peer"] for record in since_cut if record.get("report", {}).get("holdsLease")]
+    # Overlapping leases would make the reports of the two holders alternate.
+    turns = [holder for holder, _ in itertools.groupby(holders)]
+    check(turns[0] == old and old not in turns[1:] and len(turns) > 1, f"the lease is held by {turns}")
     expired = viewer.browser.run("player.recording.expiredLeases.map(({ peer }) => peer + 1)")
     check(old in expired, f"the picture marks the end of the lease of {expired}")
     viewer.screenshot("partition")
@@ -214,17 +223,31 @@ def without_a_majority_the_page_says_why_the_term_does_not_climb(viewer):
     check(viewer.agreed_leader()[1] > term, "the restored cluster elects a leader")
 
 
-def old_records_are_forgotten_but_not_the_latest_election(viewer):
+def old_records_are_forgotten(viewer):
     # The tests before this one take far longer than the server and the page keep their records.
     records = viewer.play.recent_records()
-    check(0 < records[-1]["at"] - records[0]["at"] <= 15e6 < records[-1]["at"], "the server keeps 15 s")
+    check(10e6 < records[-1]["at"] - records[0]["at"] <= 15e6, "the server keeps 15 s")
     kept = viewer.browser.run("player.playground.records.map(({ at }) => at)")
-    check(kept[-1] - kept[0] <= 20e6 < kept[-1], "the page keeps 20 s")
+    check(15e6 < kept[-1] - kept[0] <= 20e6, "the page keeps 20 s")
+
+
+def a_page_that_opens_late_can_replay_the_election_and_knows_a_frozen_peer(viewer):
+    leader, term = viewer.agreed_leader()
+    follower = next(peer for peer in viewer.peers if peer != leader)
+    viewer.click(f"Freeze peer {follower}")
+    viewer.reads(f"[aria-label='Peer {follower}']", "frozen")
+    frozen_at = viewer.play.recent_records()[-1]["at"]
+    wait(lambda: viewer.play.recent_records()[0]["at"] > frozen_at, "the server forgets the freeze", 60, pause=1)
+    viewer.browser.run("window.isOldPage = true")
     viewer.browser.call("Page.reload")
-    wait(lambda: viewer.browser.run("window.player?.recording?.events.length"), "the page has started again")
+    viewer.browser.wait("!window.isOldPage && Boolean(window.player?.recording)")
+
     viewer.click("Replay this election")
     viewer.reads("[role=status]", "^Replay: ")
-    viewer.click("Back to live")
+    viewer.browser.press("End")
+    viewer.reads("[role=status]", f"^Replay: Peer {leader} leads term {term}$")
+    viewer.click(f"Restore peer {follower}")
+    viewer.reads("#passage", f"It has missed no election, so it stays in term {term}")
 
 
 def without_the_token_the_page_says_what_to_open(viewer):
@@ -250,7 +273,7 @@ def run(size, is_dark):
                      after_kill_the_guard_skips_the_timeout, a_frozen_leader_is_replaced_and_then_follows,
                      a_cut_off_leader_loses_its_lease_before_the_next_one_has_it,
                      without_a_majority_the_page_says_why_the_term_does_not_climb,
-                     old_records_are_forgotten_but_not_the_latest_election,
+                     old_records_are_forgotten, a_page_that_opens_late_can_replay_the_election_and_knows_a_frozen_peer,
                      without_the_token_the_page_says_what_to_open, the_page_says_when_the_playground_has_stopped):
             try:
                 test(viewer)

@@ -33,13 +33,20 @@ class Playground:
     def __enter__(self):
         self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
                                         env=os.environ | {"TMPDIR": str(self.clone / "tmp")})
+        try:
+            self.read_address()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def read_address(self):
         lines = [self.process.stdout.readline() for _ in range(4)]
         self.output = "".join(lines)
         found = re.fullmatch(r"Open ((http://127\.0\.0\.1:(\d+))/#([0-9a-f]{32}))\n", lines[0])
         check(found, f"the first line has the address: {lines}")
         self.address, self.origin, self.port, self.token = found.groups()
         self.state_command = next(line.strip() for line in lines if re.search(r"raftctl --config \S+ state$", line))
-        return self
 
     def __exit__(self, *_):
         self.process.terminate()

@@ -69,7 +69,7 @@ def a_bad_request_gets_a_reason_and_changes_nothing(programs):
 
 def it_listens_only_on_the_loopback_address(programs):
     with Playground(programs, "3") as play:
-        sockets = {path.readlink().name for pid in [play.process.pid, *play.processes()]
+        sockets = {os.path.basename(os.path.realpath(path)) for pid in [play.process.pid, *play.processes()]
                    for path in Path(f"/proc/{pid}/fd").iterdir()}
         rows = [line.split() for table in ("tcp", "udp", "tcp6", "udp6")
                 for line in Path("/proc/net", table).read_text().splitlines()[1:]]
@@ -92,7 +92,7 @@ def it_serves_the_lessons_once_they_are_generated(programs):
 def no_peer_outlives_the_playground_not_even_a_frozen_one(programs):
     for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGKILL):
         with Playground(programs) as play:
-            check(len(play.state()) == 5, "the default is five peers")
+            wait(lambda: len(play.state()) == 5, "the default is five peers")
             for peer, action in ((1, "freeze"), (2, "cut-off"), (3, "kill"), (3, "restore")):
                 check(play.act(peer, action)[0] == 204, f"{action} of peer {peer}")
             wait(lambda: play.process_of(1)[1] == "T", "peer 1 is frozen")
@@ -111,7 +111,7 @@ def a_peer_that_is_killed_from_a_terminal_can_be_restored(programs):
         wait(lambda: len(play.state()) == 3, "all peers answer")
 
 
-def wrong_usage_starts_nothing(programs):
+def wrong_usage_is_refused(programs):
     for arguments in (["2"], ["6"], ["many"], ["3", "4"], ["--page"], ["--", "sleep", "1"]):
         play = Playground(programs, *arguments)
         with play.temporary:
@@ -124,7 +124,7 @@ def main():
                  a_bad_request_gets_a_reason_and_changes_nothing,
                  it_listens_only_on_the_loopback_address, it_serves_the_lessons_once_they_are_generated,
                  no_peer_outlives_the_playground_not_even_a_frozen_one,
-                 a_peer_that_is_killed_from_a_terminal_can_be_restored, wrong_usage_starts_nothing):
+                 a_peer_that_is_killed_from_a_terminal_can_be_restored, wrong_usage_is_refused):
         test(sys.argv[1])
         print(test.__name__.replace("_", " "), flush=True)
 

@@ -126,8 +126,7 @@ class Controls {
     const item = player.drawing.under(x, y);
     if (item?.isEvent || item?.isDatagram) return player.explain(item, { keepsView: true });
     if (item) return player.toggleFold(item);
-    player.pause();
-    return player.moveTo(player.scale.time(player.drawing.drawnAt(x)));
+    return player.seek(player.scale.time(player.drawing.drawnAt(x)));
   }
 
   press(event) {

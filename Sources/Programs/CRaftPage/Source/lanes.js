@@ -39,13 +39,15 @@ class Lanes extends Axis {
     });
   }
 
+  get gapOpacity() { return 0.25; }
+
   /** The gaps, each in its tone. The longest gets its words first. */
   drawGaps() {
     const { colours, unit } = this;
     const gaps = this.visible(this.gaps);
     for (const [gap, from, to] of [...gaps].sort(([one], [other]) => (other.to - other.from) - (one.to - one.from))) {
       const colour = colours[TONES[gap.tone][0]];
-      this.box(from, this.axisHeight, Math.max(2 * unit, to - from), this.height, colour, 0.25);
+      this.box(from, this.axisHeight, Math.max(2 * unit, to - from), this.height, colour, this.gapOpacity);
       const others = gaps.filter(([other]) => other !== gap);
       gap.names.some((words) => this.nameGap(words, from, to, others, colour));
     }

@@ -104,6 +104,12 @@ class Player {
     this.update();
   }
 
+  /** Pauses at a moment that the viewer has clicked. */
+  seek(time) {
+    this.pause();
+    this.moveTo(time);
+  }
+
   /** Explains something, and moves to it; in a story the picture stays if it has that. */
   explain(item, how) {
     if (!this.story || item.at > this.cursor.time) return this.select(item, how);

@@ -15,21 +15,27 @@ const PLAYGROUND_RULES = {
     + "convert to follower”.",
   respond: "Figure 2, Followers: “Respond to RPCs from candidates and leaders”.",
   staleTerm: "Figure 2, AppendEntries: “Reply false if term < currentTerm”.",
+  staleVote: "Figure 2, RequestVote: “Reply false if term < currentTerm”.",
+  consistency: "Figure 2, AppendEntries: “Reply false if log doesn’t contain an entry at prevLogIndex whose term "
+    + "matches prevLogTerm”.",
   persistent: "Figure 2, State: currentTerm and votedFor are “updated on stable storage before responding to RPCs”.",
   replicate: "Figure 2, Leaders: send the log entries that a follower lacks with AppendEntries.",
   noMajority: "Figure 2, Candidates: only “votes received from majority of servers” make a leader. The pre-vote is an "
     + "addition (Raft dissertation, §9.6).",
   preVote: "Not in Figure 2: the pre-vote is an addition (Raft dissertation, §9.6).",
-  lease: "Not in Figure 2: the lease is an addition. It ends before the next leader’s lease can begin.",
+  lease: "Not in Figure 2: the lease is the right to act as the only leader for a limited time. It ends before the "
+    + "next one can begin.",
   stepDown: "Not in Figure 2: a leader without a majority steps down (Raft dissertation, §6.2).",
   timeoutNow: "Not in Figure 2: TimeoutNow skips the election timeout (Raft dissertation, §3.10). The vote is the "
     + "usual one.",
   extension: "Not in Figure 2: raftd adds this message to the paper’s two.",
 };
 
-/** For how long the live view explains an event, and how long it holds an election result against lesser news. */
-const NEWS_TIME = 15e6;
-const RESULT_TIME = 6e6;
+/** For how long the live view explains an event, in microseconds. */
+const EXPLANATION_TIME = 15e6;
+
+/** For how long the explanation of an election is not replaced by what the old leader does, in microseconds. */
+const RESULT_TIME = { whileCutOff: 6e6, whenRestored: 2e6 };
 
 function explanation(text, rule) { return { text, rule: PLAYGROUND_RULES[rule] }; }
 
@@ -39,8 +45,8 @@ function explainPresent(recording) {
   const leader = actingLeaderOf(states);
   const healthy = countHealthy(states);
   if (healthy < recording.majority) return explainLostMajority(recording, states, healthy);
-  const news = latestNews(recording);
-  if (news) return explainEvent(recording, news);
+  const event = latestNotableEvent(recording, leader);
+  if (event) return explainEvent(recording, event);
   if (leader < 0) {
     return explanation("There is no leader. The first follower whose election timer runs out will ask for "
       + "votes.", "timeout");
@@ -49,20 +55,20 @@ function explainPresent(recording) {
     + "election timer. Break the leader with one of its buttons, and watch the others replace it.", "heartbeat");
 }
 
-function countHealthy(states) { return states.filter(({ fault }) => !fault).length; }
+function countHealthy(states) { return states.filter(isHealthy).length; }
 
-/** Returns the recent event that matters most, or `undefined` if the cluster has been calm. */
-function latestNews(recording) {
-  const wins = recording.transitions("leadershipWon");
-  // A cut-off leader steps down shortly after its successor is elected, which must not hide that result.
-  const isOvershadowed = ({ at, after }) => (
-    after.fault && wins.some((win) => win.at <= at && at < win.at + RESULT_TIME));
-  const minor = [...recording.expiredLeases, ...recording.transitions("leadershipLost")]
-    .filter((event) => !isOvershadowed(event));
+/** Returns the recent event that explains the present best, or `undefined` if the cluster has been calm. */
+function latestNotableEvent(recording, leader) {
   // The first election needs no explanation, because the viewer has not done anything yet.
-  const results = wins.filter((win) => win.after.term > 1);
-  const latest = [...recording.faultEvents, ...results, ...minor].sort((one, other) => one.index - other.index).at(-1);
-  return recording.end - latest?.at < NEWS_TIME ? latest : undefined;
+  const win = recording.transitions("leadershipWon").findLast(({ peer, after }) => peer === leader && after.term > 1);
+  const isSoonAfterWin = ({ at }, duration) => at >= win?.at && at < win.at + duration;
+  // Without a leader, what has happened to a follower is beside the point.
+  const faults = recording.faultEvents.filter((event) => (leader < 0 ? event.before.role === "leader"
+    : !isHealthy(event.after) || !isSoonAfterWin(event, RESULT_TIME.whenRestored)));
+  const endings = [...recording.expiredLeases, ...recording.transitions("leadershipLost")]
+    .filter((event) => !event.after.fault || !isSoonAfterWin(event, RESULT_TIME.whileCutOff));
+  const latest = [win, ...faults, ...endings].filter(Boolean).sort((one, other) => one.index - other.index).at(-1);
+  return recording.end - latest?.at < EXPLANATION_TIME ? latest : undefined;
 }
 
 function explainLostMajority(recording, states, healthy) {
@@ -78,9 +84,15 @@ function explainLostMajority(recording, states, healthy) {
   }
   const term = Math.max(...states.map((state) => state.term));
   const reachable = healthy > 1 ? `only ${healthy} peers can reach each other` : "no peer can reach another";
-  return explanation(`A leader needs a majority of ${majority} votes, but ${reachable}. The term stays at ${term}, `
-    + "because a peer first asks with a pre-vote whether it could win, and raises its term only if a majority says "
-    + "yes.", "noMajority");
+  const opening = `A leader needs a majority of ${majority} votes, but ${reachable}.`;
+  const lastCandidacy = recording.transitions("electionStarted").at(-1);
+  const hasWon = states.some(({ ledTerm }) => ledTerm === term);
+  if (lastCandidacy?.after.term === term && !hasWon && recording.causes.get(term) === "refused") {
+    return explanation(`${opening} The guard’s TimeoutNow raised the term once. The term stays at ${term}, because `
+      + "every other election must first win a pre-vote.", "noMajority");
+  }
+  return explanation(`${opening} The term stays at ${term}, because a peer first asks with a pre-vote whether it could `
+    + "win, and raises its term only if a majority says yes.", "noMajority");
 }
 
 // Events --------------------------------------------------------------------------------------------------------------
@@ -88,30 +100,37 @@ function explainLostMajority(recording, states, healthy) {
 function explainEvent(recording, event) {
   const { before, after } = event;
   const name = `Peer ${recording.peers[event.peer]}`;
-  if (after.fault && !before.fault) return explainFault(name, event);
-  if (before.fault && !after.fault) return explainRestore(name, before.fault);
+  if (isHealthy(before) && !isHealthy(after)) return explainFault(name, event);
+  if (isHealthy(after) && !isHealthy(before)) return explainRestore(recording, name, event);
   switch (event.says[0]?.kind) {
     case "electionStarted": return explainCandidacy(recording, name, event);
     case "leadershipWon": return explainWin(recording, name, event);
-    case "leadershipLost":
-      return after.term > before.term
-        ? explanation(`${name} still believed that it led term ${before.term}. It has now heard of term ${after.term}, `
-          + "so it steps down and follows.", "higherTerm")
-        : explanation(`${name} has heard from no majority for an election timeout, so it steps down.`, "stepDown");
+    case "leadershipLost": return explainStepDown(recording, name, event);
     case "voteGranted": return explanation(`${eventSentence(recording, event)}.`, "grant");
     default: return explainQuietEvent(name, event);
   }
 }
 
+function explainStepDown(recording, name, { before, after }) {
+  if (recording.causes.get(before.term + 1) === "handover") {
+    return explanation(`${name} has handed its leadership over, and follows.`, "timeoutNow");
+  }
+  if (after.term > before.term) {
+    return explanation(`${name} was the leader of term ${before.term}. It has now heard of term ${after.term}, so it `
+      + "steps down and follows.", "higherTerm");
+  }
+  return explanation(`${name} has heard from no majority for an election timeout, so it steps down.`, "stepDown");
+}
+
 /** Explains an event that has no sign in the picture. */
 function explainQuietEvent(name, { before, after }) {
   if (before.lease && !after.lease) {
-    return explanation(`${name} has lost its lease, because no majority answers its heartbeats. It would stop its `
-      + "service now, before another peer can start it.", "lease");
+    return explanation(`${name} has lost its lease, because no majority answers its heartbeats. If it ran a service, `
+      + "it would have stopped that service by now.", "lease");
   }
   if (after.lease && !before.lease) {
     return explanation(`${name} now holds the lease, because a majority has answered its heartbeats and no earlier `
-      + "lease can still be running. It would start its service now.", "lease");
+      + "lease can still be running.", "lease");
   }
   if (after.process !== "running") return explanation(`${name} does not answer.`);
   return explanation(`${name} reports that it is a ${after.role} in term ${after.term}.`);
@@ -123,7 +142,7 @@ function explainFault(name, { before, after: { fault } }) {
     "power-off": "has lost its power",
     "freeze": "is frozen",
     "cut-off": "is cut off",
-  }[fault];
+  }[fault] ?? "has stopped answering";
   if (before.role !== "leader") {
     return explanation(`${name} ${what}. It was not the leader, and the cluster works as long as a majority of its `
       + "peers can reach each other.", "majority");
@@ -137,23 +156,25 @@ function explainFault(name, { before, after: { fault } }) {
   return explanation(`${name}, the leader, ${what}. ${consequence}`, "timeout");
 }
 
-function explainRestore(name, fault) {
-  if (fault === "freeze") {
-    return explanation(`${name} continues, and reads the datagrams that have waited for it.`, "respond");
-  }
-  if (fault === "cut-off") {
-    return explanation(`${name} is connected again. If the others have moved on to a later term, it adopts that term.`,
-      "higherTerm");
+function explainRestore(recording, name, { index, before, after }) {
+  if (before.process !== "down") {
+    const what = before.fault === "cut-off" ? "is connected again" : "continues";
+    const term = Math.max(...recording.states(index).map((state) => state.term));
+    if (term > after.term) {
+      return explanation(`${name} ${what}. It has missed an election, so it moves from term ${after.term} to term `
+        + `${term} as soon as it hears from the others.`, "higherTerm");
+    }
+    return explanation(`${name} ${what}. It has missed no election, so it stays in term ${term}.`, "respond");
   }
   return explanation(`${name} starts again as a follower, with the term and the vote that it had saved on its disk.`,
     "persistent");
 }
 
-/** Returns why a peer became a candidate. The cause is the one that the winner's heartbeats name. */
+/** Returns why a peer became a candidate, as far as the datagrams show it. */
 function candidacyReason(recording, name, { at, index, before, after: { term } }) {
   const peer = name.toLowerCase();
   const lastFault = recording.faultEvents.findLast((event) => event.at <= at);
-  const isMajorityBack = lastFault && !lastFault.after.fault && at - lastFault.at < recording.timeout[1]
+  const isMajorityBack = lastFault && isHealthy(lastFault.after) && at - lastFault.at < recording.timeout[1]
     && countHealthy(recording.states(index)) === recording.majority;
   if (before.role === "candidate") return `Nobody has won term ${term - 1}, so ${peer} has tried again.`;
   if (isMajorityBack) return `A majority can be reached again, so ${peer}’s pre-vote has succeeded.`;
@@ -186,7 +207,7 @@ function explainWin(recording, name, event) {
   const result = `${candidacyReason(recording, name, candidacy)} It asked for votes, got a majority, and now leads `
     + `term ${term}.`;
   const expiry = recording.expiredLeases
-    .findLast(({ at, after }) => after.fault && Math.abs(event.at - at) < RESULT_TIME);
+    .findLast(({ at, after }) => after.fault && Math.abs(event.at - at) < RESULT_TIME.whileCutOff);
   const oldLeader = expiry ? ` The cut-off peer ${peers[expiry.peer]} has lost its lease.` : "";
   return explanation(result + oldLeader, "majority");
 }
@@ -196,9 +217,9 @@ function explainWin(recording, name, event) {
 function explainDatagram(recording, datagram) {
   const { text, rule } = explainContent(recording, datagram);
   const fault = (peer) => recording.state(peer, recording.indexAt(datagram.at)).fault;
-  if (datagram.lostAt !== undefined) {
-    const why = fault(datagram.lostAt) === "cut-off" ? "cut off" : "down";
-    return { text: `${text} It is lost, because peer ${recording.peers[datagram.lostAt]} is ${why}.`, rule };
+  if (datagram.blockedBy !== undefined) {
+    const why = fault(datagram.blockedBy) === "cut-off" ? "cut off" : "down";
+    return { text: `${text} It is lost, because peer ${recording.peers[datagram.blockedBy]} is ${why}.`, rule };
   }
   if (fault(datagram.to) !== "freeze") return { text, rule };
   return { text: `${text} It stays unread while peer ${recording.peers[datagram.to]} is frozen.`, rule };
@@ -222,13 +243,7 @@ function explainContent(recording, datagram) {
       return explanation(`${sender}, the leader of term ${args.term}, sends ${receiver} a heartbeat: an AppendEntries `
         + "without entries.", "heartbeat");
     case "append": return explanation(`${sender}, the leader, sends ${receiver} entries for its log.`, "replicate");
-    case "heartbeatReply":
-      if (reply.success) {
-        return explanation(`${sender} accepts ${receiver} as the leader of term ${reply.term}, and resets its election `
-          + "timer.", "respond");
-      }
-      return explanation(`${sender}, which is in term ${reply.term}, rejects an AppendEntries from `
-        + `${receiver}.`, "staleTerm");
+    case "heartbeatReply": return explainAppendReply(datagram, sender, receiver);
     case "transfer": {
       const origin = args.leaderDead ? `The guard of the dead ${sender.toLowerCase()}` : sender;
       return explanation(`${origin} sends TimeoutNow, which tells ${receiver} to start an election at `
@@ -239,13 +254,34 @@ function explainContent(recording, datagram) {
   }
 }
 
-function explainVoteReply(recording, { at, from, says: { reply } }, sender, receiver) {
+function explainAppendReply({ request, says: { reply } }, sender, receiver) {
+  if (reply.success) {
+    return explanation(`${sender} accepts ${receiver} as the leader of term ${reply.term}, and resets its election `
+      + "timer.", "respond");
+  }
+  if (request && termOf(request) < reply.term) {
+    return explanation(`${sender} rejects an AppendEntries from ${receiver}, because it is already in term `
+      + `${reply.term}.`, "staleTerm");
+  }
+  if (reply.conflictIndex !== undefined) {
+    return explanation(`${sender} rejects an AppendEntries from ${receiver}, because its log lacks earlier `
+      + "entries.", "consistency");
+  }
+  return explanation(`${sender} replies to ${receiver} without confirming its AppendEntries.`, "respond");
+}
+
+function explainVoteReply(recording, { at, from, to, request, says: { reply } }, sender, receiver) {
   if (reply.voteGranted) {
-    return explanation(`${sender} grants its vote to ${receiver}, because it has not voted for anybody else in term `
-      + `${reply.term}.`, "grant");
+    return explanation(`${sender} grants ${receiver} its vote for term ${reply.term}: it has voted for nobody else, `
+      + "and the candidate’s log is up to date.", "grant");
+  }
+  const refusal = `${sender} refuses its vote to ${receiver}`;
+  if (request && termOf(request) < reply.term) {
+    return explanation(`${refusal}, because it is already in term ${reply.term}.`, "staleVote");
   }
   const { term, vote } = recording.state(from, recording.indexAt(at));
-  const hasVoted = term === reply.term && vote !== null;
-  const reason = hasVoted ? `, because it has already voted for peer ${vote} in term ${term}` : "";
-  return explanation(`${sender} refuses its vote to ${receiver}${reason}.`, "grant");
+  if (request && termOf(request) === term && vote !== null && vote !== recording.peers[to]) {
+    return explanation(`${refusal}, because it has already voted for peer ${vote} in term ${term}.`, "grant");
+  }
+  return explanation(`${refusal}. The reply does not say why.`);
 }

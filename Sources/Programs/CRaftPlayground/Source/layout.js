@@ -1,10 +1,14 @@
 /* Rearranges the lessons' page for the playground, and adds the elements that only the playground has. */
 
-/** The entries of the lessons' legend that can appear in the playground. */
-const PLAYGROUND_LEGEND = new Set([
-  "lead", "stand", "fall", "yes", "crash", "cut", "pause", "start", "leader", "candidate", "follower",
-  "paused", "down", "lease", "timer", "vote", "reply", "preVote", "heartbeat", "transfer", "lost", "ballots",
-]);
+/** The meaning of each sign, bar and arrow, under its name in the lessons' legend. */
+const PLAYGROUND_LEGEND = {
+  leader: "is the leader", candidate: "is a candidate", follower: "is a follower", paused: "is frozen", down: "is down",
+  lease: "holds the lease", timer: "its election timer runs down",
+  stand: "starts an election", yes: "grants its vote", lead: "wins an election", fall: "steps down",
+  crash: "is killed or powered off", pause: "is frozen from here on", cut: "is cut off", start: "is restored",
+  heartbeat: "a heartbeat", vote: "a RequestVote", reply: "a reply, which has an open head", preVote: "a pre-vote",
+  transfer: "a TimeoutNow", lost: "the datagram is lost", ballots: "a candidate’s votes: yes, no, and none yet",
+};
 
 const PLAYGROUND_KEYS = {
   "Tab, Enter": "reach and press any button",
@@ -36,14 +40,11 @@ function buildHeader(playground) {
   page.news.remove();
   page.title.setAttribute("role", "status");
   page.title.textContent = "Connecting…";
-  page.details.hidden = false;
-  page.details.title = "Also show pre-votes, probes and repeated messages";
-  // The player's own listener would open the panels of a lesson.
-  page.details.replaceWith(page.details = page.details.cloneNode(true));
-  page.details.addEventListener("click", () => {
-    page.details.ariaPressed = String(page.details.ariaPressed !== "true");
+  page["help-button"].title = "What the buttons, keys and signs mean";
+  const toggleDetails = ({ target }) => {
+    target.ariaPressed = String(target.ariaPressed !== "true");
     playground.toggleDetails();
-  });
+  };
   const backToLive = () => {
     playground.showLive();
     playground.showPanels();
@@ -51,7 +52,11 @@ function buildHeader(playground) {
   };
   page.details.before(
     addToPage("button", "back-to-live", { type: "button", class: "primary", onclick: backToLive }, "Back to live"),
-    addToPage("button", "replay", { type: "button", onclick: () => playground.replay() }, "Replay this election"));
+    addToPage("button", "replay", { type: "button", onclick: () => playground.replay() }, "Replay this election"),
+    addToPage("button", "show-details", {
+      "type": "button", "title": "Also show pre-votes, probes and repeated messages", "aria-pressed": "false",
+      "onclick": toggleDetails,
+    }, "Details"));
 }
 
 function buildExplanation({ player }) {
@@ -81,7 +86,7 @@ function buildFooter({ hasLessons }) {
 }
 
 function buildHelp() {
-  LEGEND.splice(0, LEGEND.length, ...LEGEND.filter(([name]) => PLAYGROUND_LEGEND.has(name)));
+  LEGEND.splice(0, LEGEND.length, ...Object.entries(PLAYGROUND_LEGEND));
   const keys = Object.entries(PLAYGROUND_KEYS).flatMap(([key, effect]) => (
     [element("dt", {}, element("kbd", {}, key)), element("dd", {}, effect)]));
   const faults = Object.values(FAULT_WORDS).flatMap(({ button, help }) => (

@@ -4,18 +4,8 @@
    election is over sooner than that. So its datagrams count too: a peer that sends a RequestVote is a candidate, and
    one that sends an AppendEntries is the leader. */
 
-/** The time from the tail of an arrow to its head, in microseconds. The relay sees a datagram at one instant only, so
-    this is nominal, and `StretchedScale` makes it wide enough to see. */
-const FLIGHT_TIME = 0.5;
-
-/** For how long after a broadcast its other copies, or the replies to it, are drawn side by side, in microseconds. */
-const BROADCAST_TIME = 3e5;
-
 /** How soon after a heartbeat a report must come to count as showing the timer that the heartbeat has reset. */
 const REPORT_DELAY = 2e5;
-
-/** For how long an equal datagram counts as a repetition, in microseconds. */
-const REPEAT_TIME = { heartbeat: 5e5, other: 2.5e6 };
 
 /** For each fault, the cause of its event in a recording, and that of the event that undoes it. */
 const FAULT_CAUSES = {
@@ -28,9 +18,6 @@ const FAULT_CAUSES = {
 // The lessons cut single links, and have no words for cutting off a whole peer.
 WORLD_WORDS.cutOff = { mark: "cut", text: "is cut off" };
 WORLD_WORDS.reconnected = { mark: "start", text: "is connected again" };
-
-/** The datagrams of the paper's election, and the guard's shortcut. All other kinds are details. */
-const MAIN_KINDS = new Set(["vote", "voteReply", "heartbeat", "append", "heartbeatReply", "transfer"]);
 
 class ObservedRecording extends Recording {
   /** In a replay, each datagram has its own place on the time axis. Live, the copies of a broadcast share one. */
@@ -48,7 +35,7 @@ class ObservedRecording extends Recording {
     this.departures = [];
     /** The moments at which the cluster gained or lost its leader. */
     this.leaderChanges = [];
-    /** For each term, why its election was held, as the leader's heartbeats say. */
+    /** For each term, why its election was held, as a TimeoutNow or the winner's heartbeats say. */
     this.causes = new Map();
   }
 
@@ -67,47 +54,17 @@ class ObservedRecording extends Recording {
     this.lives = this.peers.map(() => []);
     this.leaderChanges = [];
     this.causes.clear();
-    const items = this.arrange(records, showsDetails);
+    const items = parseDatagrams(records, this.peers);
+    if (showsDetails) items.filter(({ isDatagram }) => isDatagram).forEach((datagram) => { datagram.isShown = true; });
+    else markMainDatagrams(items, this);
+    this.departures = placeArrows(items, this);
+    items.sort((one, other) => one.at - other.at);
     this.attachResetTimers(items);
     for (const item of items) {
       if (item.isDatagram) this.observeDatagram(item);
       else this.observePeer(item);
     }
     this.timers = this.lives.map((life) => life.map(({ at, after }) => ({ at, timer: after.timer })));
-  }
-
-  /** Parses the datagrams among the records, decides which get an arrow and where, and returns all in that order. */
-  arrange(records, showsDetails) {
-    const faults = this.peers.map(() => null);
-    const lastShown = new Map();
-    const broadcasts = new Map();
-    const items = [];
-    const lastTerm = Math.max(...records.map(({ report }) => (report?.role === "leader" ? report.term : 0)));
-    this.departures = [];
-    for (const record of records) {
-      if (record.datagram === undefined) {
-        faults[this.peers.indexOf(record.peer)] = record.fault;
-        items.push(record);
-        continue;
-      }
-      const datagram = this.parseDatagram(record);
-      items.push(datagram);
-      datagram.isShown = showsDetails || (this.isMain(datagram, faults) && !isRepetition(datagram, lastShown));
-      if (!datagram.isShown) continue;
-      // The copies of a broadcast, and the replies to them, have the same sequence number.
-      const key = `${datagram.says.seq} ${datagram.kind}`;
-      const isAppendEntries = datagram.says.rpc === "AppendEntries";
-      const isStep = this.isReplay && (!isAppendEntries || termOf(datagram) === lastTerm);
-      if (!isStep && datagram.at - broadcasts.get(key) < BROADCAST_TIME) {
-        datagram.at = broadcasts.get(key);
-      } else {
-        broadcasts.set(key, datagram.at);
-        // Live, votes get more room than heartbeats, because they have labels to read.
-        const needsRoom = !this.isReplay && ["vote", "voteReply", "transfer"].includes(datagram.kind);
-        this.departures.push({ at: datagram.at, width: this.latency * (needsRoom ? 3 : 1) });
-      }
-    }
-    return items.sort((one, other) => one.at - other.at);
   }
 
   /** Gives each reply to a heartbeat the timer that its sender reported next. The heartbeat has reset that timer, and
@@ -123,29 +80,12 @@ class ObservedRecording extends Recording {
     }
   }
 
-  parseDatagram({ at, from, to, lostAt, datagram: text }) {
-    const says = JSON.parse(text);
-    return {
-      at, text, says, kind: kindOf(says), isDatagram: true, from: this.peers.indexOf(from), to: this.peers.indexOf(to),
-      lostAt: lostAt === null ? undefined : this.peers.indexOf(lostAt),
-    };
-  }
-
-  /** Returns whether a datagram is shown even without details. Pre-votes are if their sender cannot reach a
-      majority, because they explain why its term does not climb. */
-  isMain({ kind, from, to }, faults) {
-    const isMajorityLost = faults.filter((fault) => !fault).length < this.majority;
-    if (kind === "preVote") return isMajorityLost || faults[from] === "cut-off";
-    if (kind === "preVoteReply") return isMajorityLost && !faults[to];
-    return MAIN_KINDS.has(kind);
-  }
-
   observeDatagram(datagram) {
-    const { at, from, to, kind, lostAt, says: { args, reply } } = datagram;
+    const { at, from, to, kind, blockedBy, says: { args, reply } } = datagram;
     const sender = this.latestState(from);
     if (kind === "vote" && args.term > sender.term) {
       this.update(from, at, { role: "candidate", term: args.term, vote: args.candidateId, leader: null, timer: null });
-    } else if (kind === "voteReply" && reply.voteGranted && reply.term >= sender.term && sender.role !== "leader") {
+    } else if (kind === "voteReply" && reply.voteGranted && reply.term >= sender.term) {
       // Granting a vote resets the timer, to a value that is unknown until the next report.
       this.update(from, at, { role: "follower", term: reply.term, vote: this.peers[to], timer: null });
     } else if ((kind === "heartbeat" || kind === "append") && args.term >= sender.term) {
@@ -156,10 +96,14 @@ class ObservedRecording extends Recording {
       this.update(from, at, { role: "follower", term: reply.term, leader: this.peers[to], timer });
     }
     if (datagram.isShown) {
-      const arrives = lostAt === undefined ? at + FLIGHT_TIME : undefined;
+      const arrives = blockedBy === undefined ? at + FLIGHT_TIME : undefined;
       this.datagrams.push({ ...datagram, index: this.datagrams.length, arrives });
     }
-    if (kind === "voteReply" && lostAt === undefined) this.countVote(datagram);
+    if (blockedBy !== undefined) return;
+    if (kind === "voteReply") this.countVote(datagram);
+    if (kind === "transfer" && !this.causes.has(args.term + 1)) {
+      this.causes.set(args.term + 1, args.leaderDead ? "refused" : "handover");
+    }
   }
 
   /** Adds a reply to the tally of the candidate that receives it. */
@@ -170,16 +114,16 @@ class ObservedRecording extends Recording {
     this.update(to, at, { votes: { ...votes, [side]: [...new Set([...votes[side], this.peers[from]])] } });
   }
 
-  observePeer({ at, peer: id, fault, report }) {
+  observePeer({ at, peer: id, fault, report, lastReport }) {
     const peer = this.peers.indexOf(id);
     const before = this.latestState(peer);
+    const state = { fault, ...(before.process === "none" && lastReport && rememberedState(lastReport)) };
     if (fault !== (before.fault ?? null)) {
       const because = fault ? FAULT_CAUSES[fault].begin : FAULT_CAUSES[before.fault].end;
       // A frozen peer cannot say what has become of its timer and its lease.
-      const state = fault === "freeze" ? { fault, timer: null, lease: null } : { fault };
-      this.append({ peer, at, because, state });
-    } else if (!report && before.process === "running") {
-      this.append({ peer, at, because: "unreachable" });
+      this.append({ peer, at, because, state: fault === "freeze" ? { ...state, timer: null, lease: null } : state });
+    } else if (!report && (before.process === "running" || before.process === "none")) {
+      this.append({ peer, at, because: "unreachable", state });
     }
     if (!report) return;
     const { role, term, vote, leader, holdsLease, timer } = report;
@@ -198,6 +142,7 @@ class ObservedRecording extends Recording {
     const after = { ...before, ...(isNewTerm && { vote: null, leader: null, votes: null }), ...changes };
     after.votes = after.role === "candidate" ? after.votes ?? { granted: [this.peers[peer]], refused: [] } : null;
     if (after.role !== "leader") after.lease = null;
+    if (after.role === "leader") after.ledTerm = after.term;
     const kind = transitionOf(before, after, this.peers[peer]);
     const says = kind ? [{ kind, text: TRANSITION_WORDS[kind](after, before) }] : [];
     this.append({ peer, at, because: "reported", state: after, says });
@@ -227,10 +172,9 @@ class ObservedRecording extends Recording {
       before.lease && !after.lease && after.role === "leader" && after.process === "running"));
   }
 
-  /** The events that begin or end a fault. A fault that the records begin with is left out, because it is older. */
+  /** The events in which a peer breaks or recovers. A fault that the records begin with is older, and is left out. */
   get faultEvents() {
-    return this.events.filter(({ previous, before, after }) => (
-      previous && (before.fault ?? null) !== (after.fault ?? null)));
+    return this.events.filter(({ previous, before, after }) => previous && isHealthy(before) !== isHealthy(after));
   }
 
   /** The times without a leader. */
@@ -238,33 +182,27 @@ class ObservedRecording extends Recording {
     return this.leaderChanges.flatMap(({ at: from, hasLeader, isCutOff }, index) => {
       if (hasLeader) return [];
       const to = this.leaderChanges[index + 1]?.at ?? this.end;
+      const what = isCutOff ? "no reachable leader" : "no leader";
       // The first gap began before the records did, so its length is unknown.
-      const what = isCutOff ? "reachable leader" : "leader";
-      const name = index === 0 || to - from < 1 ? `no ${what}` : `${roundSpanWords(to - from)} without a ${what}`;
-      return [{ from, to, tone: "bad", names: [name] }];
+      const length = index > 0 && to - from >= 1 && roundSpanWords(to - from);
+      return [{ from, to, tone: "bad", names: length ? [`${what} for ${length}`, length] : [what] }];
     });
   }
 }
 
-/** Returns the term in a datagram, or `undefined` if it has none. */
-function termOf({ says }) { return (says.args ?? says.reply).term; }
+/** Returns whether a peer has no fault and answers. */
+function isHealthy({ fault, process }) { return !fault && process !== "away"; }
 
-/** Returns whether an equal datagram was shown a moment ago, and remembers this one otherwise. */
-function isRepetition({ at, from, to, kind, says }, lastShown) {
-  const { term, voteGranted } = says.args ?? says.reply;
-  // The guard sends its order to one follower after the other, and only the first one matters.
-  const key = `${from} ${kind === "transfer" ? "" : to} ${kind} ${term} ${voteGranted}`;
-  const isAppendEntries = says.rpc === "AppendEntries";
-  if (at - lastShown.get(key) < REPEAT_TIME[isAppendEntries ? "heartbeat" : "other"]) return true;
-  lastShown.set(key, at);
-  return false;
+/** Returns what is still true of a silent peer, given its last report. */
+function rememberedState({ role, term, vote }) {
+  return { role, term, vote, ledTerm: role === "leader" ? term : undefined };
 }
 
 /** Returns the most important difference between two states of a peer, under the name of its log event. */
 function transitionOf(before, after, id) {
   if (before.process === "none") return undefined;
   const isNewTerm = after.term > before.term;
-  if (after.role === "leader") return before.role !== "leader" || isNewTerm ? "leadershipWon" : undefined;
+  if (after.role === "leader") return before.ledTerm === after.term ? undefined : "leadershipWon";
   if (before.role === "leader") return "leadershipLost";
   if (after.role === "candidate") return isNewTerm ? "electionStarted" : undefined;
   if (after.vote !== null && after.vote !== id && (isNewTerm || before.vote === null)) return "voteGranted";

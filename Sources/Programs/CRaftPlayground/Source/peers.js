@@ -42,7 +42,8 @@ class PeerRow {
     } else if (votes) {
       this.showGauge("urgent", votes.granted.length / this.size, `has ${votes.granted.length} of ${this.size} votes`);
     } else if (isRunning && timer !== null) {
-      const text = `times out ${isFirst ? "first, " : ""}in ${(remaining / 1e6).toFixed(1)} s`;
+      const countdown = `times out ${isFirst ? "first, " : ""}in ${(remaining / 1e6).toFixed(1)} s`;
+      const text = remaining > 0 ? countdown : "has timed out";
       this.showGauge(isFirst ? "urgent" : "timer", remaining / this.longestTimeout, text);
     } else {
       this.showGauge("none", 0, "");

@@ -16,6 +16,8 @@ const FRAME_INTERVAL = 33;
 /** How long the server may be silent before the page says so, in milliseconds. It sends something twice a second. */
 const SERVER_TIMEOUT = 3000;
 
+const STOPPED_TEXT = "The playground has stopped. Run ./run-cluster.sh play again, and open the new address.";
+
 /** The lessons' player, with the playground's panels in place of those below a lesson. */
 class PlaygroundPlayer extends Player {
   constructor(playground) {
@@ -71,13 +73,23 @@ class PlaygroundPlayer extends Player {
     return datagrams[index] && this.select(datagrams[index]);
   }
 
-  toStart() { return this.story ? this.story.goTo(0, false) : super.toStart(); }
+  toStart() { return this.story ? this.story.goTo(0, false) : this.seek(this.recording.begin); }
+
+  seek(time) {
+    this.pause();
+    if (this.story) return this.story.goToNearest(time);
+    this.selected = undefined;
+    // The first records do not show every peer yet.
+    this.moveTo(Math.max(time, ...this.recording.lives.map((life) => life[0]?.at ?? time)));
+    return this.bringIntoSight(this.cursor.time);
+  }
 
   toEnd() { return this.story ? this.story.goTo(this.story.steps.length - 1, false) : this.follow(); }
 
   explain(item, how) {
     if (!this.story) return super.explain(item, how);
     this.pause();
+    if (this.story.steps.includes(item)) return this.story.goTo(this.story.steps.indexOf(item), false);
     this.selected = item;
     return this.redraw();
   }
@@ -100,24 +112,34 @@ class Playground {
     this.lastAction = Promise.resolve();
     this.player = new PlaygroundPlayer(this);
     buildPlaygroundPage(this);
-    this.heardAt = performance.now();
-    new EventSource("events").addEventListener("records", ({ data }) => this.receive(JSON.parse(data)));
+    this.listenWhileVisible();
+    document.addEventListener("visibilitychange", () => this.listenWhileVisible());
     this.tickedAt = performance.now();
     setInterval(() => this.tick(), FRAME_INTERVAL);
   }
 
-  get showsDetails() { return page.details.ariaPressed === "true"; }
+  get showsDetails() { return page["show-details"].ariaPressed === "true"; }
 
   get isConnected() { return performance.now() - this.heardAt < SERVER_TIMEOUT; }
 
   // The present -------------------------------------------------------------------------------------------------------
 
-  receive(records) {
+  /** A browser allows only six connections to a server, so a hidden tab must not keep one from the buttons. */
+  listenWhileVisible() {
+    this.stream?.close();
+    if (document.hidden) return;
     this.heardAt = performance.now();
-    // After a reconnection, the server repeats the records that it has kept.
-    const known = this.records.at(-1)?.at ?? -1;
-    const all = [...this.records, ...records.filter(({ at }) => at > known)];
-    if (!all.length) return;
+    this.stream = new EventSource("events");
+    this.stream.addEventListener("open", () => { this.isNewStream = true; });
+    this.stream.addEventListener("records", ({ data }) => this.receive(JSON.parse(data)));
+  }
+
+  receive(records) {
+    if (!records.length) return;
+    this.heardAt = performance.now();
+    // A new stream begins with all recent records, which replace the old ones.
+    const all = this.isNewStream ? records : [...this.records, ...records];
+    this.isNewStream = false;
     this.records = all.filter(({ at }) => at > all.at(-1).at - KEPT_TIME).slice(-KEPT_RECORDS);
     this.hasNewRecords = true;
   }
@@ -148,7 +170,7 @@ class Playground {
 
   showLive() {
     const { player } = this;
-    if (player.isFollowing) return;
+    if (player.isFollowing || !this.records.length) return;
     player.story = undefined;
     this.loadLive();
     player.show(this.live);
@@ -169,20 +191,25 @@ class Playground {
     try {
       const response = await fetch(path, options);
       if (response.ok) return response;
-      this.showProblem(await response.text());
+      // A conflict only means that a dimmed button was pressed.
+      if (response.status !== 409) this.showProblem(await response.text());
     } catch {
-      this.showProblem("The playground does not answer. Start it again with ./run-cluster.sh play.");
+      this.showProblem(STOPPED_TEXT);
     }
     return undefined;
   }
 
-  /** Shows a problem in place of the explanation for a few seconds. */
-  showProblem(text) { this.problem = { text, until: performance.now() + 5000 }; }
+  /** Shows a problem in place of the explanation for some milliseconds. */
+  showProblem(text, duration = 5000) { this.problem = { text, until: performance.now() + duration }; }
 
   async replay() {
     const response = await this.request("election");
     if (!response) return;
     this.electionRecords = await response.json();
+    const hasLeader = actingLeaderOf(this.live.latestStates) >= 0;
+    if (!hasLeader && this.player.isFollowing) {
+      this.showProblem("There is no leader now, so the replay shows the previous election.", STEP_DURATION);
+    }
     this.startReplay();
   }
 
@@ -216,6 +243,7 @@ class Playground {
   /** Updates everything outside the picture. */
   showPanels() {
     const { player, player: { recording, cursor, isFollowing, story, selected } } = this;
+    if (!recording) return;
     // Live, the panels do not wait for the cursor, so that a click shows its effect at once.
     const states = isFollowing ? recording.latestStates : recording.states(cursor.index);
     this.panel.showStates(states, isFollowing ? recording.end : cursor.time);
@@ -253,7 +281,7 @@ class Playground {
     const { recording, selected, isFollowing } = this.player;
     if (performance.now() < this.problem?.until) return this.problem;
     if (selected) return selected.isDatagram ? explainDatagram(recording, selected) : explainEvent(recording, selected);
-    if (!this.isConnected) return { text: "The playground has stopped. Start it again with ./run-cluster.sh play." };
+    if (!this.isConnected) return { text: STOPPED_TEXT };
     if (isFollowing) return explainPresent(recording);
     return { text: "The picture is paused, but the cluster keeps running. Click an arrow to read its datagram." };
   }

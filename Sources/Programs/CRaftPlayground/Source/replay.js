@@ -20,11 +20,13 @@ function electionSteps(recording) {
   const cause = faults.findLast(({ before }) => before.role === "leader") ?? faults.at(-1);
   const lease = recording.lives[win.peer].find(({ at, before, after }) => at >= win.at && after.lease && !before.lease);
   const isPartOfElection = (datagram) => {
-    const { at, kind, says } = datagram;
+    const { at, kind, says, blockedBy } = datagram;
     const term = termOf(datagram);
     if (says.rpc === "AppendEntries") return term === win.after.term && at < win.at + BROADCAST_TIME;
-    if (kind === "transfer") return term === win.after.term - 1;
-    return says.rpc === "RequestVote" && at > start - BROADCAST_TIME && at < win.at + BROADCAST_TIME;
+    if (kind === "transfer") return candidacies.some(({ after }) => after.term === term + 1);
+    if (says.rpc !== "RequestVote" || at < start - BROADCAST_TIME || at > win.at + BROADCAST_TIME) return false;
+    // The lost requests of earlier attempts would only make the replay long.
+    return blockedBy === undefined || (term === win.after.term && at > win.at - BROADCAST_TIME);
   };
   // The sort is stable, so an event comes before the datagram that revealed it.
   return [cause, ...candidacies, win, lease, ...recording.datagrams.filter(isPartOfElection)]
@@ -59,9 +61,16 @@ class Replay {
     if (!step) return;
     this.position = position;
     this.elapsed = isAnimated ? 0 : STEP_ANIMATION;
-    this.departure = this.player.scale.drawn(this.player.cursor.time);
+    this.animationStart = this.player.scale.drawn(this.player.cursor.time);
     this.player.selected = step;
     this.moveCursor();
+  }
+
+  /** Shows the step that is nearest to a time on the axis. */
+  goToNearest(time) {
+    const { scale } = this.player;
+    const distances = this.steps.map((step) => Math.abs(scale.drawn(this.endOf(step)) - scale.drawn(time)));
+    this.goTo(distances.indexOf(Math.min(...distances)), false);
   }
 
   moveCursor() {
@@ -71,7 +80,7 @@ class Replay {
     if (share >= 1) {
       player.moveTo(this.endOf(step), step.isEvent ? step.index : this.lastEventOf(step));
     } else {
-      player.moveTo(scale.time(this.departure + share * (scale.drawn(this.endOf(step)) - this.departure)));
+      player.moveTo(scale.time(this.animationStart + share * (scale.drawn(this.endOf(step)) - this.animationStart)));
     }
   }
 

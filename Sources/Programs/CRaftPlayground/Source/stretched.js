@@ -1,8 +1,8 @@
 /* How the playground's lanes differ from a lesson's.
 
    On one machine, a datagram arrives in well under a millisecond, while an election timer runs for seconds. To scale,
-   a whole election would fit into one pixel. So the time axis is stretched wherever an arrow starts. The order of
-   events, and the times on the axis, stay true. */
+   a whole election would fit into one pixel. So the time axis is stretched wherever an arrow starts. The times on the
+   axis stay true. */
 
 /** A time axis on which every arrow has a visible width. */
 class StretchedScale extends TimeScale {
@@ -69,8 +69,18 @@ class PlaygroundDrawing extends Drawing {
   }
 
   /** A time without a leader can fill the whole picture, so its colour is paler than in a lesson. */
-  box(left, top, width, height, colour, alpha) {
-    super.box(left, top, width, height, colour, colour === this.colours.alarm ? 0.12 : alpha);
+  get gapOpacity() { return 0.12; }
+
+  /** Writes a long name only inside its gap. Beside the gap, it would seem to describe a time with a leader. */
+  nameGap(words, from, to, ...rest) {
+    const fitsInside = this.textWidth(words, 11, "600") + 12 * this.unit <= to - Math.max(from, this.plot.left);
+    return (fitsInside || !words.includes("leader")) && super.nameGap(words, from, to, ...rest);
+  }
+
+  /** A lesson also lets the viewer click events without a sign. Here those are only the peers' reports. */
+  placeSigns(horizon) {
+    super.placeSigns(horizon);
+    this.shapes = this.shapes.filter(({ isQuiet }) => !isQuiet);
   }
 
   /** Marks the whole seconds since the playground was started. */
@@ -129,7 +139,7 @@ class PlaygroundDrawing extends Drawing {
   endOfLostArrow(datagram, [x, y]) {
     const direction = Math.sign(datagram.to - datagram.from);
     const width = this.x(datagram.at + FLIGHT_TIME) - x;
-    if (datagram.lostAt === datagram.to) {
+    if (datagram.blockedBy === datagram.to) {
       return [x + 0.8 * width, this.y(datagram.to) - direction * 0.16 * this.laneHeight];
     }
     return [x + width * 0.8 / Math.abs(datagram.to - datagram.from), y + direction * 0.24 * this.laneHeight];
@@ -142,10 +152,10 @@ class PlaygroundDrawing extends Drawing {
 
   /** Names a live broadcast only once, on its longest arrow. */
   labelDatagram(datagram, ...rest) {
-    const lanesCrossed = ({ from, to }) => Math.abs(to - from);
-    const isRepeated = !datagram.says.reply && this.captions.some(([other]) => other.at === datagram.at
-      && (lanesCrossed(other) - lanesCrossed(datagram) || other.to - datagram.to) > 0);
-    if (!isRepeated) super.labelDatagram(datagram, ...rest);
+    const copies = this.captions.map(([other]) => other).filter(({ at }) => at === datagram.at);
+    const length = ({ from, to }) => Math.abs(to - from);
+    const longest = copies.reduce((best, other) => (length(other) > length(best) ? other : best));
+    if (datagram.says.reply || datagram === longest) super.labelDatagram(datagram, ...rest);
   }
 
   /** Writes a peer's fault on its lane in the words of the buttons. */
