@@ -1,0 +1,114 @@
+import Raft
+import RaftJSON
+import RaftPOSIX
+import RaftWire
+
+/// What the playground has observed, as JSON records for the page.
+///
+/// Each record has a time `at`, in microseconds since the start, and no two records have the same
+/// time. There are three kinds:
+///
+/// ```json
+/// {"at":10,"from":1,"to":2,"blockedBy":null,"datagram":"the datagram's text"}
+/// {"at":11,"peer":2,"fault":null,"report":{"role":"follower","term":1,"timer":3900,…}}
+/// {"at":12,"peer":1,"fault":"kill","lastReport":{"role":"leader","term":1,…}}
+/// ```
+///
+/// The third kind says that a peer's fault has changed, or else that the peer does not answer.
+///
+/// The timeline keeps only the latest seconds, for a page that opens late, and the seconds around
+/// the latest election, for its replay.
+struct Timeline {
+    /// How far back the kept records go, which covers the width of the live view.
+    private static let keptDuration = Duration.seconds(15)
+
+    /// How many recent records are kept at most.
+    ///
+    /// A calm cluster makes about 20 in a second, but a client that writes to the store can cause
+    /// thousands.
+    private static let maximumRecords = 2_000
+
+    /// How long the record of an election continues after its winner was seen, so that it includes
+    /// the replies to the first heartbeats.
+    private static let electionTail = Duration.milliseconds(500)
+
+    private let start = Instant.now
+    private var recent: [(time: Instant, json: String)] = []
+    private var unpublished: [String] = []
+    private var electionEnd = Instant.zero
+
+    /// The records that lead up to the latest election, and those just after it.
+    private(set) var electionRecords: [String] = []
+
+    /// The latest term in which a peer was seen to lead.
+    private(set) var leaderTerm = Term.zero
+
+    var recentRecords: [String] { recent.map(\.json) }
+
+    /// Returns the records that were added since the previous call.
+    mutating func takeUnpublishedRecords() -> [String] {
+        defer { unpublished = [] }
+        return unpublished
+    }
+
+    mutating func add(_ datagram: Relay.ObservedDatagram) {
+        addRecord { json in
+            json.write(datagram.sender.number, "from")
+            json.write(datagram.receiver.number, "to")
+            json.write(datagram.blockedBy?.number, "blockedBy")
+            json.write(String(decoding: datagram.bytes, as: UTF8.self), "datagram")
+        }
+    }
+
+    /// Adds the report with which a peer has just answered.
+    mutating func add(_ peer: PlaygroundPeer, report: StateReport) {
+        if report.role == .leader, report.term > leaderTerm {
+            leaderTerm = report.term
+            electionRecords = recentRecords
+            electionEnd = .now + Self.electionTail
+        }
+        addRecord(of: peer, report, under: "report")
+    }
+
+    /// Adds a peer's fault or silence.
+    ///
+    /// The record repeats the peer's last report. A page that has forgotten that report would
+    /// otherwise mistake a restored peer's old term and vote for new ones.
+    mutating func add(_ peer: PlaygroundPeer, lastReport: StateReport?) {
+        addRecord(of: peer, lastReport, under: "lastReport")
+    }
+
+    private mutating func addRecord(
+        of peer: PlaygroundPeer, _ report: StateReport?, under key: String
+    ) {
+        addRecord { json in
+            json.write(peer.id.number, "peer")
+            json.write(peer.fault?.rawValue, "fault")
+            guard let report else { return }
+            json.writeObject(key) { json in
+                json.write(report.role.rawValue, "role")
+                json.write(report.term.number, "term")
+                json.write(report.votedFor?.number, "vote")
+                json.write(report.leader?.number, "leader")
+                json.write(report.holdsLease, "holdsLease")
+                json.write(report.electionTimer.map { UInt64($0.milliseconds) }, "timer")
+            }
+        }
+    }
+
+    private mutating func addRecord(_ writeFields: (inout JSONWriter) -> Void) {
+        let time = max(.now, (recent.last?.time ?? start) + .microseconds(1))
+        var json = JSONWriter()
+        json.write(UInt64((time - start).microseconds), "at")
+        writeFields(&json)
+        let record = String(decoding: json.finish(), as: UTF8.self)
+        unpublished.append(record)
+        recent.append((time, record))
+        while recent.count > Self.maximumRecords || time - recent[0].time > Self.keptDuration {
+            recent.removeFirst()
+        }
+        if time < electionEnd, electionRecords.count < 2 * Self.maximumRecords {
+            electionRecords.append(record)
+        }
+    }
+}
