@@ -31,7 +31,9 @@ class Playground:
         self.command = [self.clone / "run-cluster.sh", "play", *arguments]
 
     def __enter__(self):
-        self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
+        # Under nohup, the playground would inherit an ignored SIGHUP.
+        self.process = subprocess.Popen(["env", "--default-signal", *self.command], stdin=subprocess.DEVNULL,
+                                        stdout=subprocess.PIPE, text=True,
                                         env=os.environ | {"TMPDIR": str(self.clone / "tmp")})
         try:
             self.read_address()
