@@ -35,7 +35,8 @@ def reference_to(link, page):
     if "/" in path or path and not path.endswith(".md"):
         return None
     target = os.path.join(os.path.dirname(page), path) if path else page
-    return path.removesuffix(".md") + (f"#{heading(target, anchor)}" if anchor else "")
+    # A link within a page names the page too, or DocC would take "#Start-here" for a link to the page "Start".
+    return os.path.basename(target).removesuffix(".md") + (f"#{heading(target, anchor)}" if anchor else "")
 
 
 def heading(path, anchor):
