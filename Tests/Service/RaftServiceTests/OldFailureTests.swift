@@ -110,6 +110,33 @@ import Testing
     }
 
     @Test(
+        "a follower reports its last failure unless a later run has lasted long enough to clear it",
+        arguments: [(1, true), (6, false)])
+    mutating func retryIsStoppedEarly(seconds: Int, isFailureKept: Bool) throws {
+        let failureTime = rig.now
+        follow(2, seconds: 3)
+        takeOver(from: 2)
+        rig.leadOn(for: .seconds(seconds))
+        let runTerm = term
+        follow(2, seconds: 0)
+        rig.take(.guardReport(.ended(runTerm, CommandEnd(.status(0), because: .ordered))))
+        let report = try #require(rig.state()?.command)
+        #expect(report.state == (isFailureKept ? .backingOff : .idle))
+        #expect(report.lastStatus == (isFailureKept ? 3 : 0))
+        #expect((report.timeInState > rig.now - failureTime - .seconds(1)) == isFailureKept)
+        #expect(report.exits == 2)
+    }
+
+    @Test("a follower reports its last failure if a later start fails while it is being cancelled")
+    mutating func retryIsCancelled() {
+        rig.leadOn(for: .milliseconds(400))
+        #expect(rig.state()?.command?.state == .starting)
+        follow(2, seconds: 0)
+        rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
+        #expect(rig.state()?.command?.state == .backingOff)
+    }
+
+    @Test(
         "resetting a peer's crash count does not reset its delay before preempting the leader"
     )
     mutating func preemptionDelayIsKept() {

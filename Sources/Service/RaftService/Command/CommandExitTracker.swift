@@ -92,11 +92,9 @@ struct CommandExitTracker: Hashable, Sendable {
         wasLastRunStandby = run.isStandby
         if wasLastRunStandby { standbyExits += exits - exitsBefore }
         lateRenewalTerm = end.reason == .lease ? run.term : nil
-        lastStatus = end.exit?.shellExitStatus
-        hasFailedCheck = end.reason == .check
-        advice =
-            end.isInBackground ? "it goes into the background; start it in the foreground" : nil
-        if !end.cause.isEmpty { advice = "it \(end.cause)" }
+        // A retry that was stopped early says nothing about the service, so clients keep seeing how
+        // the previous run failed.
+        if failureReaction != nil || run.previousFailureTime == nil { recordOutcome(end) }
         loggedFailure = nil
         // If there is only a floating address and no service, the log already says that the address
         // was removed.
@@ -105,6 +103,14 @@ struct CommandExitTracker: Hashable, Sendable {
         }
         step.log(.commandEnded(settings, end, then: failureReaction))
         return failureReaction
+    }
+
+    private mutating func recordOutcome(_ end: CommandEnd) {
+        lastStatus = end.exit?.shellExitStatus
+        hasFailedCheck = end.reason == .check
+        advice =
+            end.isInBackground ? "it goes into the background; start it in the foreground" : nil
+        if !end.cause.isEmpty { advice = "it \(end.cause)" }
     }
 
     /// Returns how long the service has been up, counted from its start order or from the last

@@ -11,6 +11,9 @@ struct CommandRun: Hashable, Sendable {
     var term: Term
     /// When `raftd` ordered the guard process to start this run.
     let startOrderTime: Instant
+    /// When the previous run failed, if this run is a retry that has not yet shown that the service
+    /// works again.
+    var previousFailureTime: Instant?
     /// Whether the guard process has confirmed that the service runs under the lease.
     ///
     /// A standby (a service that was started ahead of time) is told its term only after this

@@ -185,7 +185,11 @@ extension LeaderCommand {
         .FailureReaction?
     {
         let wasStopping = run?.isStopping == true
-        enterPhase(wasStopping ? .idle : .cannotStart(failure), at: step.now)
+        if wasStopping {
+            enterPhaseAfterStop(at: step.now)
+        } else {
+            enterPhase(.cannotStart(failure), at: step.now)
+        }
         return exitTracker.recordStartFailure(failure, in: term, wasStopping: wasStopping, &step)
     }
 
@@ -198,8 +202,26 @@ extension LeaderCommand {
         guard let run else { return nil }
         if wasEndedByLeaseExpiry(end, at: step.now) { interruptions.recordInterruption(of: run) }
         let next = exitTracker.recordEndOfRun(run, end, run.isStandby ? .restart : policy, &step)
-        enterPhase(next == nil ? .idle : .backingOff, at: step.now)
+        if next == nil {
+            enterPhaseAfterStop(at: step.now)
+        } else {
+            enterPhase(.backingOff, at: step.now)
+        }
         return next
+    }
+
+    /// Ends a run that was stopped, and goes back to reporting the previous failure if the run has
+    /// not cleared it.
+    ///
+    /// Suppose that the service fails on peers 2 and 3. Peer 2 gets a second turn, and hands over
+    /// to peer 1 after 200 ms, before the service could fail again. If peer 2 then reported that it
+    /// is idle, `raftctl check` would count it as a working successor.
+    private mutating func enterPhaseAfterStop(at now: Instant) {
+        if let failureTime = run?.previousFailureTime {
+            enterPhase(.backingOff, at: failureTime)
+        } else {
+            enterPhase(.idle, at: now)
+        }
     }
 
     /// Returns whether the current run was stopped because the lease expired.

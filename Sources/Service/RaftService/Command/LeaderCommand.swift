@@ -235,6 +235,7 @@ extension LeaderCommand {
         }
         if run.state == .running {
             exitTracker.clearFailureIfHealthy(run, runningFor: step.now - phaseStartTime)
+            if exitTracker.failures.last == nil { self.run?.previousFailureTime = nil }
         }
         if !node.isLeader || node.durable.term != run.term {
             if !run.isStopping { stopService(by: run.leaseUntil, &step) }
@@ -274,7 +275,10 @@ extension LeaderCommand {
             else {
                 return nil
             }
-            let run = CommandRun(in: node.durable.term, at: step.now, leaseUntil: step.now + lease)
+            var run = CommandRun(in: node.durable.term, at: step.now, leaseUntil: step.now + lease)
+            if phase == .backingOff, exitTracker.failures.last != nil {
+                run.previousFailureTime = phaseStartTime
+            }
             enterPhase(.ordered(run), at: step.now)
             step.actions.guardOrders.append(.start(run.term, leaseUntil: run.leaseUntil))
             return nil
