@@ -41,6 +41,25 @@ extension CommandTests {
         }
     }
 
+    @Test(
+        "raftctl transfer --to briefly retries a refusal that the next heartbeat may end",
+        arguments: ["peer 2 does not want to lead", "peer 2 has not answered recently"])
+    func transferRetries(_ reason: String) throws {
+        try withPeers { peers in
+            peers.change { $0.refusal = reason }
+            let refused = Outcome(
+                text: "", status: .no, error: "peer 1 does not hand over: \(reason)")
+            #expect(peers.run("transfer --to 2 --timeout 600s") == refused)
+            #expect(peers.run("transfer --to 2 --timeout 800") == refused)
+            peers.change {
+                $0.refusal = nil
+                $0.transferRefusals = ["it is busy", reason]
+            }
+            #expect(peers.run("transfer --to 2").error == "peer 1 does not hand over: it is busy")
+            #expect(peers.run("transfer --to 2").text.hasPrefix("peer 2 leads term 5; "))
+        }
+    }
+
     @Test("draining a peer that is not running reports a refused connection instead of a timeout")
     func drainOfStoppedPeer() throws {
         try withPeers { peers in

@@ -33,6 +33,8 @@ final class FakePeers: Sendable {
         ///
         /// If it is `nil`, they accept the requests.
         var refusal: String?
+        /// The reasons with which the next requests for a transfer are refused, one for each.
+        var transferRefusals: [String] = []
         /// What the leader reports about its service.
         var command: CommandReport?
         /// What individual peers report instead of `command` while they lead.
@@ -148,6 +150,11 @@ extension FakePeers.State {
         switch query {
         case .state, .paths, .lease:
             return .state(report(of: peer, includesLeaseDuration: query == .lease))
+        case .transfer where !transferRefusals.isEmpty:
+            return .transfer(
+                ControlReply(
+                    isAccepted: false, leader: leader.map { NodeID($0) }, term: Term(term),
+                    reason: transferRefusals.removeFirst()))
         case .transfer(let target): return .transfer(change { $0.elect(target) })
         case .drain:
             return .drain(

@@ -90,17 +90,45 @@ extension CommandContext {
     ) throws
         -> LeaderAndTerm
     {
-        let report = try sendControlRequest(.transfer(to: target), to: old.leader, client)
+        let (report, context) = try requestTransfer(from: old, to: target, client)
         let stillLeads = report.leader == old.leader && report.term == old.term
         guard report.isAccepted || !stillLeads else {
             throw client.refusalError(report, from: old.leader, "does not hand over")
         }
-        guard let new = try waitForSuccessor(client, where: { $0.term > old.term }) else {
+        guard let new = try context.waitForSuccessor(client, where: { $0.term > old.term }) else {
             throw CommandError(
                 "peer \(old.leader) was asked to hand over term \(old.term), but no later leader "
-                    + "was agreed on within \(elapsed.inWords); see raftctl state")
+                    + "was agreed on within \(context.elapsed.inWords); see raftctl state")
         }
         return new
+    }
+
+    /// How long a refused transfer is retried, which allows for several heartbeats.
+    private static let transferRetryPeriod = Duration.seconds(1)
+
+    /// Sends the request for a transfer, and retries briefly if `target` is unwilling or silent.
+    ///
+    /// The leader learns that a follower was undrained or has restarted only from the reply to its
+    /// next heartbeat. The retries use at most half of an explicit `--timeout`, so that time is
+    /// left for the hand-over, and they do not count against the default timeout.
+    ///
+    /// - Returns: The last reply, and the context in which to wait for the new leader.
+    private func requestTransfer(
+        from old: LeaderAndTerm, to target: NodeID?, _ client: ClusterClient
+    ) throws -> (ControlReply, CommandContext) {
+        let transientRefusals = [TransferRefusal.unwilling(target), .noLiveFollower(target)]
+        var retryEnd = Instant.now + Self.transferRetryPeriod
+        if arguments.has(.timeout) { retryEnd = min(retryEnd, deadline - timeout / 2) }
+        var context = self
+        while true {
+            let reply = try context.sendControlRequest(
+                .transfer(to: target), to: old.leader, client)
+            guard target != nil, reply.term == old.term, .now < retryEnd,
+                transientRefusals.contains(where: { $0.description == reply.reason })
+            else { return (reply, context) }
+            Poll.sleep(for: min(.milliseconds(50), timeout / 10))
+            context = withDefaultTimeout(timeout)
+        }
     }
 }
 
