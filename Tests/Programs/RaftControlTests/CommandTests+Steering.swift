@@ -60,6 +60,21 @@ extension CommandTests {
         }
     }
 
+    @Test("raftctl recover says how to remove the silent peers that are still in the file")
+    func recoverWithUnchangedFile() throws {
+        try withPeers { peers in
+            peers.change {
+                $0.leader = nil
+                $0.silent = [2, 3]
+            }
+            #expect(
+                peers.run("recover --timeout 500").error
+                    == "nothing was changed: peer 2 does not answer. If peers 2 and 3 are off for "
+                    + "good, list only the remaining peers in \(peers.path), reload them, and run: "
+                    + "raftctl recover --gone 2,3")
+        }
+    }
+
     @Test("draining a peer that is not running reports a refused connection instead of a timeout")
     func drainOfStoppedPeer() throws {
         try withPeers { peers in

@@ -141,6 +141,7 @@ def a_failed_init_leaves_the_machine_as_it_was(setup):
     typo = f"{SITE} --floating-ip 10.0.1.97 --check-command 'cat /typo' --check-grace 0 --check-failures 1"
     process = host.type("systemctl show -p MainPID server")
     refuses(host, typo, "--untried-check")
+    refuses(host, f"{SITE} --check-command 'exit 7'", "the new health check fails with status 7. ")
     check(host.type("systemctl show -p MainPID server") == process, "a refused check leaves the service running")
     said = host.type(f"{typo} --untried-check", status=1)
     check("/typo: No such file" in said and state(host) == before, said + state(host))

@@ -212,8 +212,11 @@ def two_are_down(walk):
         host.cut_power()
     wait(lambda: "only 1 of 3 peers answers" in walk.first.enter("raftctl", "state").stdout, "there is no leader")
     check(not runs_nginx(walk.first), "no service without a majority")
-    for command in "update", "--gone":
-        walk.type(walk.first, "Recover from a lost majority", command)
+    said = walk.first.type("raftctl recover", status=1)
+    check("off for good, run raftctl update web db1, and then the commands that it prints" in said, said)
+    walk.type(walk.first, "Recover from a lost majority", "update")
+    said = walk.type(walk.first, "Recover from a lost majority", "--gone")
+    check("the only member is db1; db1 leads term" in said, said)
     walk.client.hears(lambda name: name == "db1", "the service runs again")
 
 

@@ -64,9 +64,11 @@ extension Command {
                 "the recovery has begun, and needs all remaining peers; run this again when they "
                     + "answer: \(context.healthSummary(of: view))")
         }
+        let machines = MachineNames(client.configuration)
+        let subject = remaining.count == 1 ? "the only member is" : "the members are"
+        let members = "\(subject) \(machines.namesJoinedByAnd(remaining.sorted()))"
         try context.printLeader(
-            agreedLeader, client,
-            as: "the members are \(remaining.sorted().commaSeparated); \(agreedLeader)")
+            agreedLeader, client, as: "\(members); \(machines.describe(agreedLeader))")
         return .done
     }
 }
@@ -81,6 +83,28 @@ extension CommandContext {
             // client's list of peers.
             return try withFreshDeadline.peerID(named: String(word), makeClient())
         }
+    }
+
+    /// Returns the next step if the `silent` peers of the file are lost too.
+    ///
+    /// The result is `nil` if no peer answers, or if those that answer are a majority of the file.
+    private func adviceToRemove(
+        _ silent: [NodeID], alreadyGone gone: [NodeID], from file: ClusterConfiguration
+    ) -> String? {
+        let answering = file.peers.map(\.id).filter { !silent.contains($0) }
+        guard !answering.isEmpty, answering.count <= silent.count else { return nil }
+        let machines = MachineNames(file)
+        let verb = silent.count == 1 ? "is" : "are"
+        let condition = "If \(machines.namesJoinedByAnd(silent)) \(verb) off for good"
+        let installedPath = "\(ClusterConfiguration.systemDirectory)/\(file.cluster).json"
+        guard configurationPath == installedPath, !machines.hasSharedHosts else {
+            let ids = (gone + silent).sorted().map(\.description).joined(separator: ",")
+            return "\(condition), list only the remaining peers in \(configurationPath.printable), "
+                + "reload them, and run: raftctl recover --gone \(ids)"
+        }
+        let operands = ([file.cluster] + answering.map(machines.name)).map(\.shellQuoted)
+        return "\(condition), run raftctl update \(operands.joined(separator: " ")), and then the "
+            + "commands that it prints"
     }
 
     /// Asks one of the `remaining` peers to continue the cluster without the members in `gone`.
@@ -98,8 +122,10 @@ extension CommandContext {
         if let id = gone.first(where: { view.report(of: $0) != nil }) {
             return "peer \(id) answers"
         }
-        if let id = remaining.first(where: { view.report(of: $0) == nil }) {
-            return "peer \(id) does not answer"
+        let silent = remaining.filter { view.report(of: $0) == nil }
+        if let id = silent.first {
+            let advice = adviceToRemove(silent, alreadyGone: gone, from: client.configuration)
+            return "peer \(id) does not answer" + (advice.map { ". \($0)" } ?? "")
         }
         let localIDs = try client.localPeerIndices().map { client.configuration.peers[$0].id }
         // Prefer a peer that is waiting for its voting rights, because only that peer knows that it

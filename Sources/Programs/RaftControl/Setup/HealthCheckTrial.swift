@@ -78,8 +78,8 @@ struct HealthCheckTrial {
 
     /// Returns the error for a new health check that has failed its trial run.
     ///
-    /// `failure` completes a sentence that begins with "the new health check", such as "fails:
-    /// connection refused".
+    /// `failure` completes a sentence that begins with "the new health check", such as "fails with
+    /// status 7: connection refused".
     static func failedTrialError(_ failure: String, remedy: String) -> CommandError {
         CommandError(
             "nothing was changed, because the new health check \(failure). \(remedy). If it cannot "

@@ -134,12 +134,14 @@ extension Installation {
         ambient=-all$(rights AmbientCapabilities),-net_admin,-net_raw
         bounding=-all$(rights CapabilityBoundingSet)$added
         output=$(mktemp /run/raftctl.XXXXXX)
-        { variables; printf '%s\0' "$@"; } |
+        # xargs turns almost every status into 123, so the real one goes to descriptor 3.
+        run='env -i "$@" 3>&-; code=$?; echo $code >&3; [ $code = 0 ]'
+        code=$({ variables; printf '%s\0' "$@"; } |
             enter setpriv --no-new-privs --reuid=${uid%%,*} --regid=${gid%%,*} \
                 --groups=${groups:-${gid%%,*}} --bounding-set=$bounding --inh-caps=$ambient \
-                --ambient-caps=$ambient xargs -0 env -i >$output 2>&1
+                --ambient-caps=$ambient xargs -0 /bin/sh -c "$run" sh 3>&1 >$output 2>&1)
         status=$?
-        [ $status = 137 ] && printf 'takes more than %s s' "$limit" || printf fails
+        [ $status = 137 ] && printf 'takes more than %s s' "$limit" || printf %s "fails${code:+ with status $code}"
         [ -s $output ] && printf ': ' && tail -c 500 $output
         rm $output
         exit $status
