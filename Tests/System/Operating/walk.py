@@ -119,7 +119,7 @@ def the_right_init(walk):
 def a_new_check(walk):
     walk.update("Change the service", "--check-command")
     walk.type(walk.first, "Preview a change")
-    check(all("curl -fs localhost" in walk.type(host, "Show the current options") for host in walk.hosts),
+    check(all("curl -fsS localhost" in walk.type(host, "Show the current options") for host in walk.hosts),
           "all have the check")
 
 
