@@ -107,6 +107,8 @@ def deploy_on_a_follower(site):
     site.manual.compare(DEPLOYMENT, printed, "failed there")
     follower.type("rm /etc/nginx/conf.d/new.conf")
     site.type(follower, DEPLOYMENT, "transfer")
+    # Without a health check, only a run of 5 s clears the warning about the failure.
+    time.sleep(6)
 
 
 def crash_in_a_loop(site):
