@@ -46,6 +46,10 @@ extension Flag {
         "--hiccups", .none, "inject only stalls and other hiccups, which must not end the service")
     static let defects = Flag(
         "--defects", .none, "break the service on all machines except one, where it must end up")
+    static let links = Flag(
+        "--links", .none,
+        "damage links around a healthy majority, where the service must settle; --peers all "
+            + "then means 3 to 5")
     static let electionTimeout = Flag(
         "--election-timeout", .required("TIME"),
         "give every run the timing that raftctl init writes for TIME, such as 3s")
@@ -87,9 +91,9 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .electionTimeout,
-        .with,
-        .without, .trace, .details, .page, .svg, .worker, .noBytes, .members,
+        .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .links,
+        .electionTimeout, .with, .without, .trace, .details, .page, .svg, .worker, .noBytes,
+        .members,
     ],
     commands: [ExploreCommand.syntax, DistanceCommand.syntax],
     sections: [

@@ -26,6 +26,7 @@ struct SimulationOptions {
     let timeout: Duration?
 
     let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups, hasDefects: Bool
+    let hasDamagedLinks: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let pagePath, svgPath: String?
@@ -44,6 +45,7 @@ struct SimulationOptions {
         checksVerdict = arguments.has(.verdict)
         hasHiccups = arguments.has(.hiccups)
         hasDefects = arguments.has(.defects)
+        hasDamagedLinks = arguments.has(.links)
         timeout = try arguments.durationValue(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         changes = try arguments.parseCount(.changes, in: 1...100)
@@ -57,6 +59,7 @@ struct SimulationOptions {
         let incompatible: KeyValuePairs<Flag, [Flag]> = [
             .changes: [.fixed, .page, .svg], .hiccups: [.changes, .standby],
             .defects: [.changes, .standby, .hiccups],
+            .links: [.changes, .standby, .hiccups, .defects],
         ]
         for (mode, flags) in incompatible where arguments.has(mode) {
             guard let flag = (ordinary + flags).first(where: arguments.has) else { continue }
@@ -80,9 +83,11 @@ extension ParsedArguments {
 
     /// Returns the cluster sizes that `--peers` selects, which are 1 to 7 for `all` and otherwise a
     /// single size.
+    ///
+    /// `--links` needs a majority without the leader, and so at least three peers.
     fileprivate func clusterSizes() throws(UsageError) -> ClosedRange<Int> {
-        guard value(.peers) != "all" else { return 1...7 }
-        let size = try parseCount(.peers, in: 1...101) ?? 5
+        guard value(.peers) != "all" else { return has(.links) ? 3...5 : 1...7 }
+        let size = try parseCount(.peers, in: (has(.links) ? 3 : 1)...101) ?? 5
         return size...size
     }
 
@@ -141,6 +146,7 @@ extension SimulationOptions {
     private func baseSimulation(peers: Int, seed: UInt64) -> Simulation {
         if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
         if hasDefects { return Simulation(defectsAmong: peers, seed: seed) }
+        if hasDamagedLinks { return Simulation(damagedLinksAmong: peers, seed: seed) }
         return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
@@ -164,7 +170,8 @@ extension SimulationOptions {
         }
         let values: KeyValuePairs<Flag, String?> = [
             .peers: peers,
-            .seconds: changes == nil && !hasHiccups && !hasDefects ? "\(seconds)" : nil,
+            .seconds: changes == nil && !hasHiccups && !hasDefects && !hasDamagedLinks
+                ? "\(seconds)" : nil,
             .changes: changes?.description, .pace: pace == 1 ? nil : "\(pace)",
             .clients: clients?.description, .burst: burst?.description,
             .with: commaSeparated(requiredFaults),
@@ -174,6 +181,7 @@ extension SimulationOptions {
         let switches: KeyValuePairs<Flag, Bool> = [
             .standby: hasStandbys, .fixed: isFixed, .verdict: checksVerdict,
             .resources: hasResources, .hiccups: hasHiccups, .defects: hasDefects,
+            .links: hasDamagedLinks,
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
             + switches.filter(\.value).map(\.key.name)

@@ -97,7 +97,7 @@ package struct SimulatedCluster: Sendable {
     /// This becomes false when the cluster is healed.
     var isFaulty = true
 
-    /// Whether the store's clients keep working even while no faults are being injected.
+    /// Whether the clients keep working even while no faults are being injected.
     var runsClientsWithoutFaults = false
 
     /// Whether the store's clients are temporarily kept from starting new operations.

@@ -137,6 +137,10 @@ struct SimulatedNetwork: Sendable {
         let link = self[sender, receiver]
         guard link.isOpen(at: now) else { return [] }
         var arrival = max(now, link.cloggedUntil) + generator.number(in: link.latency)
+        if let damage = link.damage {
+            guard let delay = damage.delay(at: now, using: &generator) else { return [] }
+            arrival = arrival + delay
+        }
         guard isFaulty else {
             arrival = max(arrival, link.lastArrival)
             self[sender, receiver].lastArrival = arrival
@@ -178,6 +182,9 @@ struct Link: Hashable, Sendable {
 
     /// Whether the link drops everything, until `restoreSeveredLinks()` is called on the network.
     var isSevered = false
+
+    /// A fault that lasts until the network is healed.
+    var damage: LinkDamage?
 
     /// The time until which the link drops all datagrams.
     var cutUntil = TrueTime.zero

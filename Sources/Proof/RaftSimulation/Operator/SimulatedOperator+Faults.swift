@@ -141,7 +141,7 @@ extension SimulatedOperator {
     /// Sends new commands or a read to a peer that considers itself the leader, and schedules the
     /// next such request.
     private mutating func proposeOrRead() {
-        guard cluster.isFaulty else { return }
+        guard cluster.isFaulty || cluster.runsClientsWithoutFaults else { return }
         scheduleNextProposal()
         let first = generator.number(below: peers.count)
         let order = peers.indices.map { (first + $0) % peers.count }

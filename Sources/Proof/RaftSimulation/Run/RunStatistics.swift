@@ -16,6 +16,10 @@ package struct RunStatistics: Hashable, Sendable {
     /// A histogram of the times that a healed majority took to agree on a leader, in milliseconds.
     var recoveryTimes = Counts<Int>()
 
+    /// A histogram of each run's longest time without the service after links were damaged, in
+    /// milliseconds.
+    var serviceOutages = Counts<Int>()
+
     /// The time at which the cluster lost its leader, or `nil` if a leader has been elected since.
     private var leaderlessSince: TrueTime? = .zero
 
@@ -74,6 +78,7 @@ package struct RunStatistics: Hashable, Sendable {
         counts.add(other.counts)
         leaderlessTimes.add(other.leaderlessTimes)
         recoveryTimes.add(other.recoveryTimes)
+        serviceOutages.add(other.serviceOutages)
     }
 
     /// Updates the counts of elections, terms and leadership transfers for something that a peer
@@ -103,7 +108,8 @@ package struct RunStatistics: Hashable, Sendable {
         var lines = CountedEvent.allCases.map { summaryRow($0.rawValue, self[$0]) }
         lines += [
             "time without a leader: " + leaderlessTimes.summary,
-            "time to an agreed leader after healing: " + recoveryTimes.summary, "faults:",
+            "time to an agreed leader after healing: " + recoveryTimes.summary,
+            "time without the service after damage to links: " + serviceOutages.summary, "faults:",
         ]
         lines += FaultKind.allCases.map { summaryRow("  \($0)", faults[$0]) }
         if changeCount > 0 {
@@ -124,7 +130,10 @@ package struct RunStatistics: Hashable, Sendable {
 
     /// All statistics encoded in one line of text, for passing to another process.
     package var line: String {
-        [counts.text, faults.text, leaderlessTimes.text, recoveryTimes.text, changes.text].joined(
+        [
+            counts.text, faults.text, leaderlessTimes.text, recoveryTimes.text, changes.text,
+            serviceOutages.text,
+        ].joined(
             separator: ";")
     }
 
@@ -132,10 +141,11 @@ package struct RunStatistics: Hashable, Sendable {
     /// other format.
     package init?(line: String) {
         let parts = line.split(separator: ";", omittingEmptySubsequences: false)
-        guard parts.count == 5, counts.parse(parts[0], CountedEvent.init),
+        guard parts.count == 6, counts.parse(parts[0], CountedEvent.init),
             faults.parse(parts[1], FaultKind.init),
             leaderlessTimes.parse(parts[2], Int.init), recoveryTimes.parse(parts[3], Int.init),
-            changes.parse(parts[4], MembershipChangeKind.init)
+            changes.parse(parts[4], MembershipChangeKind.init),
+            serviceOutages.parse(parts[5], Int.init)
         else { return nil }
     }
 }

@@ -106,6 +106,24 @@ extension Settings {
         return settings
     }
 
+    /// Returns the settings for a run in which links suffer lasting damage.
+    ///
+    /// The settings add writes, priorities, witnesses and the default timing to
+    /// `typicalInstallation(peers:seed:)`. A few runs have a peer of an earlier release.
+    static func withDamagedLinks(peers: Int, seed: UInt64) -> Settings {
+        var settings = typicalInstallation(peers: peers, seed: seed)
+        var generator = SeededGenerator(seed: seed ^ 0x4C49_4E4B_0000_0000)
+        if generator.oneIn(3) { settings.timing = Timing() }
+        settings.timing.isProbing = !generator.oneIn(8)
+        if generator.oneIn(2) { settings.requireFault(.priority) }
+        settings.proposalsPerSecond = generator.pick([0, 2, 20])
+        if !settings.hasKeys, generator.oneIn(8) {
+            settings.oldPeers = 1
+            settings.leastLogBytes = .max
+        }
+        return settings
+    }
+
     /// Applies the timing that `raftctl init` would derive from this minimum election timeout.
     package mutating func useElectionTimeout(_ timeout: Duration) {
         timing = Timing(shortestTimeout: timeout)

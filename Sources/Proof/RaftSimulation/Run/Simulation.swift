@@ -9,8 +9,8 @@ internal import RaftSafetyChecker
 ///
 /// The usual run injects random faults for `faultyMilliseconds`, heals a majority and expects a
 /// leader, and finally heals all peers and runs further tests on them. Other kinds of run change
-/// the members, inject only brief disturbances, break the service on most machines, or test the
-/// verdict of `raftctl check`.
+/// the members, inject only brief disturbances, damage links, break the service on most machines,
+/// or test the verdict of `raftctl check`.
 ///
 /// A run is deterministic, so running the same value again reproduces a violation.
 /// ``shrunkToSimplestFailure(report:)`` searches for a simpler run that still fails.
@@ -36,6 +36,16 @@ package struct Simulation: Hashable, Sendable {
     ///
     /// This replaces most of the usual tests that follow the period of faults.
     private var hasDefects = false
+
+    /// Whether the run's only fault is lasting damage to links.
+    private var hasDamagedLinks = false
+
+    /// Creates a run in which links become, and stay, cut, slow, lossy or intermittent.
+    package init(damagedLinksAmong peers: Int, seed: UInt64) {
+        settings = .withDamagedLinks(peers: peers, seed: seed)
+        faultyMilliseconds = 0
+        hasDamagedLinks = true
+    }
 
     /// Creates a run with five seconds of faults, after which the service fails on all machines
     /// except one.
@@ -84,6 +94,7 @@ package struct Simulation: Hashable, Sendable {
     private func runScenario() -> SimulatedCluster {
         if let changes { return testMembershipChanges(changes) }
         if hasHiccups { return testBriefDisturbances() }
+        if hasDamagedLinks { return testDamagedLinks() }
         return checksVerdict ? testHealthVerdict() : injectFaultsAndHeal()
     }
 
@@ -108,6 +119,20 @@ package struct Simulation: Hashable, Sendable {
         var run = SimulatedOperator(settings)
         run.startWithoutFaults()
         run.verifyServiceSurvivesHiccups()
+        run.cluster.checkStoreHistory()
+        return run.cluster
+    }
+
+    private func testDamagedLinks() -> SimulatedCluster {
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        run.moveServiceToRandomMachine()
+        if run.generator.oneIn(4) { run.queryLeasesRepeatedly() }
+        if run.generator.oneIn(16) {
+            run.verifyLeadershipRestsWhileAllLinksAreSlow()
+        } else {
+            run.verifyServiceSettlesDespiteDamagedLinks()
+        }
         run.cluster.checkStoreHistory()
         return run.cluster
     }
