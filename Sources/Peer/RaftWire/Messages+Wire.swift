@@ -100,6 +100,8 @@ extension AppendEntries.Reply: WireObject {
             received: (try fields.numberIfPresent("received") as UInt64?).map { Int($0) },
             isAhead: try fields.flagIfPresent("ahead"))
         fitness = try Fitness(fields)
+        // A later release may send a quality that this one does not know.
+        links = try fields.textIfPresent("links").map { LinkQuality(rawValue: $0) ?? .unknown }
         held = min(
             try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.maximumRoundTrip)
     }
@@ -110,6 +112,7 @@ extension AppendEntries.Reply: WireObject {
         try fields.writeIfPresent(conflict, "conflictIndex")
         fields.writeIfSet(!isWilling, "unwilling")
         try fitness.write(to: &fields)
+        fields.writeIfPresent(links?.rawValue, "links")
         try fields.writeIfPresent(match, "matchIndex")
         try fields.writeIfPresent(received.map { UInt64($0) }, "received")
         fields.writeIfSet(isAhead, "ahead")
@@ -176,6 +179,10 @@ extension FieldReader {
     fileprivate var electionCause: ElectionCause? {
         (try? text("cause")).flatMap(ElectionCause.init)
     }
+
+    fileprivate func leaseRelease() throws(WireError) -> LeaseRelease? {
+        try contains("release") ? LeaseRelease(object("release")) : nil
+    }
 }
 
 extension RPC {
@@ -222,6 +229,8 @@ extension Probe: WireObject {
         self.init(
             term: try fields.number("term"), isLeaderLate: try fields.flagIfPresent("leaderLate"))
         isLogDamaged = try fields.flagIfPresent("logDamaged")
+        requestsLinkCheck = try fields.flagIfPresent("checkLinks")
+        release = try fields.leaseRelease()
         hasCommand = try fields.flagIfPresent("hasCommand")
         rememberedTerm = try fields.numberIfPresent("remembered")
     }
@@ -230,6 +239,8 @@ extension Probe: WireObject {
         try fields.write(term, "term")
         fields.writeIfSet(isLeaderLate, "leaderLate")
         fields.writeIfSet(isLogDamaged, "logDamaged")
+        fields.writeIfSet(requestsLinkCheck, "checkLinks")
+        if let release { try fields.write(release, "release") }
         fields.writeIfSet(hasCommand, "hasCommand")
         try fields.writeIfPresent(rememberedTerm, "remembered")
     }
@@ -249,6 +260,7 @@ extension Probe.Reply: WireObject {
         opposesRecovery = try fields.flagIfPresent("opposesRecovery")
         hasCommand = try fields.flagIfPresent("hasCommand")
         ledTerm = try fields.numberIfPresent("led")
+        release = try fields.leaseRelease()
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -263,5 +275,19 @@ extension Probe.Reply: WireObject {
         fields.writeIfSet(opposesRecovery, "opposesRecovery")
         fields.writeIfSet(hasCommand, "hasCommand")
         try fields.writeIfPresent(ledTerm, "led")
+        if let release { try fields.write(release, "release") }
+    }
+}
+
+extension LeaseRelease: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            leader: try fields.number("leaderId"),
+            lease: try fields.microsecondsIfPresent("leaseMicroseconds"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(leader, "leaderId")
+        try fields.writeMicrosecondsIfPresent(lease, "leaseMicroseconds")
     }
 }

@@ -51,6 +51,8 @@ extension RaftNode {
         var node = self
         node.failedElections = 0
         node.lastAcknowledgementTime = nil
+        node.startTime = .zero
+        node.linkCheck = nil
         if unsavedChanges.isEmpty { node.changeCount = 0 }
         node.incarnation = Incarnation(epoch: 0)
         for round in heartbeats.rounds {
@@ -118,6 +120,7 @@ extension Leader {
     fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         cause = .timeout
         lateRounds = 0
+        hasAlwaysBeenSlow = false
         electionTime.applyMapping(for: .contact, mapping)
         leaseFreeFrom.applyMapping(for: .deadline, mapping)
         for follower in followers.map(\.peer) { self[follower]?.mapInstants(mapping) }

@@ -8,8 +8,7 @@
 /// A suspicion is only a hint, and the leader is replaced only if a majority shares it (see
 /// <doc:Algorithm>).
 ///
-/// A leader uses the same states to notice that no messages reach it any more. Such a leader is
-/// called *deaf*. It may still be able to send.
+/// A leader uses the same states to notice that no majority answers it in time.
 enum FailureDetector: Hashable, Sendable {
     /// There is no leader to monitor, or probing is turned off.
     case off

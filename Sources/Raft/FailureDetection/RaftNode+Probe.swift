@@ -2,10 +2,16 @@ extension RaftNode {
     /// Replies to a probe with this peer's term, its role and the end of its log.
     mutating func handleProbe(_ probe: Probe, from peer: NodeID, _ step: inout Step) {
         guard !knowsEarlierPromise else { return }
+        handleRelease(probe.release, of: probe.term, &step)
+        if probe.requestsLinkCheck, !isLeader {
+            startLinkCheck(at: step.now)
+            continueLinkCheck(&step)
+        }
         var reply = Probe.Reply(
             term: durable.term, isLeader: isLeader, isEmpty: durable.isEmpty, lastLog: log.last,
             isLeaderless: isLeaderless(at: step.now))
         if probe.isLogDamaged { reply.hasWholeLog = hasWholeLog && storage == .writable }
+        reply.release = currentRelease
         step.sendReply(.probeReply(reply), to: peer)
         if recovery?.shouldProbeInReturn(peer, at: step.now) ?? false {
             self.sendProbe(peer, &step)
@@ -14,14 +20,18 @@ extension RaftNode {
     }
 
     mutating func sendProbe(_ peer: NodeID, isLeaderLate: Bool = false, _ step: inout Step) {
-        let probe = Probe(term: durable.term, isLeaderLate: isLeaderLate)
+        var probe = Probe(term: durable.term, isLeaderLate: isLeaderLate)
+        probe.release = currentRelease
         step.send(.probe(probe), to: peer)
     }
 
     /// Uses the reply to a probe to find the current leader, or to learn whether the known leader
     /// still leads.
     mutating func handleProbeReply(_ reply: Probe.Reply, from peer: NodeID, _ step: inout Step) {
-        guard let follower = role.follower, reply.term == durable.term,
+        recordFollowerProbeReply(from: peer, &step)
+        recordLinkCheckReply(from: peer, &step)
+        handleRelease(reply.release, of: reply.term, &step)
+        guard let follower = role.follower, reply.term == durable.term, currentRelease == nil,
             let sendTime = step.requestSendTime
         else { return }
         handlePostRestartProbeReply(
@@ -50,7 +60,7 @@ extension RaftNode {
     mutating func handleLeaderStatus(
         from peer: NodeID, isLeader: Bool, requestSendTime sendTime: Instant, _ step: inout Step
     ) {
-        guard let follower = role.follower, follower.leader == peer,
+        guard let follower = role.follower, follower.leader == peer, currentRelease == nil,
             let lastContact = follower.lastContact, sendTime >= lastContact
         else { return }
         guard isLeader else { return suspectLeader(.deposed, &step) }
@@ -106,7 +116,8 @@ extension RaftNode {
     /// During that time, this peer may request and grant pre-votes, because they change nothing. It
     /// neither votes nor starts an election.
     mutating func handleConnectionRefused(by peer: NodeID, _ step: inout Step) {
-        resetInboundSilenceDetector(&step)
+        recordInboundTraffic(at: step.now)
+        role.leader?[peer]?.refusesConnections = true
         handleRefusedTransfer(by: peer, &step)
         stopExpectingVote(from: peer, &step)
         recovery?.refusingPeers.insert(peer)
@@ -151,64 +162,4 @@ extension FailureDetector {
         case .off, .trusting, .connectionRefused, .suspecting: 0
         }
     }
-}
-
-// A leader that receives nothing may still be able to send, in which case its followers notice no
-// problem. The leader has to detect this condition itself.
-extension RaftNode {
-    /// Returns a new failure detector with which a leader notices that messages no longer reach it.
-    ///
-    /// The leader replaces its detector whenever a message arrives. The detector is off if probing
-    /// is turned off, or if the other peers are too few to elect a new leader.
-    func makeInboundSilenceDetector(at now: Instant) -> FailureDetector {
-        guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
-        return .trusting(until: now + timing.leaseDuration)
-    }
-
-    /// Restarts a leader's failure detector, because a message or a refused connection shows that
-    /// the leader can still receive.
-    mutating func resetInboundSilenceDetector(_ step: inout Step) {
-        let detector = makeInboundSilenceDetector(at: step.now)
-        role.leader?.failureDetector = detector
-    }
-
-    /// Probes all followers, because this leader has received no message for the duration of a
-    /// lease.
-    ///
-    /// After several unanswered probes, the leader concludes that it can no longer receive
-    /// messages. It draws that conclusion only if a majority was still replying when the silence
-    /// began. Otherwise, those followers could not elect another leader anyway. They may also
-    /// merely be suspended, which causes exactly the same silence.
-    mutating func probeFollowers(_ step: inout Step) {
-        guard let leader = role.leader else { return }
-        let live = liveFollowers(of: leader, leader.lastContactTime)
-        let slowest = live.compactMap(\.roundTrip).max() ?? .zero
-        let probing = leader.failureDetector.detectorAfterNextProbe(
-            at: step.now, interval: FailureDetector.minProbeInterval,
-            lastInterval: max(FailureDetector.minProbeInterval, slowest * 9 / 8))
-        let isReplaceable = membership.isQuorum { voter in live.contains { $0.peer == voter } }
-        role.leader?.failureDetector = probing ?? (isReplaceable ? .suspecting(.silent) : .off)
-        guard probing != nil else { return }
-        for peer in others { sendProbe(peer, &step) }
-    }
-}
-
-extension Leader {
-    /// Whether this leader has concluded that it can no longer receive messages, and that the other
-    /// peers are able to replace it.
-    var isDeaf: Bool { failureDetector.suspicion != nil }
-
-    /// The time of this leader's last contact with any follower.
-    ///
-    /// It is the send time of the newest request that was answered. Before the first reply, it is
-    /// the time of the election.
-    var lastContactTime: Instant {
-        followers.compactMap(\.lastAnsweredSendTime).max() ?? electionTime
-    }
-
-    /// Returns the reference time for deciding whether this leader's followers are alive.
-    ///
-    /// That is normally `now`. A leader that can no longer receive uses the time of its last
-    /// contact instead, because all followers would otherwise look dead.
-    func livenessReferenceTime(at now: Instant) -> Instant { isDeaf ? lastContactTime : now }
 }

@@ -35,8 +35,8 @@ extension RaftNode {
 
     /// Returns the follower that would run the service best, or `nil` if no follower qualifies.
     ///
-    /// A follower qualifies if it satisfies `isSuitable`, and is fast enough to receive the whole
-    /// log during a hand-over.
+    /// A follower qualifies if it satisfies `isSuitable`, does not have poor links, and is fast
+    /// enough to receive the whole log during a hand-over.
     ///
     /// How promptly a follower replies only breaks ties. Otherwise, two failing peers that are
     /// close to each other would pass the service back and forth, and a distant peer would never
@@ -45,6 +45,7 @@ extension RaftNode {
         -> NodeID?
     {
         successors(at: now)
+            .filter { role.leader?[$0]?.links != .poor }
             .filter { isSuitable($0, fitness(of: $0)) && hasSuccessorThatKeepsUp($0, at: now) }
             .filter { fitness(of: $0).failure == nil || !awaitsFirstFollowerReplies(at: now) }
             .min { fitness(of: $0).rank < fitness(of: $1).rank }
@@ -64,11 +65,12 @@ extension RaftNode {
     package func fitness(of peer: NodeID) -> Fitness { role.leader?[peer]?.fitness ?? Fitness() }
 
     /// The extra time that this peer waits before it campaigns, if its service is warming up or
-    /// failing.
+    /// failing, or if its links are poor.
     ///
     /// The delay lets all healthy peers go first.
     var electionSlotDelay: Duration {
-        fitness.rank > .healthy(.cold)
+        if hasPoorLinks { return timing.heartbeatInterval * 2 }
+        return fitness.rank > .healthy(.cold)
             ? Timing.electionSlotInterval * membership.members.count : .zero
     }
 
@@ -80,6 +82,7 @@ extension RaftNode {
     /// goes first.
     var advertisedFitness: Fitness {
         guard failedElections == 0 else { return Fitness() }
+        guard !hasPoorLinks else { return Fitness(failure: .init(.network)) }
         guard !isLastResort else { return Fitness(failure: .init(.drained)) }
         return Fitness(fitness.rank == .healthy(.ready) ? .ready : .cold, failure: fitness.failure)
     }

@@ -46,7 +46,8 @@ extension RaftNode {
     /// The result is empty if this peer is not the leader or is already handing over.
     ///
     /// A follower qualifies if it wants to lead and has answered one of the last three rounds of
-    /// heartbeats. The followers are sorted by these criteria, in order:
+    /// heartbeats. Followers that have reported poor links come last. Otherwise, the followers are
+    /// sorted by these criteria, in order:
     ///
     /// 1. Followers whose disks keep up with the log come first. The others are sorted by how many
     ///    entries they lack.
@@ -114,7 +115,10 @@ extension RaftNode {
                 ))
         }
         ranks.sort { $0 < $1 }
-        return ranks.map { $0.peer }
+        let peers = ranks.map { $0.peer }
+        guard leader.followers.contains(where: { $0.links == .poor }) else { return peers }
+        return peers.filter { leader[$0]?.links != .poor }
+            + peers.filter { leader[$0]?.links == .poor }
     }
 
     /// Returns the followers that are known to be alive.
@@ -242,8 +246,11 @@ extension RaftNode {
     /// hold a lease at once.
     ///
     /// A drained peer, which should avoid leading, schedules no election. That gives the other
-    /// peers a full election timeout to go first.
+    /// peers a full election timeout to go first. A leader that no majority answers gives way.
     private mutating func abandonTransfer(to target: NodeID, _ step: inout Step) {
+        if let leader = role.leader, canReleaseLease, isSlowToRenewLease(leader, at: step.now) {
+            return giveWay(&step)
+        }
         stepDown(.transferFailed(to: target), &step)
         if !isLastResort { scheduleElection(replacing: id, &step) }
     }

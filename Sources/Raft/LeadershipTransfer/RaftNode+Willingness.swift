@@ -70,8 +70,8 @@ extension RaftNode {
     /// A leader hands over to the best successor if it is drained, is a witness, is leaving the
     /// cluster, or can no longer receive messages. Any other leader hands over only if
     /// `isPreempting` is true, and only to a follower with a higher priority. For the last 30
-    /// seconds, that follower must have been reachable, willing to lead, and keeping up with the
-    /// log.
+    /// seconds, that follower must have been in contact with a majority, willing to lead, and
+    /// keeping up with the log.
     ///
     /// A leader that can still run the service waits for a follower that has the whole log or is
     /// catching up. A transfer to any other follower would fail, and would interrupt the service
@@ -82,7 +82,9 @@ extension RaftNode {
             if isDrained { .drained } else if leader.isDeaf { .deaf } else { .priority }
         let successor: NodeID?
         if mustHandOver {
-            successor = canPostponeHandOver ? upToDateSuccessor(at: now) : successors(at: now).first
+            successor =
+                canPostponeHandOver
+                ? upToDateSuccessor(at: now) : urgentSuccessor(of: leader, at: now)
         } else if isPreempting {
             successor = successors(at: now).first { peer in
                 membership.priority(of: peer) > membership.priority(of: id)
@@ -107,6 +109,20 @@ extension RaftNode {
     package var canPostponeHandOver: Bool {
         guard let leader = role.leader else { return false }
         return !leader.isDeaf && !leader.isCaretaker && fitness.reason != .network
+    }
+
+    /// Returns the best successor for a leader that cannot run the service, or `nil` if it should
+    /// wait for one.
+    ///
+    /// A leader that was elected only for its log often follows a fault of the network. A transfer
+    /// to a follower that is cut off from the others would cost an election timeout, so the leader
+    /// waits a moment for a follower to pass its link check.
+    private func urgentSuccessor(of leader: Leader, at now: Instant) -> NodeID? {
+        let candidates = successors(at: now)
+        guard leader.isCaretaker else { return candidates.first }
+        let checked = candidates.first { leader[$0]?.hasTrustedLinks == true }
+        let hasWaited = now >= leader.electionTime + timing.electionTimeout.upperBound
+        return checked ?? (hasWaited ? candidates.first : nil)
     }
 
     /// Returns the best successor that has the whole log or is about to get it, or `nil` if there
@@ -148,7 +164,8 @@ extension RaftNode {
         guard fitness.readiness == .cold || follower.fitness.readiness == .ready else {
             return false
         }
-        return follower.keepsUp(at: now, timing) && now >= since + Self.preemptionDelay
+        return follower.hasTrustedLinks && follower.keepsUp(at: now, timing)
+            && now >= since + Self.preemptionDelay
     }
 
     /// Cancels any pre-vote or election that this peer has started, and any early election that it

@@ -12,15 +12,20 @@ package enum LeaseUsageDeadline: Hashable, Sendable {
 }
 
 extension RaftNode {
+    /// Returns how long this leader's lease, or an earlier one, may still be in use once the
+    /// leader's work has ended, or `nil` if that is unknown.
+    func remainingLeaseUsage(at now: Instant) -> Duration? {
+        switch leaseUsageDeadline {
+        case .until(let end): max(now, end, leaseFreeFrom ?? now) - now
+        case .unbounded: nil
+        }
+    }
+
     /// Returns the `TimeoutNow` request for a leadership transfer.
     ///
     /// The request says how long this leader's lease, or an earlier one, may still be in use.
     func timeoutNowRequest(for transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
-        let lease: Duration? =
-            switch leaseUsageDeadline {
-            case .until(let end): max(now, end, leaseFreeFrom ?? now) - now
-            case .unbounded: nil
-            }
+        let lease = remainingLeaseUsage(at: now)
         var request = TimeoutNow(term: transfer.request.term, leader: id, lease: lease)
         request.isLeaderDeaf = transfer.request.isLeaderDeaf
         return request
@@ -35,12 +40,13 @@ extension RaftNode {
         return max(.zero, lastAcknowledgementTime + timing.electionTimeout.lowerBound - now)
     }
 
-    /// Records that the former leader's lease ends early, because that leader has handed over.
+    /// Records that the former leader's lease ends early, because that leader has given it up.
     ///
     /// In every vote, this peer reports how long an earlier lease may still last. A leader that
-    /// hands over announces the time that is really left, `lease`, so this peer can report that
-    /// shorter time. This is safe because this peer is only now entering the successor's term, and
-    /// so cannot have acknowledged a later leader. If `lease` is `nil`, nothing changes.
+    /// hands over or gives way announces the time that is really left, `lease`, so this peer can
+    /// report that shorter time. This is safe because this peer is still in that leader's term or
+    /// only now leaving it, and so cannot have acknowledged a later leader. If `lease` is `nil`,
+    /// nothing changes.
     mutating func shortenAcknowledgedLease(_ lease: Duration?, _ step: inout Step) {
         guard let lease, let lastAcknowledgementTime else { return }
         let end = step.now + timing.leaseWait(after: lease)
@@ -68,16 +74,25 @@ extension RaftNode {
     /// is too slow for its timing.
     package static let lateRoundsBeforeWarning = 10
 
-    /// Reports a warning if this leader's lease is renewed too late several times in a row.
+    /// Records whether this leader's lease has been renewed in time, and reports a warning if it is
+    /// renewed too late several times in a row.
     ///
     /// The lease is renewed whenever a majority answers a round of heartbeats. `before` is the send
     /// time of the round that renewed it last.
-    mutating func checkForLateLeaseRenewal(since before: Instant?, _ step: inout Step) {
+    mutating func recordLeaseRenewal(since before: Instant?, _ step: inout Step) {
         guard let leader = role.leader,
             let sent = lastRoundAnsweredByMajority(leader, at: step.now),
             sent != before
         else { return }
-        let isLate = step.now - (before ?? sent) > timing.leaseDuration - timing.leaseNotice
+        if timing.leavesTimeForWork(roundTrip: step.now - sent) {
+            resetLeaderFailureDetector(at: step.now)
+        }
+        if leader.hasAlwaysBeenSlow,
+            timing.heartbeatPeriod + (step.now - sent) <= timing.promptRenewalWindow
+        {
+            role.leader?.hasAlwaysBeenSlow = false
+        }
+        let isLate = step.now - (before ?? sent) > timing.renewalWindow
         role.leader?.lateRounds = isLate ? leader.lateRounds + 1 : 0
         guard role.leader?.lateRounds == Self.lateRoundsBeforeWarning else { return }
         step.observe(

@@ -193,7 +193,7 @@ extension RaftNode {
         if wantedToLead, !wantsToLead { loseElection(&step) }
         guard var leader = role.leader else { return }
         leader.followers = all.map { leader[$0] ?? newProgress(of: $0) }
-        if !hasSameQuorums { leader.failureDetector = makeInboundSilenceDetector(at: step.now) }
+        if !hasSameQuorums { leader.failureDetector = makeLeaderFailureDetector(at: step.now) }
         role = .leader(leader)
         let hasLostTransferTarget = leader.transfer.map { !others.contains($0.target) } ?? false
         guard next.contains(id), !hasLostTransferTarget else {
@@ -223,7 +223,7 @@ extension RaftNode {
         timing.isProbing = isProbing
         heartbeats.updateRoundCount(followers: others.count + learners.count, timing)
         if !isProbing { role.follower?.failureDetector = .off }
-        resetInboundSilenceDetector(&step)
+        resetLeaderFailureDetector(at: step.now)
     }
 
     /// Steps down if this peer is the leader, and abandons any election that it has started.

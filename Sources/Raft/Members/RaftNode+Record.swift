@@ -157,6 +157,8 @@ extension RaftNode {
         for index in roster?.senders.indices ?? 0..<0 {
             roster?.senders[index].confirmedVersion = nil
         }
+        // The other cluster may have a term with the same number.
+        if old != nil { releasedTerm = nil }
         if old != nil, !next.ancestors.isEmpty, storage == .writable {
             enterFirstTermOfCluster(in: next.version.term, &step)
         }
@@ -221,6 +223,8 @@ extension RaftNode {
     private mutating func enterFirstTermOfCluster(in term: Term, _ step: inout Step) {
         becomeFollowerInTerm(term, &step)
         lastAcknowledgementTime = step.now
+        startTime = step.now
+        releasedTerm = nil
         failedElections = 0
         let slot = electionSlot(after: nil, &step)
         role.follower?.timer.slot = slot

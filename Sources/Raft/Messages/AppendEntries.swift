@@ -79,6 +79,9 @@ public struct AppendEntries: Hashable, Sendable {
         /// How well the service would work on the follower if the follower were the leader.
         package var fitness = Fitness()
 
+        /// How well the follower reaches a majority, or `nil` if it runs an earlier release.
+        package var links: LinkQuality?
+
         /// The index up to which the log on the follower's disk matches the leader's log.
         ///
         /// It is `nil` if the logs do not match, or if the follower does not report it.

@@ -28,6 +28,12 @@ public struct Probe: Hashable, Sendable {
     /// Whether the sender is configured to run a service when it is the leader.
     package var hasCommand = false
 
+    /// Whether the receiver should test its links to the other peers.
+    package var requestsLinkCheck = false
+
+    /// The release of the sender's term, if the leader of that term has given way.
+    package var release: LeaseRelease?
+
     /// Creates a probe from a peer that is in the given term.
     public init(term: Term, isLeaderLate: Bool = false) {
         self.term = term
@@ -87,6 +93,9 @@ public struct Probe: Hashable, Sendable {
         ///
         /// It is `nil` unless the probing peer's log is damaged.
         package var ledTerm: Term?
+
+        /// The release of the replying peer's term, if the leader of that term has given way.
+        package var release: LeaseRelease?
 
         /// Creates a reply to a probe.
         public init(

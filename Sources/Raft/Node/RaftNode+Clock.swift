@@ -6,6 +6,7 @@ extension RaftNode {
         probeAfterRestart(&step)
         handleLeasePromiseTimers(&step)
         reportGapIfOverdue(&step)
+        continueLinkCheck(&step)
         switch role {
         case .follower(let follower): handleFollowerTimers(follower, &step)
         case .candidate(let candidate): handleCandidateTimers(candidate, &step)
@@ -43,13 +44,14 @@ extension RaftNode {
     /// Sends the leader's heartbeats, probes and retries that are due.
     ///
     /// The leader steps down instead if no majority has replied for the maximum election timeout
-    /// (dissertation §6.2).
+    /// (dissertation §6.2), or if it has lost its lease and can be replaced.
     private mutating func handleLeaderTimers(_ leader: Leader, _ step: inout Step) {
         let contact = lastQuorumContact(of: leader, at: step.now)
         guard step.now < contact + timing.electionTimeout.upperBound else {
-            return stepDown(.lostQuorum, &step)
+            return giveWay(&step)
         }
         if let due = leader.failureDetector.deadline, step.now >= due { probeFollowers(&step) }
+        giveWayIfLeaseIsLost(&step)
         if let transfer = leader.transfer, step.now >= transfer.deadline { continueTransfer(&step) }
         guard isLeader else { return }
         // Rewind to the unanswered entries before sending heartbeats. Otherwise, a heartbeat and a

@@ -7,7 +7,7 @@ extension RaftNode {
     mutating func dispatch(_ message: Message, from peer: NodeID, _ step: inout Step) {
         guard others.contains(peer) || learners.contains(peer) else { return }
         if let claimedSender = message.claimedSender, claimedSender != peer { return }
-        resetInboundSilenceDetector(&step)
+        recordInboundTraffic(at: step.now)
         if case .probe(let probe) = message { stopBootstrapIfPeerIsDamaged(probe, &step) }
         if case .probeReply(let reply) = message {
             // Handle the reply before adopting its term. Adopting a higher term would complete a

@@ -141,6 +141,17 @@ public struct RaftNode: Hashable, Sendable {
     /// The value is `nil` if the cluster is new and the peer has acknowledged nothing.
     var lastAcknowledgementTime: Instant?
 
+    /// The time at which this peer started, or entered its current cluster.
+    ///
+    /// The peer does not know which leaders it acknowledged before then.
+    var startTime: Instant
+
+    /// The latest term whose leader is known to have given way, or `nil` if there is none.
+    var releasedTerm: ReleasedTerm?
+
+    /// The running test of this peer's links, or `nil` if there is none.
+    var linkCheck: LinkCheck?
+
     /// A waiting period after a restart, during which this peer does not vote.
     ///
     /// Before the restart, this peer may have had a longer election timeout. A leader may still
@@ -158,6 +169,22 @@ public struct RaftNode: Hashable, Sendable {
     ///
     /// The caller keeps this value up to date.
     package var leaseUsageDeadline = LeaseUsageDeadline.until(.zero)
+
+    /// Whether work is running under this peer's lease.
+    ///
+    /// The caller keeps this value up to date.
+    package var work = LeaderWorkStatus.unreported
+
+    /// The term in which the work has been told to stop, because the lease was not renewed in time.
+    ///
+    /// Before the caller restarts that work, it sets this value for one ``Event/clockAdvanced``, in
+    /// which the leader may give way.
+    package var interruptedTerm: Term?
+
+    /// Whether this peer, as the leader, will hand over to a follower with a higher priority.
+    ///
+    /// The caller keeps this value up to date.
+    package var isPreempting = false
 
     /// How well the service would work on this peer if the peer were the leader.
     ///
@@ -222,6 +249,7 @@ public struct RaftNode: Hashable, Sendable {
         }
         role = .follower(follower)
         lastAcknowledgementTime = now
+        startTime = now
         recovery = durable.votingRights == nil ? VotingRightsRecovery(at: now) : nil
         incarnation = Incarnation(epoch: random.next())
     }
@@ -245,6 +273,7 @@ public struct RaftNode: Hashable, Sendable {
             case .leader(let leader): leader.nextTimerDeadline(heartbeat: heartbeats.deadline)
             }
         return next.orEarlier(recovery?.requests.nextSendTime).orEarlier(earlierPromise?.deadline)
+            .orEarlier(linkCheck?.nextProbeTime)
     }
 
     /// The leader of the current term, which may be this peer itself.

@@ -50,8 +50,8 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
 public enum StepDownReason: Hashable, Sendable, CustomStringConvertible {
     /// The given peer is in a later term (§5.1).
     case higherTerm(Term, NodeID)
-    /// No majority has replied within an election timeout (dissertation §6.2), or the leader can no
-    /// longer rely on its list of members.
+    /// No majority has replied in time to renew the lease, or within an election timeout
+    /// (dissertation §6.2), or the leader can no longer rely on its list of members.
     case lostQuorum
     /// The leader asked the given follower to take over, and the follower did.
     case transferred(to: NodeID)
@@ -160,7 +160,7 @@ public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStrin
     /// Either the leader's machine refused a datagram, or the leader's companion process (the
     /// guard) reported the death.
     case refused
-    /// The leader answered a probe and said that it no longer leads.
+    /// The leader said that it no longer leads, for example because it gave way.
     case deposed
     /// The leader asked this peer to take over (dissertation §3.10).
     case leadershipTransfer = "handover"

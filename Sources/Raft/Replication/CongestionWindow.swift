@@ -146,7 +146,7 @@ package struct CongestionWindow: Hashable, Sendable {
     /// upper bound is the `base` round trip instead. Jitter grows with distance, and must not be
     /// mistaken for a queue.
     private static func toleratedQueueDelay(beyond base: Int64, _ timing: Timing) -> Int64 {
-        let slack = timing.leaseDuration - timing.leaseNotice - timing.heartbeatPeriod
+        let slack = timing.renewalWindow - timing.heartbeatPeriod
         return min(max((slack.microseconds - base) / 3, 4_000), max(base, 30_000))
     }
 

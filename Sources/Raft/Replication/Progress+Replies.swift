@@ -25,8 +25,12 @@ extension Progress {
             now - sent - reply.held, delayFromOtherStreams: isQuiet ? linkQueueDelay : nil)
         updateRoundTrip(now - sent, sentAt: sent)
         recordContact(sent, reply.isWilling, within: timing.electionTimeout.lowerBound)
-        if lastAnsweredSendTime == sent { fitness = reply.fitness }
-        if reply.hasFailedLately { steadySince = nil }
+        if lastAnsweredSendTime == sent {
+            fitness = reply.fitness
+            links = reply.links
+            refusesConnections = false
+        }
+        if reply.hasFailedLately || links == .poor { steadySince = nil }
         if fitness.readiness == .warming { steadySince = nil }
         isAhead = reply.isAhead
         let previousMatch = match

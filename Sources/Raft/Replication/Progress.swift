@@ -50,6 +50,14 @@ struct Progress: Hashable, Sendable {
     /// latest reply.
     var fitness = Fitness()
 
+    /// How well the follower reaches a majority, according to its latest reply.
+    ///
+    /// The value is `nil` before the first reply, and if the follower runs an earlier release.
+    var links: LinkQuality?
+
+    /// Whether the follower's machine has refused a datagram since the follower's latest reply.
+    var refusesConnections = false
+
     /// The time since which the follower has continuously been responsive, healthy and willing to
     /// lead.
     ///
@@ -268,6 +276,7 @@ extension Progress {
     mutating func mapInstants(_ mapping: InstantMapping) {
         roundTrip = nil
         steadySince = nil
+        refusesConnections = false
         lastProgressTime = nil
         window.reset()
         resendAt = nil

@@ -30,6 +30,8 @@ extension RaftNode {
         else {
             return step.observe(.contradicted(by: peer, request.term))
         }
+        // The leader has given way since it sent this request.
+        guard currentRelease == nil else { return }
         follow(peer, request.cause, &step)
         updateFollowerRoundTrip(request.roundTrip)
         role.follower?.following?.updateLeaderCommit(
@@ -107,6 +109,7 @@ extension RaftNode {
             isWilling: isWillingToLead(at: step.now), match: match, received: received,
             isAhead: isAhead)
         reply.fitness = fitness
+        reply.links = reportedLinks
         if step.holdTime >= .milliseconds(1) { reply.held = step.holdTime }
         step.sendReply(.appendEntriesReply(reply), to: peer)
     }

@@ -6,6 +6,8 @@ extension RaftNode {
     /// Leaders).
     mutating func becomeLeader(_ candidate: Candidate, _ step: inout Step) {
         failedElections = 0
+        linkCheck = nil
+        let renewalTime = timing.heartbeatPeriod + candidate.campaign.slowestReply
         let reclaimsLeadership = isEligibleToLead && reservedTerm == durable.term
         role = .leader(
             Leader(
@@ -13,7 +15,8 @@ extension RaftNode {
                 leaseFreeFrom: earliestLeaseStart(for: candidate, at: step.now),
                 followers: (others + learners).map(newProgress),
                 isCaretaker: !wantsToLead && !reclaimsLeadership,
-                failureDetector: makeInboundSilenceDetector(at: step.now)))
+                failureDetector: makeLeaderFailureDetector(at: step.now),
+                hasAlwaysBeenSlow: renewalTime > timing.promptRenewalWindow))
         reserveNextTermIfDrained()
         step.observe(
             .leadershipWon(
@@ -33,6 +36,7 @@ extension RaftNode {
             heartbeats.scheduleNextHeartbeats(round, at: step.now, timing.heartbeatPeriod)
             let followers = role.leader?.followers.map(\.peer) ?? []
             for index in followers.indices where heartbeats.round(forFollowerAt: index) == round {
+                requestLinkCheckIfNeeded(from: followers[index], &step)
                 replicate(to: followers[index], asHeartbeat: true, &step)
             }
         }
@@ -101,7 +105,8 @@ extension RaftNode {
             reply, sentAt: sendTime, at: step.now, log.last.index, linkQueueDelay: linkQueueDelay,
             timing
         )
-        checkForLateLeaseRenewal(since: previousQuorumContact, &step)
+        recordLeaseRenewal(since: previousQuorumContact, &step)
+        if leader[peer]?.links == nil { requestLinkCheckIfNeeded(from: peer, &step) }
         advanceCommit(&step)
         replicate(to: peer, &step)
         guard let transfer = leader.transfer, step.now < transfer.giveUpTime else { return }

@@ -250,8 +250,18 @@ public struct Leader: Hashable, Sendable {
     /// Such a leader does not want to lead, and hands over as soon as it can.
     var isCaretaker = false
 
-    /// The detector with which this leader notices that it no longer receives any messages.
+    /// The detector with which this leader notices that it is no longer answered.
     var failureDetector = FailureDetector.off
+
+    /// The peers that have answered the failure detector's current probes in time.
+    var probeRespondents: Set<NodeID> = []
+
+    /// Whether no majority has answered this leader's latest heartbeats and probes in time.
+    var isOutOfTouch = false
+
+    /// Whether this leader's voters were slow to answer, and its lease has never been renewed
+    /// promptly since.
+    var hasAlwaysBeenSlow = false
 
     /// The leadership transfer that is in progress, if any.
     var transfer: LeadershipTransfer?

@@ -124,6 +124,30 @@ extension Timing {
 }
 
 extension Timing {
+    /// The shortest run that makes starting the leader's work worthwhile.
+    ///
+    /// The work starts only if the current lease lets it run this long without a renewal.
+    package static let minimumRunTime = Duration.milliseconds(40)
+
+    /// The time after the start of a lease within which it must be renewed, or the work is stopped.
+    var renewalWindow: Duration { leaseDuration - leaseNotice }
+
+    /// The part of ``renewalWindow`` within which a renewal gives no cause for concern.
+    ///
+    /// A renewal may be late by half of the time that it could be, or by up to a second if the
+    /// lease allows that. With a minimum election timeout of 3 s, the result is about 1.3 s.
+    var promptRenewalWindow: Duration {
+        let slack = renewalWindow - heartbeatPeriod
+        return heartbeatPeriod + min(slack, max(slack.half, .seconds(1)))
+    }
+
+    /// Returns whether work could start under a lease that a majority took `roundTrip` to confirm.
+    func leavesTimeForWork(roundTrip: Duration) -> Bool {
+        roundTrip + (leaseNotice > .zero ? Self.minimumRunTime : .zero) <= renewalWindow
+    }
+}
+
+extension Timing {
     /// The interval at which the followers take turns to start an election, so that they do not
     /// split the vote.
     ///

@@ -170,9 +170,9 @@ struct LeaseCheckerTests {
         var checker = LeaseChecker(peers: 1)
         #expect(checker.checkCurrentLease(of: 0, [leader], at: now) == [])
         checker.recordAdvertisedLease(.microseconds(200), of: 0, at: now)
-        checker.recordLastWill(of: 0, in: Term(term.number - 1), at: now)
+        checker.recordRelease(of: 0, in: Term(term.number - 1), at: now)
         #expect(checker.hasLease(0, at: now + 202), "the last will is for another term")
-        checker.recordLastWill(of: 0, in: term, at: now)
+        checker.recordRelease(of: 0, in: term, at: now)
         #expect(checker.hasLease(0, at: now + 200))
         #expect(!checker.hasLease(0, at: now + 202))
     }

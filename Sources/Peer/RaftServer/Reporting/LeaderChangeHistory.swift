@@ -66,7 +66,9 @@ struct LeaderChangeHistory: Hashable, Sendable {
         func addChange(
             _ leader: NodeID?, in term: Term, because cause: String?, at instant: Instant
         ) {
-            self.appendChange(leader, in: term, because: cause, "\(observation)", at: instant)
+            let text = node.hasLeaderGivenWay ? observation.descriptionAfterGivingWay : nil
+            appendChange(leader, in: term, because: cause, text ?? "\(observation)", at: instant)
+            changes[changes.count - 1].change.hasLeaderGivenWay = text != nil
         }
         switch observation {
         case .leadershipWon(let term, _, _, let cause):

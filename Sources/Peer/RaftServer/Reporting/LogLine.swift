@@ -33,6 +33,12 @@ package struct LogLine: Hashable, Sendable {
     /// `isReconfiguration` is true if a membership change caused the observation, and false if an
     /// `Event` did.
     init(_ observation: Observation, of node: borrowing RaftNode, isReconfiguration: Bool) {
+        if let message = observation.descriptionAfterGivingWay, node.hasLeaderGivenWay {
+            let fields = observation.fields + [.text("gaveWay", "noMajorityInTime")]
+            let level = observation.kind == .leadershipLost ? .warning : observation.level
+            self.init(level, observation.name, fields, message)
+            return
+        }
         let message: String? =
             switch observation {
             case .leadershipLost(let term, .lostQuorum) where isReconfiguration:
@@ -235,5 +241,23 @@ extension LogLine {
         LogLine(
             .error, "unencodable", [.otherPeer(peer), .detail(reason)],
             "cannot send a message to peer \(peer): \(reason)")
+    }
+}
+
+extension Observation {
+    /// The message for this observation if a leader has caused it by giving way, or `nil` if the
+    /// usual message applies.
+    var descriptionAfterGivingWay: String? {
+        let reason = LeaseRelease.explanation
+        return switch self {
+        case .leadershipLost(let term, .lostQuorum):
+            "no longer leads term \(term): gave way, because it could not reach a majority in time"
+        case .leaderSuspected(let leader, .deposed): "stops following peer \(leader): \(reason)"
+        case .leadershipWon(let term, let votes, let peers, .deposed):
+            "leads term \(term) with \(votes) of \(peers) votes, because \(reason)"
+        case .following(let leader, let term, .deposed):
+            "follows peer \(leader), the leader of term \(term), elected because \(reason)"
+        default: nil
+        }
     }
 }

@@ -104,6 +104,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         -> LeaderWorkOrder?
     {
         let now = step.now
+        if let term = work.interruptedTerm(at: now) { peer.interruptedTerm = term }
         for input in inputs {
             handleInput(input, &step)
             peer.workState = work.state

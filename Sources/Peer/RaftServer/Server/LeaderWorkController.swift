@@ -37,11 +37,6 @@ struct LeaderWorkController: Hashable, Sendable {
     /// How long a hand-over waits for cancelled work to end.
     static let cancellationTimeout = Duration.seconds(10)
 
-    /// The work starts only if the current lease lets it run for at least this long.
-    ///
-    /// With less time left, the work waits until the lease is renewed.
-    private static let minimumRunTime = Duration.milliseconds(40)
-
     /// How much the lease must grow before the scheduled cancellation of the work is postponed.
     ///
     /// In a single-peer cluster, the lease grows continuously. Without this minimum, every step
@@ -59,6 +54,11 @@ struct LeaderWorkController: Hashable, Sendable {
     /// Returns whether the work has started and has not been cancelled.
     func isRunning(at now: Instant) -> Bool {
         if case .running(_, let cancelAt) = phase { now < cancelAt } else { false }
+    }
+
+    /// Returns the term of the work, if its lease has not been renewed before its cancellation.
+    func interruptedTerm(at now: Instant) -> Term? {
+        if case .running(let term, let cancelAt) = phase, now >= cancelAt { term } else { nil }
     }
 
     func nextUpdateTime(for node: RaftNode) -> Instant? {
@@ -88,7 +88,7 @@ struct LeaderWorkController: Hashable, Sendable {
         let limit = node.lease(at: now).map { now + $0 - notice }
         switch phase {
         case .waiting:
-            guard isWanted, mayStart, let limit, limit >= now + Self.minimumRunTime else {
+            guard isWanted, mayStart, let limit, limit >= now + Timing.minimumRunTime else {
                 return nil
             }
             phase = .running(node.durable.term, cancelAt: limit)

@@ -120,6 +120,25 @@ extension RaftServer {
     /// The caller must also record the failure in ``fitness``.
     package mutating func planResignation() { lifecycle = .resigning }
 
+    /// The state of the leader's work, as far as it matters for the release of the lease.
+    var workStatus: LeaderWorkStatus {
+        switch workState {
+        case .running: .running
+        case .stuck: .abandoned
+        case .ended: hasFailedCleanup ? .abandoned : .ended
+        }
+    }
+
+    /// Lets the leader give way after its work has ended for lack of a lease.
+    ///
+    /// The decision cannot wait for the node's next timer, because a late reply may have renewed
+    /// the lease, and the work would then restart at once.
+    mutating func giveWayIfWorkWasInterrupted(_ step: inout ServerStep) {
+        guard interruptedTerm != nil, workState != .running else { return }
+        if node.isLeader { stepNode(.clockAdvanced, &step) }
+        interruptedTerm = nil
+    }
+
     /// Plans a hand-over if another peer would be a better leader.
     ///
     /// The hand-over takes place once the leader's work has ended.

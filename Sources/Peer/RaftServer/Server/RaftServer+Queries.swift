@@ -266,6 +266,7 @@ extension RaftServer {
             lastLog: node.log.last, cause: node.cause?.rawValue ?? leaderHistory.leaderLossCause,
             mayVote: node.hasFullVote, configuration: advertisedConfiguration,
             key: authentication.signingKey.map { "\($0)" })
+        report.hasLeaderGivenWay = node.hasLeaderGivenWay
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
@@ -350,6 +351,7 @@ extension StateReport {
         {
             $0.priority = nil
             $0.cause = nil
+            $0.hasLeaderGivenWay = false
             $0.awaitedPeers = []
             $0.peersWithOtherClusterID = []
         },

@@ -88,6 +88,14 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The caller must keep this value up to date, because a hand-over waits for the work to end.
     package var workState = WorkState.ended
 
+    /// Whether the work may have left something running, because its clean-up has failed.
+    package var hasFailedCleanup = false
+
+    /// The term in which the work has been told to stop, because the lease was not renewed in time.
+    ///
+    /// The caller sets this value, and the server clears it when the work has ended.
+    package var interruptedTerm: Term?
+
     /// The state machine as the only element of an array, or an empty array if the server has none.
     ///
     /// The array keeps the memory layout of the server independent of the state machine's type.
@@ -255,6 +263,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         finishReloadAfterProbing(&step)
         runMembershipPolicy(&step)
         sendDueQueries(&step)
+        giveWayIfWorkWasInterrupted(&step)
         proposeCommands(&step)
         planHandOver(&step)
         step.log(dropSummary.takeSummaryIfDue(at: step.now))
@@ -342,6 +351,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         flushAppendEntriesBatch(&step)
         let old = settings.recordsNodeSteps ? node : nil
         node.leaseUsageDeadline = workState == .stuck ? .unbounded : .until(reportedLeaseEnd)
+        node.work = workStatus
+        node.interruptedTerm = interruptedTerm
+        node.isPreempting = settings.isPreempting
         let writeDuration = step.now - (diskHealth.writeStartTime ?? step.now)
         node.isFlushSlow = writeDuration > node.timing.heartbeatInterval
         let output = body(&node, step.now, &step.generator)

@@ -18,6 +18,9 @@ package struct LeaderChange: Hashable, Sendable {
     /// It is `nil` if the peer does not know the cause.
     package var cause: String?
 
+    /// Whether the reason behind `cause` is that a leader could not reach a majority in time.
+    package var hasLeaderGivenWay = false
+
     /// A human-readable description of the change.
     package var text: String
 
@@ -82,6 +85,7 @@ extension LeaderChange: WireObject {
             age: try fields.milliseconds("agoMilliseconds"),
             commandAge: try fields.millisecondsIfPresent("commandAgoMilliseconds"),
             beganEarlier: try fields.flagIfPresent("beganEarlier"))
+        hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
         if fields.contains("gaps") { downtimes = try fields.list("gaps") }
     }
 
@@ -90,6 +94,7 @@ extension LeaderChange: WireObject {
         try fields.write(term, "term")
         try fields.writeOrNull(leader, "leader")
         fields.writeIfPresent(cause, "cause")
+        fields.writeIfSet(hasLeaderGivenWay, "gaveWay")
         fields.write(text, "text")
         try fields.write(age, "agoMilliseconds")
         try fields.writeIfPresent(commandAge, "commandAgoMilliseconds")

@@ -57,6 +57,9 @@ package struct StateReport: Hashable, Sendable {
     /// release. While there is no leader, it may instead say why the last one was lost.
     package var cause: String?
 
+    /// Whether the reason behind `cause` is that a leader could not reach a majority in time.
+    package var hasLeaderGivenWay = false
+
     /// How much longer the client may rely on the peer's leader lease, in whole milliseconds.
     ///
     /// It is `nil` if the peer has no lease, or if the client did not ask for it.
@@ -273,6 +276,7 @@ extension StateReport: ReplyBody {
                 ? CommandReport(fields.object("command")) : nil)
         reportsLeaseHeld = try fields.flagIfPresent("holdsLease")
         electionTimer = try fields.millisecondsIfPresent("electionTimer")
+        hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
         isDrained = try fields.flagIfPresent("drained")
         isPaused = try fields.flagIfPresent("paused")
         isDiskFull = try fields.flagIfPresent("diskFull")
@@ -314,6 +318,7 @@ extension StateReport: ReplyBody {
         try fields.write(commitIndex, "commitIndex")
         try fields.writeLogPosition(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfPresent(cause, "cause")
+        fields.writeIfSet(hasLeaderGivenWay, "gaveWay")
         try fields.writeIfPresent(lease, "lease")
         fields.writeIfSet(reportsLeaseHeld, "holdsLease")
         try fields.writeIfPresent(electionTimer, "electionTimer")

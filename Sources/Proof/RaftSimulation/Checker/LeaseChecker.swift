@@ -4,8 +4,8 @@ internal import Raft
 ///
 /// The checker asks each node how much of its lease remains, and assumes that the node's clock runs
 /// as slowly as is permitted. A lease counts until its reported end, even if the peer dies or steps
-/// down earlier. A lease ends early in two cases: the leader transfers the leadership, or it dies
-/// and its guard process announces that the service has stopped.
+/// down earlier. A lease ends early if the leader transfers the leadership or gives way, or if it
+/// dies and its guard process announces that the service has stopped.
 ///
 /// Suppose that at 1,000 ms peer 1 reports a remaining lease of 200 ms. Its clock may run 0.45 %
 /// slow, so the lease counts until 1,200.905 ms. If peer 2 gets a lease at 1,200.5 ms, that is a
@@ -140,13 +140,12 @@ struct LeaseChecker: Sendable {
         advertisedEnds[index] = max(advertisedEnds[index], now + longestTrueDuration(lease))
     }
 
-    /// Ends a dead leader's lease early, because its guard process has announced that the service
-    /// has stopped.
+    /// Ends a leader's lease early, because the leader or its guard process has announced that the
+    /// service has stopped.
     ///
-    /// That announcement is called the last will. The leader may earlier have told a client how
-    /// long its lease lasts. The client may rely on that, so the lease does not end before the
-    /// reported time.
-    mutating func recordLastWill(of index: Int, in term: Term, at now: TrueTime) {
+    /// The leader may earlier have told a client how long its lease lasts. The client may rely on
+    /// that, so the lease does not end before the reported time.
+    mutating func recordRelease(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
         endLease(of: index, at: max(now, advertisedEnds[index]))
     }

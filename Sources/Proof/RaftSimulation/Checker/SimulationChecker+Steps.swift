@@ -37,6 +37,10 @@ extension SimulationChecker {
         if case .transferRequested = step.event, node.isLeader, node.lease(at: instant) == nil {
             leases.endLease(of: index, at: now)
         }
+        if step.old.isLeader, node.currentRelease?.lease != nil {
+            leases.recordRelease(of: index, in: node.durable.term, at: now)
+            violations += commands.checkServiceStoppedBeforeHandOver(index)
+        }
         if step.output.observations.contains(where: \.isAboutLeadership) {
             hooks[index].recordLeaderChange(to: node.leader, in: node.durable.term)
         }
@@ -231,7 +235,7 @@ extension SimulationChecker {
         -> [String]
     {
         guard order.lease != nil else { return [] }
-        leases.recordLastWill(of: index, in: order.term, at: now)
+        leases.recordRelease(of: index, in: order.term, at: now)
         if peer.guardProcess?.logic.isBusy == true,
             peer.guardProcess?.logic.isRetryingCleanup == false,
             peer.unit.hasProcesses || peer.address != nil,

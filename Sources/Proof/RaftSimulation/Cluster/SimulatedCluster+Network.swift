@@ -248,8 +248,19 @@ extension Message {
                     term: request.term, candidate: request.candidate, lastLog: request.lastLog,
                     isPreVote: request.isPreVote,
                     isLeadershipTransfer: request.isLeadershipTransfer))
-        case .requestVoteReply, .probe, .probeReply, .timeoutNow, .timeoutNowReply: self
+        case .probe, .probeReply: withoutRelease
+        case .requestVoteReply, .timeoutNow, .timeoutNowReply: self
         }
+    }
+
+    private var withoutRelease: Message {
+        if case .probe(var probe) = self {
+            probe.release = nil
+            return .probe(probe)
+        }
+        guard case .probeReply(var reply) = self else { return self }
+        reply.release = nil
+        return .probeReply(reply)
     }
 
     /// Whether this message is a follower's reply saying that it has received entries but has not

@@ -98,11 +98,6 @@ struct LeaderCommand: Hashable, Sendable {
     /// The earliest time at which a missing store socket may make this peer resign again.
     private var nextSocketResignation = Instant.zero
 
-    /// The shortest run that makes starting the service worthwhile.
-    ///
-    /// The service starts only if the current lease lets it run this long without a renewal.
-    private static let minimumRunTime = Duration.milliseconds(40)
-
     /// The smallest extension of the lease that is sent to the guard process.
     ///
     /// In a cluster with a single peer, the lease grows continuously, so every step would otherwise
@@ -170,6 +165,13 @@ struct LeaderCommand: Hashable, Sendable {
         return isStuck ? .stuck : .ended
     }
 
+    /// Returns the term of the current run, if its lease has not been renewed before the guard asks
+    /// the service to stop.
+    func interruptedTerm(at now: Instant) -> Term? {
+        guard let run, !run.isStandby, !run.isStuck else { return nil }
+        return now >= run.leaseUntil - settings.plan.noticeBeforeEnd ? run.term : nil
+    }
+
     mutating func enterPhase(_ next: Phase, at now: Instant) {
         phase = next
         phaseStartTime = now
@@ -211,7 +213,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// Returns `nil` if the lease is too short or this peer has none.
     func remainingLeaseIfEnoughToStart(of node: RaftNode, at now: Instant) -> Duration? {
         node.lease(at: now).flatMap {
-            $0 >= settings.plan.noticeBeforeEnd + Self.minimumRunTime ? $0 : nil
+            $0 >= settings.plan.noticeBeforeEnd + Timing.minimumRunTime ? $0 : nil
         }
     }
 }

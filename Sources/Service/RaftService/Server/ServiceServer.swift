@@ -97,6 +97,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     private mutating func handleInputsAndManageService(
         _ inputs: [ServiceInput], _ step: inout ServiceStep
     ) {
+        if let term = command?.interruptedTerm(at: step.now) { peer.interruptedTerm = term }
         for input in inputs {
             handleInput(input, &step)
             syncPeerAndService(&step)
@@ -206,6 +207,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         }
         command?.setPaused(peer.isPaused, &step)
         peer.workState = command?.work ?? .ended
+        peer.hasFailedCleanup = command?.failedCleanup != nil
         peer.fitness = fitness(at: step.now)
         guard !step.peer.leaderChanges.isEmpty else { return }
         for change in step.peer.leaderChanges {

@@ -1,0 +1,149 @@
+/// Whether a peer reaches a majority well enough to hold a lease, if it were the leader.
+///
+/// The raw values appear in datagrams.
+package enum LinkQuality: String, Hashable, Sendable, CaseIterable {
+    case good
+    /// The peer has no current result.
+    case unknown
+    case poor
+}
+
+/// A test of a follower's links, in which it probes all peers as often as a leader sends heartbeats.
+///
+/// Followers normally talk only to the leader, so nobody knows whether they reach each other.
+/// Suppose that peer 2 of five reaches only its leader, peer 1. To peer 1, it looks like a perfect
+/// successor, although it could never win an election. So a leader asks for a link check when it
+/// may soon need a successor, and the follower reports the result in its replies to heartbeats.
+struct LinkCheck: Hashable, Sendable {
+    var quality = LinkQuality.unknown
+
+    /// When the check was last asked for.
+    var requestTime: Instant
+
+    var nextProbeTime: Instant
+
+    /// When this peer sent the newest probe that each other peer has answered.
+    var answeredSendTimes: [NodeID: Instant] = [:]
+
+    /// How long a majority took to answer, or `nil` if none has answered yet.
+    private(set) var roundTrip: Duration?
+
+    /// When this peer sent the newest probes that a majority has answered, or else the first ones.
+    private var lastQuorumContact: Instant
+
+    /// The time since which a majority has answered every round of probes promptly.
+    private var flawlessSince: Instant
+
+    /// How long poor links must work without a flaw before they count as good again.
+    private static let probation = Duration.seconds(2)
+
+    /// How long a peer with poor links keeps probing when no leader is in contact with it.
+    static let longestUnattendedTime = Duration.seconds(10)
+
+    init(at now: Instant) {
+        requestTime = now
+        nextProbeTime = now
+        lastQuorumContact = now
+        flawlessSince = now
+    }
+
+    /// Lowers the quality if no majority has answered for some time.
+    mutating func checkForSilence(at now: Instant, _ timing: Timing) {
+        let silence = now - lastQuorumContact
+        if silence > timing.promptRenewalWindow {
+            quality = .poor
+            flawlessSince = now
+        } else if quality == .good, silence > timing.twoRoundsWindow * 2 + (roundTrip ?? .zero) {
+            quality = .unknown
+        }
+    }
+
+    /// Records that a majority has answered the probes that were sent at `sendTime`.
+    mutating func recordQuorumContact(sentAt sendTime: Instant, at now: Instant, _ timing: Timing) {
+        guard roundTrip == nil || sendTime > lastQuorumContact else { return }
+        checkForSilence(at: now, timing)
+        if sendTime > lastQuorumContact + timing.twoRoundsWindow { flawlessSince = now }
+        if quality != .poor || now >= flawlessSince + Self.probation { quality = .good }
+        lastQuorumContact = sendTime
+        roundTrip = now - sendTime
+    }
+}
+
+// MARK: - The follower
+
+extension RaftNode {
+    var hasPoorLinks: Bool { linkCheck?.quality == .poor }
+
+    /// What this peer tells its leader about its links, or `nil` if it has to pass for a peer of an
+    /// earlier release (see `LeaderWorkStatus.unreported`).
+    var reportedLinks: LinkQuality? { work == .unreported ? nil : linkCheck?.quality ?? .unknown }
+
+    /// Starts a link check, or prolongs the one that is running.
+    mutating func startLinkCheck(at now: Instant) {
+        if linkCheck == nil { linkCheck = LinkCheck(at: now) }
+        linkCheck?.requestTime = now
+    }
+
+    /// Sends the next probes of the link check if they are due, or ends a check that nobody needs.
+    ///
+    /// A peer with poor links keeps checking for as long as it hears a leader. Otherwise it would
+    /// forget the result, and could win the next election in a lucky moment.
+    mutating func continueLinkCheck(_ step: inout Step) {
+        guard let check = linkCheck, step.now >= check.nextProbeTime else { return }
+        let lastContact = max(check.requestTime, role.follower?.lastContact ?? .zero)
+        let end =
+            hasPoorLinks
+            ? lastContact + LinkCheck.longestUnattendedTime
+            : check.requestTime + timing.electionTimeout.upperBound
+        guard step.now < end else {
+            linkCheck = nil
+            return
+        }
+        linkCheck?.checkForSilence(at: step.now, timing)
+        linkCheck?.nextProbeTime = step.now + timing.heartbeatPeriod
+        for peer in others { sendProbe(peer, &step) }
+    }
+
+    /// Counts the reply to a probe towards the link check, if one is running.
+    mutating func recordLinkCheckReply(from peer: NodeID, _ step: inout Step) {
+        guard var check = linkCheck, let sendTime = step.requestSendTime else { return }
+        check.answeredSendTimes[peer] = max(check.answeredSendTimes[peer] ?? .zero, sendTime)
+        let members = membership.members
+        let contact = membership.highestValueReachedByQuorum(among: members.count) { index in
+            let member = members[index]
+            return (member, member == id ? step.now : check.answeredSendTimes[member])
+        }
+        let hadQuorumContact = check.roundTrip != nil
+        if let contact { check.recordQuorumContact(sentAt: contact, at: step.now, timing) }
+        linkCheck = check
+        if !hadQuorumContact, let roundTrip = check.roundTrip {
+            handleQuorumContactAfterRelease(roundTrip: roundTrip, &step)
+        }
+    }
+}
+
+// MARK: - The leader
+
+extension RaftNode {
+    /// Asks a follower to check its links, if this leader may soon have to decide on a successor.
+    func requestLinkCheckIfNeeded(from peer: NodeID, _ step: inout Step) {
+        guard let leader = role.leader, let follower = leader[peer], follower.links != nil,
+            membership.contains(peer)
+        else { return }
+        let mayPreempt =
+            isPreempting && follower.steadySince != nil
+            && membership.priority(of: peer) > membership.priority(of: id)
+        let mayRelieveCaretaker = leader.isCaretaker && !wantsToLead && follower.isWilling
+        guard mayPreempt || mayRelieveCaretaker || isSlowToRenewLease(leader, at: step.now) else {
+            return
+        }
+        var probe = Probe(term: durable.term)
+        probe.requestsLinkCheck = true
+        step.send(.probe(probe), to: peer)
+    }
+}
+
+extension Progress {
+    /// Whether the follower has passed a link check, or runs an earlier release that has none.
+    var hasTrustedLinks: Bool { links == .good || links == nil }
+}

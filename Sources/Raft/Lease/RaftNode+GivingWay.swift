@@ -1,0 +1,100 @@
+/// What the caller of a node knows about the work that runs under the lease, such as the service.
+package enum LeaderWorkStatus: Hashable, Sendable {
+    /// The caller does not say.
+    ///
+    /// A program that drives a node directly may rely on the whole lease, and may transmit only the
+    /// public fields of a message. Its node therefore takes no part in the release of a lease.
+    case unreported
+    /// The work is running or still stopping.
+    case running
+    /// Nothing of the work is left.
+    case ended
+    /// Waiting for the work is pointless, but a part of it may still be running.
+    case abandoned
+}
+
+// A leader whose lease is not renewed in time has to stop its service. If it kept leading, its
+// heartbeats would keep the followers loyal, and the service would run nowhere. So it *gives way*:
+// it steps down, and tells the others with a `LeaseRelease`.
+extension RaftNode {
+    /// Whether this peer is a leader, and all followers that it has heard understand a release.
+    var canReleaseLease: Bool {
+        guard work != .unreported, let leader = role.leader else { return false }
+        return leader.followers.allSatisfy { $0.links != nil || $0.lastAnsweredSendTime == nil }
+    }
+
+    /// Gives way if the lease was not renewed in time, and another peer may do better.
+    ///
+    /// Suppose that the minimum election timeout is 3 s, and that the replies to peer 1 are lost
+    /// from 0 s on. At 2.5 s, its service is told to stop. Once the service has ended, peer 1 gives
+    /// way, and peer 2 starts the service a few milliseconds later.
+    ///
+    /// A leader without running work has lost nothing yet, so it first probes its followers.
+    mutating func giveWayIfLeaseIsLost(_ step: inout Step) {
+        guard let leader = role.leader, work != .running,
+            interruptedTerm == durable.term || leader.isOutOfTouch,
+            canReleaseLease, mayBeReplaced(leader, at: step.now)
+        else { return }
+        giveWay(&step)
+    }
+
+    /// Steps down for lack of a majority, and releases the lease if the followers understand that.
+    mutating func giveWay(_ step: inout Step) {
+        guard canReleaseLease else { return stepDown(.lostQuorum, &step) }
+        // Only a leader knows when the earlier leases end, so this must precede the step-down.
+        let lease = work == .ended ? remainingLeaseUsage(at: step.now) : nil
+        stepDown(.lostQuorum, &step)
+        adoptRelease(LeaseRelease(leader: id, lease: lease), &step)
+        linkCheck?.quality = .poor
+    }
+
+    /// Returns whether this leader's lease is in danger, because a majority is slow to answer.
+    func isSlowToRenewLease(_ leader: Leader, at now: Instant) -> Bool {
+        leader.hasAlwaysBeenSlow
+            || now > lastQuorumContact(of: leader, at: now) + timing.promptRenewalWindow
+    }
+
+    /// Returns whether the other peers may be able to run the service without this leader.
+    ///
+    /// A leader with bad links learns little, so it assumes so unless it has evidence to the
+    /// contrary. That evidence keeps the leadership from circling. If all links are slow, peer 1
+    /// may give way to peer 2. But peer 2 knows that its own election was slow, and that no peer
+    /// beat it. So it stays until a follower reports good links.
+    private func mayBeReplaced(_ leader: Leader, at now: Instant) -> Bool {
+        let voters = leader.followers.filter { $0.recentLinks(at: now, timing) != .poor }
+        let successors = voters.filter(mayRunService)
+        guard !successors.isEmpty, membership.isQuorum(where: voters.map(\.peer).contains) else {
+            return false
+        }
+        if successors.contains(where: { $0.recentLinks(at: now, timing) == .good }) { return true }
+        let contact = lastQuorumContact(of: leader, at: now)
+        let running = voters.filter { !seemsDown($0, at: contact) }
+        return !leader.hasAlwaysBeenSlow && membership.isQuorum(where: running.map(\.peer).contains)
+    }
+
+    /// Returns whether a follower's process seemed to be down already at the given time.
+    ///
+    /// A silent follower may be cut off from this leader alone. Finding out costs an election,
+    /// which is worthwhile only if a service is waiting for the lease.
+    private func seemsDown(_ follower: Progress, at time: Instant) -> Bool {
+        let hasService = timing.leaseNotice > .zero
+        return follower.refusesConnections || !hasService && !follower.isLive(at: time, timing)
+    }
+
+    /// Returns whether a follower would lead, and is not known to be unable to run the service.
+    private func mayRunService(_ follower: Progress) -> Bool {
+        guard follower.isWilling, membership.priority(of: follower.peer) > 0 else { return false }
+        return switch follower.fitness.rank {
+        // A failure in term zero means that the program is missing.
+        case .failed(.zero), .failing, .lastResort: fitness.failure != nil
+        case .healthy, .failed: true
+        }
+    }
+}
+
+extension Progress {
+    /// Returns the quality of the follower's links, or `nil` if its last report is out of date.
+    fileprivate func recentLinks(at now: Instant, _ timing: Timing) -> LinkQuality? {
+        isLive(at: now - (roundTrip ?? .zero), timing) ? links : nil
+    }
+}
