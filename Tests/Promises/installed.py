@@ -42,6 +42,10 @@ class Site:
     def sample(self):
         return json.loads(self.path.read_text())
 
+    def has_root_gate(self):
+        """Whether the release ran the unit's gate as root, as those before 0.5.0 did."""
+        return any("ExecCondition=+" in file.get("text", "") for file in self.sample()["init"])
+
     def invitation(self):
         return self.hosts[0].enter("raftctl", "invite", "web").stdout
 
@@ -103,8 +107,12 @@ def its_gates_pass_the_check(site):
     wait(lambda: site.hosts[0].enter("raftctl", "check").returncode == 0, "check passes", 30)
 
 
-def update_replaces_its_gate_without_a_restart(site):
+def update_replaces_only_a_root_gate_without_a_restart(site):
     first = site.hosts[0]
+    if not site.has_root_gate():
+        check("outdated gate" not in first.enter("raftctl", "check").stdout, "check accepts the gate")
+        check(update(first, "") == (False, False), "update changes nothing")
+        return
     check("db1 and db2 have an outdated gate" in first.enter("raftctl", "check").stdout, "check warns")
     check(update(first, "") == (True, False), "update changes a file, and needs no restart")
     check("+" not in first.read("/etc/systemd/system/app.service.d/raft-web.conf"), "the gate is not root's")
@@ -158,7 +166,7 @@ def it_shrinks_and_is_undone(site):
 
 
 STEPS = [its_machines_start_with_their_store, its_invitation_is_accepted, its_unit_and_address_move,
-         its_gates_pass_the_check, update_replaces_its_gate_without_a_restart,
+         its_gates_pass_the_check, update_replaces_only_a_root_gate_without_a_restart,
          a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
          a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
 
