@@ -160,6 +160,21 @@ struct CommandTests {
         }
     }
 
+    @Test("raftctl history prints the day of an election that preceded the boot")
+    func historyAfterBoot() throws {
+        try withPeers { peers in
+            let age = (Instant.now - Instant.zero) + .seconds(3 * 86_400)
+            peers.change { $0.age = age }
+            func day() -> Substring {
+                WallClock.timestamp(millisecondsAgo: Int(age.milliseconds)).prefix(10)
+            }
+            // Midnight may pass while the command runs.
+            let before = day()
+            let text = peers.run("history --timeout 20s").text
+            #expect(text.contains(before) || text.contains(day()))
+        }
+    }
+
     @Test(
         "raftctl check succeeds for a healthy cluster, and fails and names the peer if one does not reply"
     )

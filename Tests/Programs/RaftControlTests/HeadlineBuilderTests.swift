@@ -18,7 +18,7 @@ struct HeadlineBuilderTests {
             for: [.leads(.running, for: 7), .follows, .follows], at: 10)
         #expect(headline.text == "billing runs on db-1 (10.0.1.11) since {since}")
         #expect(headline.tone == .good)
-        #expect(headline.since == instant(3_000))
+        #expect(headline.since == eventTime(3_000))
         #expect(headline.advice == ["the cluster can lose 1 more peer"])
 
         let degraded = harness.headline(
@@ -109,7 +109,7 @@ struct HeadlineBuilderTests {
         #expect(
             refused.text == "billing has been down for {for}: start raftd on db-1 or db-3")
         #expect(refused.tone == .bad)
-        #expect(refused.since == instant(10_000))
+        #expect(refused.since == eventTime(10_000))
         #expect(
             harness.headline(for: [.refuses, .refuses, .refuses], at: 23).text.hasSuffix(
                 "start raftd on 2 of db-1, db-2 and db-3"))
@@ -182,11 +182,11 @@ struct HeadlineBuilderTests {
 
     @Test("network jitter does not shift the time from which the headline counts its duration")
     func steady() {
-        let last = StatusHeadline(text: "a", tone: .good, since: instant(5_000))
+        let last = StatusHeadline(text: "a", tone: .good, since: eventTime(5_000))
         var next = last
-        next.since = instant(5_040)
+        next.since = eventTime(5_040)
         #expect(next.ignoringTimestampJitter(from: last) == last)
-        next.since = instant(7_000)
+        next.since = eventTime(7_000)
         #expect(next.ignoringTimestampJitter(from: last) == next)
     }
 }

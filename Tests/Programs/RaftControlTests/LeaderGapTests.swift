@@ -23,12 +23,12 @@ struct LeaderGapTests {
             peer: NodeID(peer),
             changes: [
                 .init(
-                    term: Term(1), leader: NodeID(1), cause: nil, at: instant(0),
-                    serviceStartTime: peer == 1 ? instant(10) : nil),
-                .init(term: Term(isOrdered ? 2 : 1), leader: nil, cause: cause, at: instant(end)),
+                    term: Term(1), leader: NodeID(1), cause: nil, at: eventTime(0),
+                    serviceStartTime: peer == 1 ? eventTime(10) : nil),
+                .init(term: Term(isOrdered ? 2 : 1), leader: nil, cause: cause, at: eventTime(end)),
                 .init(
-                    term: Term(2), leader: NodeID(2), cause: nil, at: instant(next),
-                    serviceStartTime: peer == 2 ? instant(next + 150) : nil),
+                    term: Term(2), leader: NodeID(2), cause: nil, at: eventTime(next),
+                    serviceStartTime: peer == 2 ? eventTime(next + 150) : nil),
             ])
     }
 
@@ -122,7 +122,7 @@ struct LeaderGapTests {
     func pausedFollower() {
         let successor = ReportedLeaderChanges(
             peer: NodeID(2),
-            changes: [.init(term: Term(2), leader: NodeID(2), cause: nil, at: instant(1_036))])
+            changes: [.init(term: Term(2), leader: NodeID(2), cause: nil, at: eventTime(1_036))])
         #expect(gap(successor, history(of: 3, end: 6_000, nil, next: 6_050)) == "unknown")
     }
 
@@ -136,7 +136,9 @@ struct LeaderGapTests {
         ])
         #expect(timeline.tenures[1].gap == .milliseconds(150))
         #expect(
-            timeline.outages == [Outage(since: instant(887), until: instant(1_037), bound: .atMost)]
+            timeline.outages == [
+                Outage(since: eventTime(887), until: eventTime(1_037), bound: .atMost)
+            ]
         )
     }
 

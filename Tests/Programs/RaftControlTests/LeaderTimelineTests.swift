@@ -21,7 +21,7 @@ struct LeaderTimelineTests {
             changes: changes.map { change in
                 ReportedLeaderChanges.Change(
                     term: Term(change.term), leader: change.leader.map { NodeID($0) },
-                    cause: change.term == 1 ? "start" : "refused", at: instant(change.time))
+                    cause: change.term == 1 ? "start" : "refused", at: eventTime(change.time))
             })
     }
 
@@ -29,7 +29,7 @@ struct LeaderTimelineTests {
         LeaderTimeline(histories).historyTableLines(
             TextPainter(isOn: false), machines, at: instant(now)
         ) {
-            "\($0.microseconds / 1_000)"
+            "\($0.sinceBoot.milliseconds)"
         }.joined(separator: "\n")
     }
 
@@ -70,7 +70,7 @@ struct LeaderTimelineTests {
         {
             ReportedLeaderChanges.Change(
                 term: Term(term), leader: leader.map { NodeID($0) }, cause: "refused",
-                at: instant(time), serviceStartTime: command.map(instant))
+                at: eventTime(time), serviceStartTime: command.map(eventTime))
         }
         return LeaderTimeline([
             ReportedLeaderChanges(
@@ -105,7 +105,7 @@ struct LeaderTimelineTests {
                 {
                     .init(
                         term: Term(term), leader: id.map { NodeID($0) }, cause: "silent",
-                        at: instant(time), serviceStartTime: command.map(instant))
+                        at: eventTime(time), serviceStartTime: command.map(eventTime))
                 }
                 return ReportedLeaderChanges(
                     peer: NodeID(leader.peer),
@@ -176,7 +176,7 @@ struct LeaderTimelineTests {
     func forgotten() {
         let timeline = LeaderTimeline([history(of: 2, [(100, 1, 1), (500, 2, 2)])])
         #expect(timeline.tenures.map(\.gap) == [nil, nil])
-        #expect(timeline.tenures.map(\.until) == [instant(500), nil])
+        #expect(timeline.tenures.map(\.until) == [eventTime(500), nil])
     }
 
     /// The changes that peer 3 remembers, which was started when peer 2 was already the leader.
@@ -184,10 +184,10 @@ struct LeaderTimelineTests {
         peer: NodeID(3),
         changes: [
             .init(
-                term: Term(2), leader: NodeID(2), cause: "refused", at: instant(900),
+                term: Term(2), leader: NodeID(2), cause: "refused", at: eventTime(900),
                 beganEarlier: true),
-            .init(term: Term(2), leader: nil, cause: "silent", at: instant(950)),
-            .init(term: Term(2), leader: NodeID(2), cause: nil, at: instant(960)),
+            .init(term: Term(2), leader: nil, cause: "silent", at: eventTime(950)),
+            .init(term: Term(2), leader: NodeID(2), cause: nil, at: eventTime(960)),
         ])
 
     @Test(
@@ -217,7 +217,7 @@ struct LeaderTimelineTests {
     func exactBeginning(isFirst: Bool) {
         let witness = history(of: 2, [(500, 1, nil), (600, 2, 2)])
         let timeline = LeaderTimeline(isFirst ? [witness, newcomer] : [newcomer, witness])
-        #expect(timeline.tenures.map(\.since) == [instant(600)])
+        #expect(timeline.tenures.map(\.since) == [eventTime(600)])
         #expect(timeline.tenures.map(\.beganEarlier) == [false])
     }
 
@@ -237,7 +237,7 @@ struct LeaderTimelineTests {
                     [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
             ])
         }
-        #expect(timeline(hasMore: false).leaderlessSince == instant(500))
+        #expect(timeline(hasMore: false).leaderlessSince == eventTime(500))
         #expect(timeline(hasMore: true).leaderlessSince == nil)
         #expect(timeline(hasMore: true).tenures.count == 1)
     }
@@ -250,7 +250,7 @@ struct LeaderTimelineTests {
             history(of: 1, [(100, 1, 1), (700, 1, nil), (701, 2, 2)]),
             history(of: 2, [(100, 1, 1), (500, 2, 2)]),
         ])
-        #expect(timeline.tenures.map(\.until) == [instant(500), nil])
+        #expect(timeline.tenures.map(\.until) == [eventTime(500), nil])
         #expect(timeline.tenures.map(\.gap) == [nil, .zero])
     }
 
@@ -259,7 +259,7 @@ struct LeaderTimelineTests {
         for ends in [[500, 700], [700, 500]] as [[UInt64]] {
             let timeline = LeaderTimeline(
                 zip(UInt64(1)..., ends).map { history(of: $0, [(100, 1, 3), ($1, 1, nil)]) })
-            #expect(timeline.leaderlessSince == instant(500))
+            #expect(timeline.leaderlessSince == eventTime(500))
         }
     }
 
@@ -272,7 +272,7 @@ struct LeaderTimelineTests {
     @Test("the last leader's tenure ends when that leader itself reports that it has stepped down")
     func over() {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (200, 1, nil)])])
-        #expect(timeline.tenures.map(\.until) == [instant(200)])
+        #expect(timeline.tenures.map(\.until) == [eventTime(200)])
     }
 
     @Test(
@@ -286,8 +286,8 @@ struct LeaderTimelineTests {
         let history = ReportedLeaderChanges(
             of: NodeID(1),
             [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
-        #expect(history.changes.map(\.at) == [instant(100)])
-        #expect(history.changes.map(\.serviceStartTime) == [instant(700)])
+        #expect(history.changes.map(\.at) == [eventTime(100)])
+        #expect(history.changes.map(\.serviceStartTime) == [eventTime(700)])
     }
 
     @Test("raftctl history --json prints one object for each leader's tenure")
@@ -297,7 +297,7 @@ struct LeaderTimelineTests {
             history(of: 2, [(100, 1, 1), (250, 2, 2)]),
         ])
         let json = timeline.historyJSON(of: try cluster(of: 2), at: instant(300)) {
-            "\($0.microseconds)"
+            "\($0.sinceBoot.microseconds)"
         }
         #expect(
             json == #"""
@@ -329,3 +329,5 @@ struct LeaderTimelineTests {
         #expect(Duration.milliseconds(milliseconds).inWords == words)
     }
 }
+
+func eventTime(_ milliseconds: UInt64) -> EventTime { EventTime(instant(milliseconds)) }

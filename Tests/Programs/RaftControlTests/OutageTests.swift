@@ -24,11 +24,11 @@ struct OutageTests {
     ) -> ReportedLeaderChanges {
         var changes = [
             ReportedLeaderChanges.Change(
-                term: Term(id), leader: NodeID(id), cause: "handover", at: instant(from),
-                serviceStartTime: starts ? instant(from + 10) : nil, gaps: gaps)
+                term: Term(id), leader: NodeID(id), cause: "handover", at: eventTime(from),
+                serviceStartTime: starts ? eventTime(from + 10) : nil, gaps: gaps)
         ]
         if let to {
-            changes.append(.init(term: Term(id), leader: nil, cause: "handover", at: instant(to)))
+            changes.append(.init(term: Term(id), leader: nil, cause: "handover", at: eventTime(to)))
         }
         return ReportedLeaderChanges(peer: NodeID(id), changes: changes)
     }
@@ -37,7 +37,7 @@ struct OutageTests {
         timeline.historyTableLines(
             TextPainter(isOn: false), MachineNames(configuration), at: instant(20_000)
         ) {
-            "\($0.microseconds / 1_000)"
+            "\($0.sinceBoot.milliseconds)"
         }.dropFirst(2).map { $0.split(separator: " ").joined(separator: " ") }
     }
 
@@ -74,7 +74,7 @@ struct OutageTests {
                 "2000 1 db1 1.0 s a lapsed lease ended the service",
                 "15000 1 db1 5.0 s the service failed; it is still down",
             ])
-        #expect(timeline.outages.map(\.until) == [instant(3_000), nil])
+        #expect(timeline.outages.map(\.until) == [eventTime(3_000), nil])
         let fields = #""gaps":[{"since":"x","milliseconds":1000,"isOver":true,"cause":"lease","#
         #expect(json(timeline).contains(fields))
     }
@@ -90,7 +90,7 @@ struct OutageTests {
                 [.init(.failed, from: .milliseconds(20))]),
             leader(3, from: 15_690),
         ])
-        #expect(timeline.outages == [Outage(since: instant(2_000), until: instant(15_700))])
+        #expect(timeline.outages == [Outage(since: eventTime(2_000), until: eventTime(15_700))])
     }
 
     @Test("in a cluster without a service, the periods without a leader count as outages")
@@ -99,7 +99,7 @@ struct OutageTests {
             leader(1, from: 0, to: 2_000, starts: false),
             leader(2, from: 2_008, to: 5_000, starts: false),
         ])
-        #expect(timeline.outages.map(\.since) == [instant(2_000), instant(5_000)])
-        #expect(timeline.outages.map(\.until) == [instant(2_008), nil])
+        #expect(timeline.outages.map(\.since) == [eventTime(2_000), eventTime(5_000)])
+        #expect(timeline.outages.map(\.until) == [eventTime(2_008), nil])
     }
 }

@@ -138,7 +138,7 @@ extension StartPage {
         var headline = builder.headline(for: row.view, at: now)
         for placeholder in ["since {since}", "for {for}"] where headline.text.hasSuffix(placeholder)
         {
-            let duration = now - (headline.since ?? now)
+            let duration = headline.since.map { now - $0 } ?? .zero
             headline.text = "\(headline.text.dropLast(placeholder.count))for \(duration.inWords)"
         }
         return headline

@@ -49,9 +49,9 @@ extension Command {
 }
 
 extension WallClock {
-    /// Returns the UTC timestamp of a past instant of the monotonic clock.
-    static func timestamp(of instant: Instant, at now: Instant) -> String {
-        timestamp(millisecondsAgo: Int((now - instant).milliseconds))
+    /// Returns the UTC timestamp of a past event.
+    static func timestamp(of time: EventTime, at now: Instant) -> String {
+        timestamp(millisecondsAgo: Int((now - time).milliseconds))
     }
 }
 

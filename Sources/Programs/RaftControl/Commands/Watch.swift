@@ -43,7 +43,7 @@ struct ClusterWatch {
     private var query: PeerQuery
 
     /// The timestamp of the most recently printed change.
-    private var lastChangeTime = Instant.zero
+    private var lastChangeTime: EventTime?
 
     init(_ context: CommandContext) throws {
         self.context = context
@@ -77,7 +77,7 @@ struct ClusterWatch {
     /// that was only unreachable for a while reappears without a new election. Its election time is
     /// then older than the last printed change, so the current time is used instead.
     private mutating func timestamp(for change: LeaderChangeNotice) throws -> String {
-        var electionTime: Instant?
+        var electionTime: EventTime?
         if let leader = change.leader, let index = client.index(of: leader) {
             let targets = try client.fetchReplies(
                 to: .leaderChanges(after: 0), ofPeersAt: [index], until: .now + context.timeout)
@@ -86,12 +86,10 @@ struct ClusterWatch {
                 .last { $0.leadership.leader == leader && $0.leadership.term == change.term }?.since
         }
         let now = Instant.now
-        if let electionTime, electionTime > lastChangeTime {
-            lastChangeTime = electionTime
-        } else {
-            lastChangeTime = now
-        }
-        return WallClock.timestamp(of: lastChangeTime, at: now)
+        var time = electionTime ?? EventTime(now)
+        if let lastChangeTime, time <= lastChangeTime { time = EventTime(now) }
+        lastChangeTime = time
+        return WallClock.timestamp(of: time, at: now)
     }
 
     /// Prints a leader change if there is one, and redraws the table of peers if the output is a

@@ -36,7 +36,7 @@ struct LeaderTimeline: Equatable {
         ///
         /// If the leader's own record is missing, this is when another peer first learned of the
         /// leader.
-        var since: Instant
+        var since: EventTime
         /// Whether the tenure really began before `since`.
         ///
         /// This happens if all peers that remember the tenure missed its start, because they were
@@ -45,7 +45,7 @@ struct LeaderTimeline: Equatable {
         /// When the tenure ended.
         ///
         /// It is `nil` if no peer remembers an end.
-        var until: Instant?
+        var until: EventTime?
         /// Whether the gap between this tenure and the next is only an upper or a lower bound.
         ///
         /// It is `nil` if the gap is exact.
@@ -69,11 +69,11 @@ struct LeaderTimeline: Equatable {
         /// When this leader first started the service.
         ///
         /// It is `nil` if the leader has not started a service, or if the time is unknown.
-        var serviceStartTime: Instant?
+        var serviceStartTime: EventTime?
         /// When the service last stopped before this tenure began.
         ///
         /// It is `nil` if that is unknown.
-        var serviceEnd: Instant?
+        var serviceEnd: EventTime?
         /// Whether the length of the service outage since `serviceEnd` is only an upper or a lower
         /// bound.
         ///
@@ -192,12 +192,12 @@ struct LeaderTimeline: Equatable {
     /// When the last leader was lost, as far as the peers remember.
     ///
     /// It is `nil` while there is a leader, or if no peer remembers one.
-    var leaderlessSince: Instant? { tenures.last?.until }
+    var leaderlessSince: EventTime? { tenures.last?.until }
 
     /// When the service stopped, if it is not running now.
     ///
     /// It is `nil` if the service is running or the time is unknown.
-    private(set) var serviceEnd: Instant?
+    private(set) var serviceEnd: EventTime?
     /// Whether the length of the service outage since `serviceEnd` is only an upper or a lower
     /// bound.
     ///
@@ -254,7 +254,7 @@ struct LeaderTimeline: Equatable {
     /// leader never started the service, an earlier outage is still going on, so `serviceEnd` stays
     /// as it is.
     private mutating func recordServiceStopTime(
-        after tenure: inout Tenure, noLaterThan limit: Instant?
+        after tenure: inout Tenure, noLaterThan limit: EventTime?
     ) {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
         tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
@@ -315,7 +315,7 @@ extension LeaderTimeline.Tenure {
     /// beginning or the end of the downtime is unknown.
     func downtimeBeforeServiceStart(at now: Instant) -> Duration? {
         let isStartPending = until == nil && hadNoService
-        let pendingEnd = isStartPending ? now : nil
+        let pendingEnd = isStartPending ? EventTime(now) : nil
         guard let serviceEnd, let end = serviceStartTime ?? pendingEnd else { return nil }
         return max(.zero, end - serviceEnd)
     }

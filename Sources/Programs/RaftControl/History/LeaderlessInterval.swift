@@ -14,8 +14,8 @@ struct LeaderlessInterval: Equatable {
 
     let peer: NodeID
     let oldLeadership: LeaderAndTerm
-    let since: Instant
-    let until: Instant
+    let since: EventTime
+    let until: EventTime
     /// Whether `length` is only an upper or a lower bound.
     ///
     /// It is `nil` if the length is exact.

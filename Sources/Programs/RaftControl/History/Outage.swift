@@ -6,11 +6,11 @@ internal import RaftWire
 ///
 /// In a cluster without a service, it is a period without a leader.
 struct Outage: Equatable {
-    let since: Instant
+    let since: EventTime
     /// When the service started again.
     ///
     /// It is `nil` if the service has not come back.
-    var until: Instant?
+    var until: EventTime?
     /// Whether the outage's length is only an upper or a lower bound.
     ///
     /// It is `nil` if the length is exact.
@@ -20,9 +20,9 @@ struct Outage: Equatable {
     /// It is `nil` if the service ended because the leader was lost.
     var cause: ServiceDowntime.Cause?
 
-    func length(at now: Instant) -> Duration { (until ?? now) - since }
+    func length(at now: Instant) -> Duration { (until ?? EventTime(now)) - since }
 
-    func write(to json: inout JSONWriter, at now: Instant, clock: (Instant) -> String) {
+    func write(to json: inout JSONWriter, at now: Instant, clock: (EventTime) -> String) {
         json.write(clock(since), "since")
         json.write(milliseconds: length(at: now), "milliseconds")
         if let bound { json.write(bound.rawValue, "is") }

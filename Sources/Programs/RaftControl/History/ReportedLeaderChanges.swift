@@ -12,11 +12,11 @@ struct ReportedLeaderChanges: Equatable {
         /// The new leader, which is `nil` if the peer lost its leader.
         let leader: NodeID?
         let cause: String?
-        let at: Instant
+        let at: EventTime
         /// When the new leader first started the service.
         ///
         /// It is `nil` unless the reporting peer is that leader and has started the service.
-        var serviceStartTime: Instant?
+        var serviceStartTime: EventTime?
         /// Whether the election really happened earlier than the time `at`.
         ///
         /// This is the case if the leader was already in office when the reporting peer started.
@@ -48,8 +48,10 @@ extension ReportedLeaderChanges {
             return page.changes.map { change in
                 Change(
                     term: change.term, leader: change.leader, cause: change.cause,
-                    at: received.arrivalTime - change.age,
-                    serviceStartTime: change.commandAge.map { received.arrivalTime - $0 },
+                    at: EventTime(change.age, before: received.arrivalTime),
+                    serviceStartTime: change.commandAge.map {
+                        EventTime($0, before: received.arrivalTime)
+                    },
                     beganEarlier: change.beganEarlier, gaps: change.downtimes)
             }
         }

@@ -19,7 +19,7 @@ struct HeadlineBuilder {
     ///
     /// This is when the service stopped, or else when the last leader was lost. It is `nil` if the
     /// peers remember neither, or have not been asked yet.
-    var reportedOutageStart: Instant?
+    var reportedOutageStart: EventTime?
 
     /// The last reported name of the service, which is kept even when no peer answers.
     ///
@@ -28,16 +28,16 @@ struct HeadlineBuilder {
     /// When the service was last seen running.
     ///
     /// In a cluster without a service, this is when a leader was last seen.
-    private var lastSeen: Instant?
+    private var lastSeen: EventTime?
     /// When the first headline was built.
     ///
     /// It serves as the start time of an outage if nothing better is known.
-    private var firstObservationTime: Instant?
+    private var firstObservationTime: EventTime?
 
     init(_ machines: MachineNames) { self.machines = machines }
 
     mutating func headline(for view: ClusterView, at now: Instant) -> StatusHeadline {
-        firstObservationTime = firstObservationTime ?? now
+        firstObservationTime = firstObservationTime ?? EventTime(now)
         serviceName = view.serviceName ?? serviceName
         let verdict = view.verdict
         var headline =
@@ -69,7 +69,7 @@ struct HeadlineBuilder {
         guard !outages.isEmpty, verdict.worstFinding(among: [.paused]) == nil,
             outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
         else { return false }
-        let outageStart = lastSeen ?? reportedOutageStart ?? firstObservationTime ?? now
+        let outageStart = lastSeen ?? reportedOutageStart ?? firstObservationTime ?? EventTime(now)
         return now - outageStart <= Self.failoverGracePeriod
     }
 
@@ -80,7 +80,7 @@ struct HeadlineBuilder {
     {
         let service = serviceName ?? verdict.view.cluster
         let machine = machines.name(of: leader.id)
-        let timeInState = leader.command.map { now - $0.timeInState }
+        let stateStart = leader.command.map { EventTime($0.timeInState, before: now) }
         var headline = StatusHeadline(
             text: "\(machines.sentenceInitialName(of: leader.id)) leads", tone: verdict.colour.tone)
         if verdict.leaderServiceStatus == .failing {
@@ -88,7 +88,7 @@ struct HeadlineBuilder {
                 "\(service) on \(machine) \(leader.command?.problemPredicate ?? "fails")"
         } else if verdict.leaderServiceStatus == .warming {
             headline.text = "\(service) has been warming up on \(machine) for {for}"
-            headline.since = timeInState
+            headline.since = stateStart
         } else if isInNormalFailover(verdict, at: now) {
             headline.text = "\(service) moves to \(machine)"
         } else if verdict.leaderServiceStatus == .stopped {
@@ -96,9 +96,9 @@ struct HeadlineBuilder {
                 verdict,
                 "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
         } else {
-            lastSeen = now
-            headline.since = timeInState
-            if timeInState != nil {
+            lastSeen = EventTime(now)
+            headline.since = stateStart
+            if stateStart != nil {
                 headline.text =
                     "\(service) runs on \(machines.nameWithAddress(of: leader.id)) since {since}"
             }

@@ -29,7 +29,7 @@ struct StatusHeadline: Equatable {
     /// When the state that `text` describes began.
     ///
     /// It is `nil` if the text mentions no time.
-    var since: Instant?
+    var since: EventTime?
 
     /// Short additional details, such as the address at which clients reach the service.
     var details: [String] = []

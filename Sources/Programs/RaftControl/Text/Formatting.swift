@@ -10,10 +10,10 @@ extension LeaderTimeline {
     /// Renders the table that `raftctl history` prints, oldest row first.
     ///
     /// There is a row for each leader's tenure and for each restart of the service, and a final row
-    /// if there is no leader now. `clock` formats an instant as a timestamp.
+    /// if there is no leader now. `clock` formats a time as a timestamp.
     func historyTableLines(
         _ paint: TextPainter, _ machines: MachineNames, at now: Instant, width: Int? = nil,
-        clock: (Instant) -> String
+        clock: (EventTime) -> String
     ) -> [String] {
         guard !tenures.isEmpty else { return ["the peers remember no leader"] }
         let numbers = ["TERM", "LEADER", "LED FOR", "GAP BEFORE", "SERVICE GAP"]
@@ -40,7 +40,7 @@ extension LeaderTimeline {
     /// Returns the output of `raftctl history --json`, which is an array with an object for each
     /// leader's tenure.
     func historyJSON(
-        of configuration: ClusterConfiguration, at now: Instant, clock: (Instant) -> String
+        of configuration: ClusterConfiguration, at now: Instant, clock: (EventTime) -> String
     ) -> String {
         JSONWriter.multilineArray(tenures) { tenure, json in
             let leader = tenure.leadership.leader
@@ -74,7 +74,9 @@ extension LeaderTimeline {
 
 extension LeaderTimeline.Tenure {
     /// Returns how long this leader has led, counting up to `now` if it still leads.
-    fileprivate func leadershipDuration(at now: Instant) -> Duration { (until ?? now) - since }
+    fileprivate func leadershipDuration(at now: Instant) -> Duration {
+        (until ?? EventTime(now)) - since
+    }
 
     /// Returns a message saying that the service failed on the previous leader.
     ///
@@ -86,7 +88,7 @@ extension LeaderTimeline.Tenure {
     /// Returns the table row for this tenure, followed by a row for each restart of the service
     /// during it.
     fileprivate func historyTableRows(
-        _ machines: MachineNames, at now: Instant, clock: (Instant) -> String
+        _ machines: MachineNames, at now: Instant, clock: (EventTime) -> String
     )
         -> [[Table.Cell]]
     {

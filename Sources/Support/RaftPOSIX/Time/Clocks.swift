@@ -72,8 +72,10 @@ package enum WallClock {
     /// Returns the time this many milliseconds ago, in the same format as ``timestamp``.
     package static func timestamp(millisecondsAgo: Int) -> String {
         let time = Int(millisecondsSince1970) - millisecondsAgo
-        return formatUTC("%Y-%m-%dT%H:%M:%S", time / 1_000)
-            + ".\(String(1_000 + time % 1_000).dropFirst())Z"
+        // The time can be negative on a machine that has not set its clock since the boot.
+        let fraction = (time % 1_000 + 1_000) % 1_000
+        return formatUTC("%Y-%m-%dT%H:%M:%S", (time - fraction) / 1_000)
+            + ".\(String(1_000 + fraction).dropFirst())Z"
     }
 
     /// The current time in the format of the HTTP `Date` header (RFC 9110, §5.6.7).
