@@ -182,6 +182,12 @@ package enum UnreachableReason: Hashable, Sendable {
 }
 
 extension UnreachableReason: CustomStringConvertible {
+    /// Describes the reason for a peer at `address`, without blaming a firewall on loopback.
+    package func description(at address: PeerAddress) -> String {
+        self == .refused && address.isLoopback
+            ? "connection refused: no process listens" : description
+    }
+
     package var description: String {
         switch self {
         case .noAnswer: "no answer in time"

@@ -135,6 +135,7 @@ extension Verdict: CustomStringConvertible {
         // Even a refused connection proves nothing here, because the refusal may come from the
         // leader's firewall.
         if case .leaderSilent = view.agreement { return "may be down" }
+        if let leader = view.activeLeader, view.report(of: leader) == nil { return "may be down" }
         let silent = unreachable.count { $0.unreachableReason != .refused }
         return silent < view.quorum
             ? "is down" : "is down, or runs on a machine that cannot be reached from here"

@@ -61,6 +61,8 @@ extension ClusterView {
             (
                 "the others say that \(machines.describe(named)), but it does not answer",
                 "\(wait) --not \(named.leader)"
+                    + (peersPossiblyBehindFirewall(among: [named.leader]).isEmpty
+                        ? "" : "; if none comes, check the leader's firewall")
             )
         case .leaderDenies(let named, let role, let term):
             (
@@ -92,21 +94,35 @@ extension ClusterView {
     /// Returns advice on how to regain a majority, given the members that did not reply.
     func noMajorityRemedy(absent: [NodeID]) -> String {
         for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
-        guard absent.count == members.count else {
-            let advice = "bring back \(describePeersNeededForMajority(among: absent))"
-            if let script {
-                let command = ids(unreachableBecause: .refused).isEmpty ? "thaw" : "restart"
-                return "\(advice) with \(script) \(command) ID"
-            }
-            let lost = ", or see raftctl recover if they are gone for good"
-            return advice + (newestMembershipReport == nil ? "" : lost)
+        let blocked = peersPossiblyBehindFirewall(among: absent)
+        guard absent.count < members.count else {
+            return noAnswerRemedy(mayBeFirewall: !blocked.isEmpty)
         }
+        let advice = "bring back \(describePeersNeededForMajority(among: absent))"
+        if let script {
+            let command = ids(unreachableBecause: .refused).isEmpty ? "thaw" : "restart"
+            return "\(advice) with \(script) \(command) ID"
+        }
+        if let activeLeader {
+            guard !blocked.isEmpty else { return advice }
+            return "\(machines.namesJoinedByAnd([activeLeader])) still leads, so check the "
+                + "firewall on \(machines.namesJoinedByAnd(blocked))"
+        }
+        let firewall = blocked.isEmpty ? "" : " and check the firewall there"
+        let lost = ", or see raftctl recover if they are gone for good"
+        return advice + firewall + (newestMembershipReport == nil ? "" : lost)
+    }
+
+    /// Returns the advice for a cluster in which no member replies.
+    private func noAnswerRemedy(mayBeFirewall: Bool) -> String {
         guard ids(unreachableBecause: .noAnswer).count == peers.count else {
-            return "start \(absent.count == 1 ? "it" : "them")"
+            let start = "start \(members.count == 1 ? "it" : "them")"
+            return mayBeFirewall ? "\(start), or check the firewall" : start
         }
         // A peer silently drops datagrams that carry another cluster's name, so the peers may be
         // running after all.
-        return "start them; if they run, check that they are in cluster \"\(cluster)\""
+        let firewall = mayBeFirewall ? "the firewall and " : ""
+        return "start them; if they run, check \(firewall)that they are in cluster \"\(cluster)\""
             + "\(hasKeys ? " with this machine's key" : ""), or try a longer --timeout"
     }
 

@@ -75,6 +75,16 @@ extension CommandTests {
         }
     }
 
+    @Test("raftctl recover does not advise removing the followers of a leader with a lease")
+    func recoverUnderLease() throws {
+        try withPeers { peers in
+            peers.change { $0.silent = [2, 3] }
+            #expect(
+                peers.run("recover --timeout 500").error
+                    == "nothing was changed: peer 2 does not answer, but peer 1 still leads")
+        }
+    }
+
     @Test("draining a peer that is not running reports a refused connection instead of a timeout")
     func drainOfStoppedPeer() throws {
         try withPeers { peers in
@@ -85,7 +95,7 @@ extension CommandTests {
                 to: peers.path)
             #expect(
                 peers.run("drain 1 --timeout 20s").error
-                    == "peer 1 cannot be asked: connection refused: no process listens, or a firewall rejects"
+                    == "peer 1 cannot be asked: connection refused: no process listens"
             )
             _ = consume first
         }

@@ -401,7 +401,7 @@ struct FindingTests {
 
     @Test("the health verdict suggests raftctl recover when a majority of the peers is unreachable")
     func lostMajority() throws {
-        var view = try servingView()
+        var view = try servingView { $0[0].holdsLease = false }
         for index in 1...2 { view.peers[index].status = .unreachable(.refused) }
         #expect(
             view.verdict.description.hasSuffix(", or see raftctl recover if they are gone for good")

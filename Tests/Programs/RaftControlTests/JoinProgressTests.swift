@@ -64,6 +64,17 @@ struct JoinProgressTests {
         #expect(alone.linesAboutMembers.first?.contains("db1 does not answer") == true)
     }
 
+    @Test("raftctl join and members name the firewall of a machine that does not answer")
+    func firewall() throws {
+        let advice = "heck that raftd runs on db1, and that the firewall lets UDP port 7001 pass"
+        let joining = try progress(members: [1, 2], answering: [2])
+        #expect(joining.linesAboutMembers.suffix(2) == ["C\(advice).", invitation])
+        let status = try progress(members: [1, 2, 3], answering: [2, 3]).members
+        #expect(status.lines(TextPainter(isOn: false)).contains("c\(advice)"))
+        let local = MembersStatus(try cluster(of: 3), [])
+        #expect(!local.lines(TextPainter(isOn: false)).joined().contains("firewall"))
+    }
+
     @Test(
         "raftctl join says that the cluster is getting ready while a new member is still receiving the log"
     )

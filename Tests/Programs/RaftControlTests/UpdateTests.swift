@@ -247,5 +247,7 @@ struct UpdateTests {
         #expect(
             try commands("db1", [.stands(1), .nothing, .refuses])
                 == "recover --gone db2,db3; wait --ready")
+        #expect(
+            try commands("db1", [.leads(1), .refuses, .refuses]) == "members --wait; wait --ready")
     }
 }

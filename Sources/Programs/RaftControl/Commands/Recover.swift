@@ -124,8 +124,14 @@ extension CommandContext {
         }
         let silent = remaining.filter { view.report(of: $0) == nil }
         if let id = silent.first {
+            let mayBeFirewall = !view.peersPossiblyBehindFirewall(among: [id]).isEmpty
+            let silence =
+                "peer \(id) does not answer" + (mayBeFirewall ? " (check its firewall)" : "")
+            if let leader = view.activeLeader {
+                return "\(silence), but peer \(leader) still leads"
+            }
             let advice = adviceToRemove(silent, alreadyGone: gone, from: client.configuration)
-            return "peer \(id) does not answer" + (advice.map { ". \($0)" } ?? "")
+            return silence + (advice.map { ". \($0)" } ?? "")
         }
         let localIDs = try client.localPeerIndices().map { client.configuration.peers[$0].id }
         // Prefer a peer that is waiting for its voting rights, because only that peer knows that it

@@ -48,8 +48,9 @@ extension CommandContext {
         if let last = replies[index].replies.last, let report = extract(last.reply) {
             return report
         }
+        let address = client.configuration.peers[index].address
         if let reason = replies[index].unreachable {
-            throw CommandError("peer \(id) cannot be asked: \(reason)")
+            throw CommandError("peer \(id) cannot be asked: \(reason.description(at: address))")
         }
         if let path = client.configuration.keyFile, !client.isSigning {
             throw CommandError(

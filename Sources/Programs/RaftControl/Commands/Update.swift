@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftResources
@@ -247,6 +248,11 @@ extension CommandContext {
         }
         lines += rollout.silentHosts.map {
             "\($0) does not answer, so a restart can cost the majority. When it is back, invite it."
+        }
+        let blocked = rollout.view.peersPossiblyBehindFirewall(among: rollout.view.members)
+        if !blocked.isEmpty, !rollout.silentHosts.isEmpty {
+            let names = rollout.view.machines.namesJoinedByAnd(blocked)
+            lines.append("If raftd is running on \(names), check the firewall there.")
         }
         if !rollout.lostMembers.isEmpty {
             lines.append(

@@ -122,6 +122,13 @@ struct HeadlineBuilder {
                 ? StatusHeadline(text: "The peers of \(view.cluster) elect a leader", tone: tone)
                 : outageHeadline(verdict, "no peer wins an election")
         }
+        if let leader = view.activeLeader, !view.peersPossiblyBehindFirewall(among: absent).isEmpty
+        {
+            let name = machines.sentenceInitialName(of: leader)
+            return StatusHeadline(
+                text: "\(name) leads, but no majority of \(view.cluster) answers this machine",
+                tone: tone)
+        }
         // A silent peer may only be unreachable from here. The outage is certain only if the peers
         // that refuse datagrams leave too few for a majority.
         let refusing = view.ids(unreachableBecause: .refused).filter(absent.contains)

@@ -31,7 +31,9 @@ struct JoinProgress {
             reason.hasSuffix(MembersStatus.catchingUpSuffix)
                 ? "The cluster is getting ready: \(reason)." : Self.clusterIsWaitingMessage(reason)
         }
-        return lines + invitationReminder
+        let uninvited = members.uninvitedPeers(excluding: ownID).new
+        let advice = members.checksForSilentMachines(ignoring: uninvited).map { ["Check \($0)."] }
+        return lines + (advice ?? []) + invitationReminder
     }
 
     /// The reasons why the membership change cannot finish yet.

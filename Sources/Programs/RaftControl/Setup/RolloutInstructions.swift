@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 /// Computes the shell commands with which the operator applies the result of `raftctl update` to
@@ -52,11 +53,11 @@ struct RolloutInstructions {
     /// The members to pass to `raftctl recover --gone` if the cluster has lost its majority.
     ///
     /// These are the members that do not answer and that the new cluster file omits. The list is
-    /// empty if a majority still answers. It is also empty if this machine's own peer does not
-    /// answer.
+    /// empty if a majority still answers, or if there still is a leader. It is also empty if this
+    /// machine's own peer does not answer.
     var lostMembers: [NodeID] {
         guard view.members.count(where: answeringPeers.contains) < view.quorum,
-            answeringPeers.contains(ownID)
+            answeringPeers.contains(ownID), view.activeLeader == nil
         else { return [] }
         return view.members.filter { !(listedPeers + answeringPeers).contains($0) }
     }

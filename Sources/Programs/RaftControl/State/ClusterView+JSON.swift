@@ -33,7 +33,9 @@ extension PeerView {
         json.write(id.number, "id")
         json.write("\(peer.address)", "address")
         json.write(report != nil, "reachable")
-        if case .unreachable(let reason) = status { json.write("\(reason)", "reason") }
+        if case .unreachable(let reason) = status {
+            json.write(reason.description(at: peer.address), "reason")
+        }
         report?.write(to: &json)
     }
 }

@@ -162,6 +162,20 @@ struct MembersStatus {
             + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
     }
 
+    /// Returns what to check on the machines that do not answer, as a clause that follows "check".
+    ///
+    /// The result is `nil` if each peer in the cluster file answers, has a loopback address, or is
+    /// `uninvited`.
+    func checksForSilentMachines(ignoring uninvited: [NodeID] = []) -> String? {
+        let silent = file.listedPeers.filter {
+            report(of: $0.id) == nil && !$0.address.isLoopback && !uninvited.contains($0.id)
+        }
+        guard !silent.isEmpty else { return nil }
+        let ports = Set(silent.map(\.address.port)).sorted().map { "\($0)" }
+        return "that raftd runs on \(machines.namesJoinedByAnd(silent.map(\.id))), and that the "
+            + "firewall lets UDP port\(ports.count == 1 ? "" : "s") \(ports.joinedAsList(with: "and")) pass"
+    }
+
     /// The end of the text that the leader reports while a new peer is catching up with the log.
     static let catchingUpSuffix = "is getting the log"
 
@@ -299,8 +313,9 @@ struct MembersStatus {
         }.map {
             paint(machines.replacingIDs(in: $0).printable, .doubtful)
         }
-        return table.lines(paint, width: width) + [""]
-            + (waits.isEmpty ? remarks + [done] : present + waits).wrapped(to: width)
+        let advice = checksForSilentMachines().map { [paint("check \($0)", .doubtful)] } ?? []
+        let summary = waits.isEmpty ? remarks + advice + [done] : present + waits + advice
+        return table.lines(paint, width: width) + [""] + summary.wrapped(to: width)
     }
 
     /// The output of `raftctl members --json`.

@@ -1,0 +1,78 @@
+import Raft
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftClient
+@testable import RaftControl
+@testable import RaftVerdict
+
+@Suite("The advice when a firewall may hide peers from raftctl")
+struct FirewallAdviceTests {
+    /// Returns a view of the machines db1 to db3, of which db1 leads and holds its lease.
+    private func view(
+        hiding ids: [UInt64], _ reason: UnreachableReason = .refused,
+        on host: (Int) -> String = { "db\($0)" }
+    ) throws -> ClusterView {
+        var view = try servingView()
+        view.peers = zip(try cluster(of: 3, on: host).peers, view.peers).map {
+            PeerView(
+                peer: $0, status: ids.contains($0.id.number) ? .unreachable(reason) : $1.status)
+        }
+        return view
+    }
+
+    @Test(
+        "the firewall is named for any number of peers on other machines, and never for loopback",
+        arguments: [[1], [3], [1, 2], [2, 3], [1, 2, 3]] as [[UInt64]],
+        [UnreachableReason.refused, .noAnswer, .noRoute])
+    func firewall(hidden: [UInt64], reason: UnreachableReason) throws {
+        #expect(try view(hiding: hidden, reason).verdict.description.contains("firewall"))
+        let local = try view(hiding: hidden, reason) { _ in "127.0.0.1" }
+        #expect(!(local.texts.joined() + local.json).contains("firewall"))
+    }
+
+    @Test("the firewall is not blamed for a peer that replies without a signature")
+    func unsigned() throws {
+        #expect(try !view(hiding: [2, 3], .unsigned).texts.joined().contains("firewall"))
+    }
+
+    @Test("raftctl recover is not suggested while a peer holds the lease or hears its leader")
+    func activeLeader() throws {
+        #expect(
+            try view(hiding: [2, 3]).verdict.description.hasSuffix(
+                ": db1 still leads, so check the firewall on db2 and db3"))
+        #expect(
+            try view(hiding: [1, 3]).verdict.description.hasSuffix(
+                ": db1 still leads, so check the firewall on db1 and db3"))
+        #expect(
+            try view(hiding: [2, 3]) { _ in "127.0.0.1" }.verdict.description.hasSuffix(
+                ": bring back peer 2 or peer 3"))
+    }
+
+    @Test("raftctl recover is suggested once the lease has ended, or the leader is silent")
+    func lostLeader() throws {
+        let advice =
+            " and check the firewall there, or see raftctl recover if they are gone for good"
+        let leader = try view(hiding: [2, 3]).withModifiedReports { $0.holdsLease = false }
+        #expect(leader.verdict.description.hasSuffix("bring back db2 or db3" + advice))
+        let follower = try view(hiding: [1, 3]).withModifiedReports {
+            $0.silentMembers = [NodeID(1)]
+        }
+        #expect(follower.verdict.description.hasSuffix("bring back db1 or db3" + advice))
+    }
+
+    @Test("a follower that hears its leader does not claim that the service is down")
+    func summary() throws {
+        #expect(try view(hiding: [1, 3]).verdict.summary.hasPrefix("demo may be down; "))
+    }
+
+    @Test("the live page does not call the service down while its leader holds the lease")
+    func headline() throws {
+        let view = try view(hiding: [2, 3])
+        var builder = HeadlineBuilder(view.machines)
+        #expect(
+            builder.headline(for: view, at: instant(1_000)).text
+                == "db1 leads, but no majority of demo answers this machine")
+    }
+}
