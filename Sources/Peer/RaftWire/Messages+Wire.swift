@@ -101,7 +101,7 @@ extension AppendEntries.Reply: WireObject {
             isAhead: try fields.flagIfPresent("ahead"))
         fitness = try Fitness(fields)
         // A later release may send a quality that this one does not know.
-        links = try fields.textIfPresent("links").map { LinkQuality(rawValue: $0) ?? .unknown }
+        links = try fields.textIfPresent("links").map { LinkRating(rawValue: $0) ?? .unknown }
         held = min(
             try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.maximumRoundTrip)
     }

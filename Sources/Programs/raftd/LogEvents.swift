@@ -294,7 +294,9 @@ let logEvents: [ProgramSyntax.HelpSection] = [
     .init(
         "Reasons",
         #"""
-        The field reason of these events has one of these values.
+        The field reason of these events has one of these values. If a leader has given way because
+        it could not reach a majority in time, leadershipLost, leaderSuspected, leadershipWon and
+        following also have the field gaveWay, with the value noMajorityInTime.
 
         leaderSuspected, preVoteStarted, electionStarted, leadershipWon, following
           start, timeout, silent, refused, deposed, handover

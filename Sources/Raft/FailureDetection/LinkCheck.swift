@@ -1,7 +1,7 @@
 /// Whether a peer reaches a majority well enough to hold a lease, if it were the leader.
 ///
 /// The raw values appear in datagrams.
-package enum LinkQuality: String, Hashable, Sendable, CaseIterable {
+package enum LinkRating: String, Hashable, Sendable, CaseIterable {
     case good
     /// The peer has no current result.
     case unknown
@@ -15,7 +15,7 @@ package enum LinkQuality: String, Hashable, Sendable, CaseIterable {
 /// successor, although it could never win an election. So a leader asks for a link check when it
 /// may soon need a successor, and the follower reports the result in its replies to heartbeats.
 struct LinkCheck: Hashable, Sendable {
-    var quality = LinkQuality.unknown
+    var quality = LinkRating.unknown
 
     /// When the check was last asked for.
     var requestTime: Instant
@@ -76,7 +76,7 @@ extension RaftNode {
 
     /// What this peer tells its leader about its links, or `nil` if it has to pass for a peer of an
     /// earlier release (see `LeaderWorkStatus.unreported`).
-    var reportedLinks: LinkQuality? { work == .unreported ? nil : linkCheck?.quality ?? .unknown }
+    var reportedLinks: LinkRating? { work == .unreported ? nil : linkCheck?.quality ?? .unknown }
 
     /// Starts a link check, or prolongs the one that is running.
     mutating func startLinkCheck(at now: Instant) {

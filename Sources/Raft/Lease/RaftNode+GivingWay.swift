@@ -94,7 +94,7 @@ extension RaftNode {
 
 extension Progress {
     /// Returns the quality of the follower's links, or `nil` if its last report is out of date.
-    fileprivate func recentLinks(at now: Instant, _ timing: Timing) -> LinkQuality? {
+    fileprivate func recentLinks(at now: Instant, _ timing: Timing) -> LinkRating? {
         isLive(at: now - (roundTrip ?? .zero), timing) ? links : nil
     }
 }

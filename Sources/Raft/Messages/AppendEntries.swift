@@ -80,7 +80,7 @@ public struct AppendEntries: Hashable, Sendable {
         package var fitness = Fitness()
 
         /// How well the follower reaches a majority, or `nil` if it runs an earlier release.
-        package var links: LinkQuality?
+        package var links: LinkRating?
 
         /// The index up to which the log on the follower's disk matches the leader's log.
         ///

@@ -91,7 +91,7 @@ public enum StepDownReason: Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .higherTerm(let term, let peer): "peer \(peer) is in term \(term)"
-        case .lostQuorum: "no majority answered within an election timeout"
+        case .lostQuorum: "no majority answered in time"
         case .transferred(let peer): "handed over to peer \(peer)"
         case .transferFailed(let peer): "peer \(peer) did not take over in time"
         }

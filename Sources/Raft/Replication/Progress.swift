@@ -53,7 +53,7 @@ struct Progress: Hashable, Sendable {
     /// How well the follower reaches a majority, according to its latest reply.
     ///
     /// The value is `nil` before the first reply, and if the follower runs an earlier release.
-    var links: LinkQuality?
+    var links: LinkRating?
 
     /// Whether the follower's machine has refused a datagram since the follower's latest reply.
     var refusesConnections = false

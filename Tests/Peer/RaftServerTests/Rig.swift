@@ -33,6 +33,9 @@ struct Rig {
     /// Whether the other peers report that they are willing to lead.
     var isWillingToLead = true
 
+    /// What the other peers report about their links, where `nil` means an earlier release.
+    var links: LinkRating?
+
     /// The fitness to lead that the other peers report, by peer id.
     var fitness: [UInt64: Fitness] = [:]
 
@@ -247,6 +250,7 @@ extension Rig {
                     term: term, isSuccess: true, isWilling: isWillingToLead,
                     match: request.entries.last?.index ?? request.previous.index)
                 reply.fitness = fitness[sent.to] ?? Fitness()
+                reply.links = links
                 hear(
                     .appendEntriesReply(reply), from: sent.to, sequence: sent.sequence,
                     configuration: server.peer.settings.digest)

@@ -5,6 +5,20 @@ import Testing
 @testable import RaftServer
 
 @Suite struct WorkFailureTests {
+    @Test("a leader whose work was cancelled for lack of a lease gives way once the work returns")
+    func givesWay() {
+        var rig = Rig()
+        rig.links = .unknown
+        rig.take([.workExpected, .workWaiting])
+        rig.lead()
+        rig.leadOn(for: .seconds(1))
+        rig.run(for: .milliseconds(280)) { _ in }
+        #expect(rig.state()?.isLeader == true)
+        rig.take([.workEnded, .workWaiting])
+        #expect(rig.state()?.isLeader == false)
+        #expect(rig.state()?.hasLeaderGivenWay == true)
+    }
+
     @Test(
         "a peer resets its failure count if it regains leadership from a peer whose work did not fail",
         arguments: [true, false])

@@ -46,7 +46,7 @@ struct PartitionStories {
             tells: """
                 50 peer 3 * loses its power
                 198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                313 peer 1 no longer leads term 1: no majority answered within an election timeout
+                313 peer 1 no longer leads term 1: no majority answered in time
                 568 peer 1 starts an election in term 2, because no leader was heard for an \
                 election timeout
                 569 peer 2 votes for peer 1 in term 2
@@ -110,7 +110,7 @@ struct PartitionStories {
                 heartbeat is late and probes go unanswered
                 214 peer 5 follows peer 3, the leader of term 2, elected because the leader's \
                 heartbeat is late and probes go unanswered
-                313 peer 1 no longer leads term 1: no majority answered within an election timeout
+                313 peer 1 no longer leads term 1: no majority answered in time
                 """)
     }
 

@@ -16,7 +16,7 @@ struct TimerStories {
         expect(
             &cluster,
             tells: """
-                517 peer 1 no longer leads term 1: no majority answered within an election timeout
+                517 peer 1 no longer leads term 1: no majority answered in time
                 814 peer 2 starts an election in term 2, because no leader was heard for an \
                 election timeout
                 815 peer 3 votes for peer 2 in term 2

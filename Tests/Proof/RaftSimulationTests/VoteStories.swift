@@ -146,7 +146,7 @@ struct VoteStories {
                 50 peer 4 * is killed
                 208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
                 unanswered
-                313 peer 1 no longer leads term 1: no majority answered within an election timeout
+                313 peer 1 no longer leads term 1: no majority answered in time
                 """)
     }
 

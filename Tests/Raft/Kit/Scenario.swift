@@ -39,6 +39,9 @@ struct Scenario {
     /// It is stripped from the messages in an `Outcome`.
     private(set) var reportedMatch: LogIndex?
 
+    /// What the peer reported about its links in its last AppendEntries reply.
+    private(set) var reportedLinks: LinkRating?
+
     /// The time at which the peer starts.
     static let start = Instant(microseconds: 10_000_000)
 
@@ -110,6 +113,11 @@ struct Scenario {
 
     mutating func setFailure(_ failure: Fitness.ServiceFailure) { node.fitness.failure = failure }
 
+    mutating func setWork(_ work: LeaderWorkStatus, interruptedIn term: Term? = nil) {
+        node.work = work
+        node.interruptedTerm = term
+    }
+
     mutating func setFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
 
     mutating func setLeaseUsageDeadline(_ use: LeaseUsageDeadline) { node.leaseUsageDeadline = use }
@@ -171,6 +179,7 @@ struct Scenario {
                     isLeader: reply.isLeader))
         case .appendEntriesReply(let reply):
             reportedMatch = reply.match
+            reportedLinks = reply.links
             return .appended(
                 reply.isSuccess, reply.term, conflict: reply.conflict, isWilling: reply.isWilling)
         default: return message

@@ -23,6 +23,30 @@ extension RealProcesses {
             stage.expectNeverTwo()
         }
 
+        @Test("a leader that keeps only one of four followers gives way, and says why", .long)
+        func halfBrokenLeader() throws {
+            let stage = try ServiceStage(
+                peers: 5, proxied: true, timing: Timing(shortestTimeout: Timing.recommendedTimeout))
+            let cluster = stage.cluster
+            let first = try stage.waitForRun(after: 0)
+            try cluster.waitUntilMembersAreSaved()
+            for peer in cluster.others(than: first.id).dropFirst() {
+                cluster.proxy?[Route(from: peer, to: first.id)] = .cut
+            }
+            let cutTime = Instant.now
+            let second = try stage.waitForRun(after: 1)
+            #expect(Instant.now - cutTime < .seconds(5))
+            #expect(second.id != first.id)
+            stage.expectNeverTwo()
+
+            cluster.proxy?.setQualityOfAllLinks(.perfect)
+            try cluster.waitForLeader()
+            let reason = "could not reach a majority in time"
+            #expect(cluster[first.id].log.contains(reason))
+            #expect(try run(["state"], in: cluster).output.contains(reason))
+            #expect(try run(["history"], in: cluster).output.contains(reason))
+        }
+
         @Test("a value in the store survives kill -9 of the leader")
         func store() throws {
             let cluster = try startedCluster(3)

@@ -33,10 +33,9 @@ package struct LogLine: Hashable, Sendable {
     /// `isReconfiguration` is true if a membership change caused the observation, and false if an
     /// `Event` did.
     init(_ observation: Observation, of node: borrowing RaftNode, isReconfiguration: Bool) {
-        if let message = observation.descriptionAfterGivingWay, node.hasLeaderGivenWay {
+        if node.hasLeaderGivenWay, let message = observation.descriptionAfterGivingWay {
             let fields = observation.fields + [.text("gaveWay", "noMajorityInTime")]
-            let level = observation.kind == .leadershipLost ? .warning : observation.level
-            self.init(level, observation.name, fields, message)
+            self.init(observation.level, observation.name, fields, message)
             return
         }
         let message: String? =

@@ -33,7 +33,7 @@ const RULES = {
   refusal: "Algorithm: Check a refused connection",
   turns: "Algorithm: Stand for election in turn",
   quorumCheck: "Algorithm: Step down without a majority",
-  deaf: "Algorithm: Hand over if it hears nobody",
+  giveWay: "Algorithm: Give way without a lease",
   transfer: "Algorithm: Transfer the leadership",
   deposed: "Algorithm: Be replaced after a higher term",
   restart: "Algorithm: Vote soon after a restart",
@@ -476,10 +476,10 @@ function stepRule(event) {
 /** Whether an election timer has run out here. */
 function isTimeUp({ at, before }) { return before.timer !== null && at >= before.timer - 10; }
 
-/** Who asks for signs of life: a leader that hears nobody, who has just started, or a follower. */
+/** Who asks for signs of life: a leader that no majority answers, who has just started, or a follower. */
 function probingRule(event) {
   if (!event.after.mayVote) return "votingRights";
-  if (event.after.role === "leader") return "deaf";
+  if (event.after.role === "leader") return "giveWay";
   return event.after.leader === null ? "restart" : "probe";
 }
 

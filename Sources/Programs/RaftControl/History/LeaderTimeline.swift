@@ -92,6 +92,8 @@ struct LeaderTimeline: Equatable {
         ///
         /// It is `nil` if this tenure began for any other reason.
         var failedLeader: NodeID?
+        /// Whether the previous leader gave way, because it could not reach a majority in time.
+        var hasLeaderGivenWay = false
     }
 
     /// All known tenures, in the order of their terms.
@@ -121,7 +123,7 @@ struct LeaderTimeline: Equatable {
                 Tenure(
                     leadership: leadership, since: change.at, beganEarlier: change.beganEarlier,
                     cause: change.cause, serviceStartTime: change.serviceStartTime,
-                    reportingPeers: [history.peer], outages: change.outages))
+                    reportingPeers: [history.peer], outages: change.outages, hasLeaderGivenWay: change.hasLeaderGivenWay))
             return
         }
         // The leader was the first to know of its election, so its own time wins, even if a slow
@@ -131,6 +133,7 @@ struct LeaderTimeline: Equatable {
             tenures[index].since = history.peer == leader ? change.at : earliest
         }
         tenures[index].cause = tenures[index].cause ?? change.cause
+        if change.hasLeaderGivenWay { tenures[index].hasLeaderGivenWay = true }
         tenures[index].serviceStartTime = tenures[index].serviceStartTime ?? change.serviceStartTime
         tenures[index].outages += change.outages
         guard !tenures[index].reportingPeers.contains(history.peer) else { return }

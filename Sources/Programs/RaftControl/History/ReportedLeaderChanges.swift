@@ -22,6 +22,7 @@ struct ReportedLeaderChanges: Equatable {
         /// This is the case if the leader was already in office when the reporting peer started.
         var beganEarlier = false
         var gaps: [ServiceDowntime] = []
+        var hasLeaderGivenWay = false
 
         /// The service outages under this leader, with absolute start and end times.
         var outages: [Outage] {
@@ -52,7 +53,7 @@ extension ReportedLeaderChanges {
                     serviceStartTime: change.commandAge.map {
                         EventTime($0, before: received.arrivalTime)
                     },
-                    beganEarlier: change.beganEarlier, gaps: change.downtimes)
+                    beganEarlier: change.beganEarlier, gaps: change.downtimes, hasLeaderGivenWay: change.hasLeaderGivenWay)
             }
         }
         if pages.last?.reply.nextPage != nil {

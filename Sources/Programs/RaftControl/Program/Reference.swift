@@ -20,8 +20,9 @@ extension Raftctl {
               The peer's role (follower, candidate or leader) and its current term.
             leader, votedFor
               The ids of its leader and of the peer that it voted for, or null.
-            cause
-              Why the leader was elected.
+            cause, gaveWay
+              Why the leader was elected. gaveWay is present if the leader before it could not
+              reach a majority in time.
             commitIndex, lastLogIndex, lastLogTerm
               The last committed index of its Raft log, and the index and term of the last entry.
             isLeader, holdsLease
@@ -150,9 +151,10 @@ extension Raftctl {
               begin. nobodyBeforeMilliseconds is the preceding gap without a leader, or null if it
               is unknown, and noServiceBeforeMilliseconds is the gap without the service, if it is
               known. If a gap is only a bound, nobodyBeforeIs or noServiceBeforeIs says atMost or
-              atLeast. If the service failed before, why has a sentence about it. gaps lists the
-              gaps under this leader, each with since, milliseconds, isOver, why and cause
-              (failed, lease or stopped).
+              atLeast. gaveWay means that the previous leader could not reach a majority in time.
+              In that case, or if the service failed before, why has a sentence about it. gaps
+              lists the gaps under this leader, each with since, milliseconds, isOver, why and
+              cause (failed, lease or stopped).
             raftctl get, put, delete, export
               key and revision. Commands that read also print value, or value64 (Base64) if the
               value is not valid UTF-8.

@@ -51,6 +51,7 @@ extension StateReport {
         json.write(lastLog.index.number, "lastLogIndex")
         json.write(lastLog.term.number, "lastLogTerm")
         json.write(cause, "cause")
+        if hasLeaderGivenWay { json.write(true, "gaveWay") }
         // A peer reports the remaining time of its lease only to a client that asks for it.
         if lease != nil || !holdsLease { json.write(milliseconds: lease, "lease") }
         json.write(holdsLease, "holdsLease")

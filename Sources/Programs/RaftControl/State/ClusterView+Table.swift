@@ -45,16 +45,17 @@ extension ClusterView {
     /// election.
     private var sharedCauseDescription: String? {
         guard electionCauses.count == 1, let cause = electionCauses.first else { return nil }
-        guard agreement.agreedLeader == nil else {
-            return "elected because \(cause.leaderChangeCauseDescription)"
-        }
+        // A peer that has restarted since the election does not know that a leader gave way.
+        let description =
+            reports.first(where: \.hasLeaderGivenWay)?.causeDescription ?? cause.leaderChangeCauseDescription
+        guard agreement.agreedLeader == nil else { return "elected because \(description)" }
         // Peers that still name a lost leader report the cause of that leader's election, which is
         // outdated.
         guard reports.allSatisfy({ $0.leader == nil }), cause != ElectionCause.firstStart.rawValue
         else {
             return nil
         }
-        return "without a leader because \(cause.leaderChangeCauseDescription)"
+        return "without a leader because \(description)"
     }
 }
 
@@ -101,7 +102,7 @@ private struct StateTableColumn: Sendable {
             Self(title: "COMMAND", hasValue: { $0.command != nil }) {
                 .init(verdict.commandColumnText(of: $0), verdict.activityCell(of: $0).colour)
             },
-            Self(title: "WHY") { "\($0.cause?.leaderChangeCauseDescription ?? "")" },
+            Self(title: "WHY") { "\($0.causeDescription ?? "")" },
         ]
     }
 }

@@ -60,6 +60,7 @@ extension LeaderTimeline {
                 }
             }
             json.write(tenure.cause, "cause")
+            if tenure.hasLeaderGivenWay { json.write(true, "gaveWay") }
             json.write(tenure.reportingPeers.map(\.number), "rememberedBy")
             if let failure = tenure.previousLeaderFailureMessage(MachineNames(configuration)) {
                 json.write(failure, "why")
@@ -78,11 +79,12 @@ extension LeaderTimeline.Tenure {
         (until ?? EventTime(now)) - since
     }
 
-    /// Returns a message saying that the service failed on the previous leader.
+    /// Returns a message saying that the previous leader's service or links failed.
     ///
-    /// The result is `nil` if that was not the reason for the hand-over.
+    /// The result is `nil` if neither was the reason for the change of leader.
     fileprivate func previousLeaderFailureMessage(_ machines: MachineNames) -> String? {
-        failedLeader.map { "the service failed on \(machines.name(of: $0))" }
+        if hasLeaderGivenWay { return LeaseRelease.explanation }
+        return failedLeader.map { "the service failed on \(machines.name(of: $0))" }
     }
 
     /// Returns the table row for this tenure, followed by a row for each restart of the service
@@ -129,6 +131,13 @@ extension Table.Cell {
     fileprivate init(_ duration: Duration?, _ bound: LeaderTimeline.DurationBound?) {
         let words = bound.map { $0 == .atMost ? "at most " : "at least " } ?? ""
         self.init(duration.map { words + $0.inWords } ?? "-")
+    }
+}
+
+extension StateReport {
+    /// A readable description of why the leader last changed, or `nil` if the peer does not know.
+    var causeDescription: String? {
+        hasLeaderGivenWay ? LeaseRelease.explanation : cause?.leaderChangeCauseDescription
     }
 }
 

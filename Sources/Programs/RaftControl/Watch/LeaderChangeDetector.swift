@@ -55,9 +55,10 @@ struct LeaderChangeDetector {
         if lastLeader != nil, let leaderLoss, now - leaderLoss.at >= Self.shortestReportedGap {
             gap = now - leaderLoss.at
         }
+        let report = view.report(of: agreedLeader.leader)
         return LeaderChangeNotice(
             leadership: agreedLeader, address: view.address(of: agreedLeader.leader),
-            cause: view.report(of: agreedLeader.leader)?.cause, gap: gap)
+            cause: report?.cause, hasLeaderGivenWay: report?.hasLeaderGivenWay == true, gap: gap)
     }
 
     /// Records a view without an agreed leader, and returns a notice once that state has lasted
@@ -99,12 +100,13 @@ struct LeaderChangeNotice: Equatable {
     /// Creates the notice for a new leader.
     ///
     /// `gap` is how long no leader was seen beforehand, or `nil` if that is not worth mentioning.
-    init(leadership: LeaderAndTerm, address: PeerAddress?, cause: String?, gap: Duration?) {
+    init(leadership: LeaderAndTerm, address: PeerAddress?, cause: String?, hasLeaderGivenWay: Bool = false, gap: Duration?) {
         leader = leadership.leader
         term = leadership.term
         self.address = address
         self.cause = cause
-        let reason = cause.map { ": \($0.leaderChangeCauseDescription)" } ?? ""
+        let why = hasLeaderGivenWay ? LeaseRelease.explanation : cause?.leaderChangeCauseDescription
+        let reason = why.map { ": \($0)" } ?? ""
         let wait = gap.map { "; no leader was seen for \($0.inWords)" } ?? ""
         text = "\(leadership)\(reason)\(wait)"
     }

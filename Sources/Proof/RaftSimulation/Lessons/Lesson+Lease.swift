@@ -37,6 +37,10 @@ extension Lesson {
             [.serviceEnded(on: 1), .holdsLease(1)],
             "A lease is counted from the last heartbeat that a majority answered.")
         lesson.narrate(
+            .whenPeerLogs(1, .leadershipLost),
+            "Peer 1 steps down too, but it cannot tell the others.",
+            [.logged(1, "no longer leads term 1: no majority answered"), .isCutOff(1)])
+        lesson.narrate(
             .nextEvent(.command, to: 2),
             "The lease of peer 1 has run out, so peer 2 holds one and starts the service.",
             [
@@ -49,10 +53,6 @@ extension Lesson {
             waits for the longest of these spans, here 124 ms. That includes a margin, because one \
             clock can run a little faster than another.
             """)
-        lesson.narrate(
-            .whenPeerLogs(1, .leadershipLost),
-            "Later peer 1 notices that no majority answers, and no longer leads.",
-            [.logged(1, "no longer leads term 1: no majority answered")])
         lesson.narrate(
             .whenPeerLogs(1, .following), "Peer 1 is back, learns of term 2, and follows peer 2.",
             [.eventHappened(.linksMended), .logged(1, "learns of term 2"), .follows(1, 2)])

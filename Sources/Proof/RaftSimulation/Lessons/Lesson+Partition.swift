@@ -39,16 +39,13 @@ extension Lesson {
             has to be gone before that.
             """)
         lesson.narrate(
-            .nextEvent(.command, to: 3),
-            "Only then does the service start on the machine of peer 3, with token 2.",
-            [.serviceEnded(on: 1), .leaseEnded(of: 1), .serviceRuns(on: 3, token: 2)])
-        lesson.narrate(
             .whenPeerLogs(1, .leadershipLost),
-            "After 600 ms without a majority, peer 1 no longer leads.",
-            [
-                .logged(1, "no longer leads term 1: no majority answered"),
-                .linksCut(millisecondsAgo: 600),
-            ])
+            "A leader without its service is of no use, so peer 1 steps down.",
+            [.logged(1, "no longer leads term 1: no majority answered"), .serviceEnded(on: 1)])
+        lesson.narrate(
+            .nextEvent(.command, to: 3),
+            "Peer 3 waits for the old lease to end, and starts the service with token 2.",
+            [.serviceEnded(on: 1), .leaseEnded(of: 1), .serviceRuns(on: 3, token: 2)])
         lesson.narrate(
             .whenPeerLogs(1, .preVoteStarted),
             "Two of five cannot elect a leader: they go on asking, and stay in term 1.",
@@ -60,9 +57,7 @@ extension Lesson {
             .whenPeerLogs(2, .following),
             "The network is whole again, and both follow peer 3 without another election.",
             [.eventHappened(.linksMended), .follows(1, 3), .follows(2, 3), .is(3, .leader, in: 2)],
-            """
-            Peer 1 learns of term 2 from a heartbeat, and peer 2 from the refusal of its pre-vote.
-            """)
+            "They learn of term 2 from the first message that reaches them from the other side.")
         return lesson
     }
 }

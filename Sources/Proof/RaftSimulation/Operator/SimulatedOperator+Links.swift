@@ -16,7 +16,9 @@ extension SimulatedOperator {
     }
 
     /// Damages links around a healthy majority, and checks that the service settles.
-    mutating func verifyServiceSettlesDespiteDamagedLinks() {
+    ///
+    /// With `inStages`, a part of the damage is some seconds older than the rest.
+    mutating func verifyServiceSettlesDespiteDamagedLinks(inStages: Bool = false) {
         guard hasNoViolations, let leader = serviceHost else { return }
         let terminationDelay = generator.pick([Int64(1_000), 300_000, nil])
         cluster.peers[leader].command?.terminationDelay = terminationDelay
@@ -24,11 +26,16 @@ extension SimulatedOperator {
         // Sometimes the leader is in the healthy majority, and the others must not disturb it.
         others.insert(leader, at: generator.oneIn(5) ? 0 : others.count)
         let minority = Array(others.dropFirst(quorum))
-        let damages = damageLinks(of: minority)
+        var damages = damageLinks(of: minority)
+        if inStages {
+            cluster.run(for: .microseconds(generator.number(in: 0...10_000_000)))
+            damages += damageLinks(of: minority)
+        }
+        let isUndisturbed = serviceHost.map { !minority.contains($0) } ?? false
         if let peer = minority.first, peer != leader, generator.oneIn(4) {
             cluster.crashPeer(peer, generator.oneIn(2) ? .host : .process)
         }
-        verifyServiceSettles(after: damages, startingAtMost: minority.contains(leader) ? 2 : 0)
+        verifyServiceSettles(after: damages, startingAtMost: isUndisturbed ? 0 : 2)
     }
 
     /// Watches the service after links have been damaged, and checks its outages and its starts.
@@ -144,6 +151,14 @@ extension SimulatedOperator {
         }
         if host == nil { seen.outages.append(lastChange..<now) }
         return seen
+    }
+
+    /// Repairs all links and machines, and gives the cluster a moment before the next damage.
+    mutating func repairLinksAndMachines() {
+        cluster.record(.custom(.healing, "is healed"))
+        cluster.network.heal()
+        for index in peers.indices { cluster.startDaemon(index) }
+        cluster.reachSteadyState()
     }
 
     /// Lets a client ask each leader for its lease ten times a second, and rely on the answer.

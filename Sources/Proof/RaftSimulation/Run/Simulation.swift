@@ -133,6 +133,11 @@ package struct Simulation: Hashable, Sendable {
         } else {
             run.verifyServiceSettlesDespiteDamagedLinks()
         }
+        // What the peers have learned about their links must not get in the way later.
+        if run.hasNoViolations, run.generator.oneIn(2) {
+            run.repairLinksAndMachines()
+            run.verifyServiceSettlesDespiteDamagedLinks(inStages: true)
+        }
         run.cluster.checkStoreHistory()
         return run.cluster
     }
