@@ -137,8 +137,9 @@ extension Message {
             "\(reply.isGranted ? "grant" : "refusal") of a \(reply.isPreVote ? "pre-vote" : "vote")"
         case .appendEntries: "heartbeat"
         case .appendEntriesReply: "answer to a heartbeat"
-        case .probe: "probe"
-        case .probeReply: "answer to a probe"
+        case .probe(let probe): probe.release == nil ? "probe" : "probe with a release"
+        case .probeReply(let reply):
+            reply.release == nil ? "answer to a probe" : "answer to a probe with a release"
         case .timeoutNow: "order to take over"
         case .timeoutNowReply: "answer to an order to take over"
         }

@@ -54,6 +54,9 @@ package enum Explorer {
         /// Whether a leader may be asked at any time to transfer its leadership to any follower.
         package var transfersLeadership = false
 
+        /// Whether a leader that no majority answers in time gives way, and releases its lease.
+        package var releasesLeases = false
+
         /// Whether the peers start with empty disks.
         ///
         /// They must then find out that the cluster is new before they may vote. If this is
@@ -167,7 +170,7 @@ extension Explorer.Bounds: CustomStringConvertible {
             (takesSnapshots, "snapshots"), (isProbing, "probing"),
             (transfersLeadership, "handing over"), (startsWithEmptyDisks, "with empty disks"),
             (membershipScenario != nil, "a \(membershipScenario?.rawValue ?? "") is replaced"),
-            (isThorough, "all dates"),
+            (releasesLeases, "releasing leases"), (isThorough, "all dates"),
         ]
         let more: String = options.filter { $0.isOn }.map { ", \($0.text)" }.joined()
         return "\(peers) peers, terms up to \(terms), crashes up to \(crashes)\(more)"

@@ -26,6 +26,9 @@ struct PeerState: Hashable {
         let peerIndex, term, commitIndex: Int
         let isLeader: Bool
 
+        /// Whether the peer knows of a release of its current term.
+        let isTermReleased: Bool
+
         /// The peer's identity for the check that each term has only one leader.
         ///
         /// This is normally the same as `peerIndex`. In a cluster with a membership record,
@@ -44,6 +47,7 @@ struct PeerState: Hashable {
         SafetySummary(
             peerIndex: node.id.index, term: Int(node.durable.term.number),
             commitIndex: Int(node.commitIndex.number), isLeader: node.isLeader,
+            isTermReleased: node.currentRelease != nil,
             voterIndex: node.id.index + (node.hasRecord ? incarnation : 0),
             entryTerms: node.isLeader ? node.entryTerms : node.committedTerms)
     }

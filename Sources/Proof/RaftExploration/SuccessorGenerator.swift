@@ -59,7 +59,9 @@ struct SuccessorGenerator {
         func stepOutcomes(_ input: NodeInput, answering request: InFlightMessage? = nil)
             -> [StepOutcome]
         {
-            variants.compactMap { runNodeStep(state, $0, input, answering: request) }
+            addingReleaseVariants(to: variants, for: input).compactMap {
+                runNodeStep(state, $0, input, answering: request)
+            }
         }
         switch action {
         case .clockAdvance: return stepOutcomes(.event(.clockAdvanced))
@@ -95,6 +97,14 @@ struct SuccessorGenerator {
     private enum NodeInput {
         case event(Event, MembershipHeader? = nil)
         case reconfiguration(Reconfiguration)
+    }
+
+    private func addingReleaseVariants(to nodes: [RaftNode], for input: NodeInput) -> [RaftNode] {
+        guard bounds.releasesLeases, case .event(let event, _) = input else { return nodes }
+        let now = TimeAbstraction.now
+        return nodes.flatMap {
+            $0.releaseVariants(for: event, at: now, future: TimeAbstraction.nearFuture)
+        }
     }
 
     /// Passes an input to the matching entry point of the algorithm that is being explored.
@@ -178,7 +188,7 @@ struct SuccessorGenerator {
     private func startPeer(_ id: NodeID, from disk: PeerDisk, incarnation: Int) -> PeerState {
         var generator = Explorer.ConstantGenerator()
         let now = TimeAbstraction.now
-        let node =
+        var node =
             disk.record == nil
             ? implementation.start(id, membership, timing, disk.state, disk.log, disk.snapshot, now)
             : RaftNode(
@@ -186,6 +196,7 @@ struct SuccessorGenerator {
                 file: membership, record: disk.record, timing: timing, limits: Limits.replication,
                 restoring: disk.state, log: disk.log, snapshot: disk.snapshot, at: now,
                 using: &generator)
+        if bounds.releasesLeases { node.work = .ended }
         return PeerState(
             node: timeAbstraction.erasingTimes(of: node), disk: disk, incarnation: incarnation)
     }

@@ -25,7 +25,7 @@ struct TimeAbstraction {
     /// A deadline that has not expired yet.
     ///
     /// It is only 1 ms away, so that it is a plausible value even for the node's shortest timer.
-    private static let nearFuture = now + .milliseconds(1)
+    static let nearFuture = now + .milliseconds(1)
 
     /// The values to try for the time since a follower last heard from its leader, in ascending
     /// order.
@@ -54,7 +54,11 @@ struct TimeAbstraction {
     /// Returns a copy of the node with every timestamp set to the same constant.
     ///
     /// Nodes that differ only in their timestamps then compare as equal.
-    func erasingTimes(of node: RaftNode) -> RaftNode { node.mappingInstants { _, _ in Self.now } }
+    func erasingTimes(of node: RaftNode) -> RaftNode {
+        var erased = node.mappingInstants { _, _ in Self.now }
+        erased.eraseReleaseDetails()
+        return erased
+    }
 
     /// Returns copies of the node with its erased timestamps filled in.
     ///

@@ -57,7 +57,7 @@ struct TransitionRelation {
     /// Returns the safety rules that a move breaks in the given cluster state.
     ///
     /// A move can break a rule that concerns only its own peer, create a second leader in a term,
-    /// or contradict a committed entry.
+    /// or contradict a committed entry or a release.
     ///
     /// The simulator's checkers cannot be used here, because they keep one growing record of the
     /// past. In the explorer, the past is part of each of millions of states, so it must fit into a
@@ -66,7 +66,9 @@ struct TransitionRelation {
     func violations(of move: PeerAutomaton.Move, of peer: Int, in cluster: ClusterState) -> [String]
     {
         let view = automaton.safetySummaries[move.edge.target]
-        let broken = move.edge.violations + committedEntryViolations(of: view, in: cluster)
+        let broken =
+            move.edge.violations + committedEntryViolations(of: view, in: cluster)
+            + releaseViolations(of: view, in: cluster)
         guard view.isLeader, let other = cluster.leader(of: view.term), other != view.voterIndex
         else {
             return broken
@@ -75,6 +77,19 @@ struct TransitionRelation {
         return broken + [
             "peer \(peer + 1) leads term \(view.term), which peer \(earlierLeaderID) has led"
         ]
+    }
+
+    /// Checks that no peer leads a term while another peer knows of a release of that term.
+    private func releaseViolations(of view: PeerState.SafetySummary, in cluster: ClusterState)
+        -> [String]
+    {
+        guard bounds.releasesLeases, view.isLeader || view.isTermReleased else { return [] }
+        let isContradicted = cluster.peerStates.contains { state in
+            let other = automaton.safetySummaries[state]
+            return other.peerIndex != view.peerIndex && other.term == view.term
+                && (view.isLeader ? other.isTermReleased : other.isLeader)
+        }
+        return isContradicted ? ["term \(view.term) has a leader, although it is released"] : []
     }
 
     /// Checks a peer against the State Machine Safety and Leader Completeness properties (Figure

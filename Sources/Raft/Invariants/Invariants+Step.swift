@@ -27,6 +27,7 @@ extension Invariants {
         checkRole(from: old, to: new, by: event, isSameTerm)
         checkTimer(from: old, to: new, by: event, isSameTerm)
         checkDeadlines(of: new, at: now)
+        checkRelease(from: old, to: new, by: event, at: now)
     }
 
     private mutating func checkTerm(from old: RaftNode, to new: RaftNode, by event: Event) {

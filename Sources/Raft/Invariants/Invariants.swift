@@ -106,6 +106,7 @@ extension Invariants {
                 "only the leader of a term appends entries in it, or hands it over (§5.3)")
         case .request: break
         }
+        checkRelease(in: envelope.message, from: node)
         switch envelope.message {
         case .requestVote(let request): check(request, from: node)
         case .requestVoteReply(let reply):
