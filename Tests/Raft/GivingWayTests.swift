@@ -68,10 +68,13 @@ struct GivingWayTests {
     func irreplaceable() {
         var withDeadFollower = leader()
         withDeadFollower.step(.connectionRefused(by: 2))
+        var unableToVote = leader()
+        unableToVote.run(for: .seconds(4), answeredBy: [1])
+        unableToVote.reconfigure(.storage(.unwritable))
         let leaders = [
             "two peers": leader([0, 1]), "only witnesses": leader(priorities: [1: 0, 2: 0]),
             "poor links": leader(links: .poor), "earlier release": leader(links: nil),
-            "dead follower": withDeadFollower,
+            "dead follower": withDeadFollower, "unable to vote": unableToVote,
         ]
         for (name, var node) in leaders {
             node.loseLease()

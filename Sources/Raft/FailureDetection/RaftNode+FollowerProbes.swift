@@ -6,7 +6,6 @@ extension RaftNode {
     /// The detector is off if the other peers are too few to elect a new leader, or if probing is
     /// turned off and no service depends on the lease.
     func makeLeaderFailureDetector(at now: Instant) -> FailureDetector {
-        let hasService = work != .unreported && timing.leaseNotice > .zero
         guard timing.isProbing || hasService, membership.isQuorum(where: { $0 != id }) else {
             return .off
         }
@@ -44,7 +43,7 @@ extension RaftNode {
             for peer in others { sendProbe(peer, &step) }
         } else if canRelease {
             role.leader?.isOutOfTouch = true
-        } else if membership.isQuorum(where: live.map(\.peer).contains) {
+        } else if formQuorum(live) {
             role.leader?.failureDetector = .suspecting(.silent)
         }
     }

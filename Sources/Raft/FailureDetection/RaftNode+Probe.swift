@@ -117,7 +117,7 @@ extension RaftNode {
     /// neither votes nor starts an election.
     mutating func handleConnectionRefused(by peer: NodeID, _ step: inout Step) {
         recordInboundTraffic(at: step.now)
-        role.leader?[peer]?.refusesConnections = true
+        if canReleaseLease { role.leader?[peer]?.refusesConnections = true }
         handleRefusedTransfer(by: peer, &step)
         stopExpectingVote(from: peer, &step)
         recovery?.refusingPeers.insert(peer)

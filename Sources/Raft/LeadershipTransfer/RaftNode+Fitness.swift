@@ -35,8 +35,8 @@ extension RaftNode {
 
     /// Returns the follower that would run the service best, or `nil` if no follower qualifies.
     ///
-    /// A follower qualifies if it satisfies `isSuitable`, does not have poor links, and is fast
-    /// enough to receive the whole log during a hand-over.
+    /// A follower qualifies if it satisfies `isSuitable`, has no worse links than this leader, and
+    /// is fast enough to receive the whole log during a hand-over.
     ///
     /// How promptly a follower replies only breaks ties. Otherwise, two failing peers that are
     /// close to each other would pass the service back and forth, and a distant peer would never
@@ -44,8 +44,9 @@ extension RaftNode {
     package func fittestSuccessor(at now: Instant, where isSuitable: (NodeID, Fitness) -> Bool)
         -> NodeID?
     {
-        successors(at: now)
-            .filter { role.leader?[$0]?.links != .poor }
+        guard let leader = role.leader else { return nil }
+        return successors(at: now)
+            .filter { leader[$0]?.links != .poor || isSlowToRenewLease(leader, at: now) }
             .filter { isSuitable($0, fitness(of: $0)) && hasSuccessorThatKeepsUp($0, at: now) }
             .filter { fitness(of: $0).failure == nil || !awaitsFirstFollowerReplies(at: now) }
             .min { fitness(of: $0).rank < fitness(of: $1).rank }

@@ -17,6 +17,9 @@ package enum LeaderWorkStatus: Hashable, Sendable {
 // heartbeats would keep the followers loyal, and the service would run nowhere. So it *gives way*:
 // it steps down, and tells the others with a `LeaseRelease`.
 extension RaftNode {
+    /// Whether this peer has work that must stop before the lease ends.
+    var hasService: Bool { work != .unreported && timing.leaseNotice > .zero }
+
     /// Whether this peer is a leader, and all followers that it has heard understand a release.
     var canReleaseLease: Bool {
         guard work != .unreported, let leader = role.leader else { return false }
@@ -63,22 +66,22 @@ extension RaftNode {
     private func mayBeReplaced(_ leader: Leader, at now: Instant) -> Bool {
         let voters = leader.followers.filter { $0.recentLinks(at: now, timing) != .poor }
         let successors = voters.filter(mayRunService)
-        guard !successors.isEmpty, membership.isQuorum(where: voters.map(\.peer).contains) else {
-            return false
-        }
-        if successors.contains(where: { $0.recentLinks(at: now, timing) == .good }) { return true }
+        guard !successors.isEmpty, formQuorum(voters) else { return false }
         let contact = lastQuorumContact(of: leader, at: now)
-        let running = voters.filter { !seemsDown($0, at: contact) }
-        return !leader.hasAlwaysBeenSlow && membership.isQuorum(where: running.map(\.peer).contains)
+        let running = voters.filter { !$0.refusesConnections }
+        let heard = running.filter { $0.isLive(at: contact, timing) }
+        // A leader that cannot vote could not help to elect anybody, if the others turn out to be
+        // too few.
+        guard abstention == nil || formQuorum(heard) else { return false }
+        if successors.contains(where: { $0.recentLinks(at: now, timing) == .good }) { return true }
+        // A silent follower may be cut off from this leader alone. Finding out costs an election,
+        // which is worthwhile only if a service is waiting for the lease.
+        return !leader.hasAlwaysBeenSlow && formQuorum(hasService ? running : heard)
     }
 
-    /// Returns whether a follower's process seemed to be down already at the given time.
-    ///
-    /// A silent follower may be cut off from this leader alone. Finding out costs an election,
-    /// which is worthwhile only if a service is waiting for the lease.
-    private func seemsDown(_ follower: Progress, at time: Instant) -> Bool {
-        let hasService = timing.leaseNotice > .zero
-        return follower.refusesConnections || !hasService && !follower.isLive(at: time, timing)
+    /// Returns whether these followers are a majority without the leader.
+    func formQuorum(_ followers: [Progress]) -> Bool {
+        membership.isQuorum(where: followers.map(\.peer).contains)
     }
 
     /// Returns whether a follower would lead, and is not known to be unable to run the service.

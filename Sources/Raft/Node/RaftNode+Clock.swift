@@ -6,12 +6,12 @@ extension RaftNode {
         probeAfterRestart(&step)
         handleLeasePromiseTimers(&step)
         reportGapIfOverdue(&step)
-        continueLinkCheck(&step)
         switch role {
         case .follower(let follower): handleFollowerTimers(follower, &step)
         case .candidate(let candidate): handleCandidateTimers(candidate, &step)
         case .leader(let leader): handleLeaderTimers(leader, &step)
         }
+        continueLinkCheck(&step)
     }
 
     /// Sends any probes and pre-vote retries that are due.
