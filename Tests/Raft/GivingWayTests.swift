@@ -49,7 +49,8 @@ struct GivingWayTests {
         return leader
     }
 
-    @Test("the lease is released only if the work has ended, and not before promises to clients end")
+    @Test(
+        "the lease is released only if the work has ended, and not before promises to clients end")
     func releasedLease() {
         let releases: [LeaderWorkStatus: LeaseRelease?] = [
             .running: nil, .ended: LeaseRelease(leader: 0, lease: .milliseconds(200)),
@@ -70,11 +71,16 @@ struct GivingWayTests {
         withDeadFollower.step(.connectionRefused(by: 2))
         var unableToVote = leader()
         unableToVote.run(for: .seconds(4), answeredBy: [1])
+        var withBrokenFollower = unableToVote
+        var unwilling = AppendEntries.Reply(term: 5, isSuccess: true, isWilling: false)
+        unwilling.links = .unknown
+        withBrokenFollower.receive(.appendEntriesReply(unwilling), from: 1)
         unableToVote.reconfigure(.storage(.unwritable))
         let leaders = [
             "two peers": leader([0, 1]), "only witnesses": leader(priorities: [1: 0, 2: 0]),
             "poor links": leader(links: .poor), "earlier release": leader(links: nil),
             "dead follower": withDeadFollower, "unable to vote": unableToVote,
+            "one follower silent, and one broken": withBrokenFollower,
         ]
         for (name, var node) in leaders {
             node.loseLease()

@@ -63,7 +63,7 @@ extension RaftNode {
     }
 }
 
-// Followers of an earlier release would ignore a `LeaseRelease`, so their leader can give way only
+// Followers of an earlier version would ignore a `LeaseRelease`, so their leader can give way only
 // with `TimeoutNow`. It does so only if it is *deaf*: no message at all arrives, although enough
 // followers for an election were replying until then.
 extension RaftNode {

@@ -68,15 +68,19 @@ extension RaftNode {
         let successors = voters.filter(mayRunService)
         guard !successors.isEmpty, formQuorum(voters) else { return false }
         let contact = lastQuorumContact(of: leader, at: now)
-        let running = voters.filter { !$0.refusesConnections }
-        let heard = running.filter { $0.isLive(at: contact, timing) }
+        let possiblyUp = voters.filter { !$0.refusesConnections }
+        let heard = possiblyUp.filter { $0.isLive(at: contact, timing) }
         // A leader that cannot vote could not help to elect anybody, if the others turn out to be
         // too few.
         guard abstention == nil || formQuorum(heard) else { return false }
         if successors.contains(where: { $0.recentLinks(at: now, timing) == .good }) { return true }
         // A silent follower may be cut off from this leader alone. Finding out costs an election,
-        // which is worthwhile only if a service is waiting for the lease.
-        return !leader.hasAlwaysBeenSlow && formQuorum(hasService ? running : heard)
+        // which is worthwhile only if a service is waiting for the lease. It is too risky if the
+        // followers that were heard are broken, because they might win, or be unable to vote.
+        let contenders = heard.filter { membership.priority(of: $0.peer) > 0 }
+        let countsOnSilentPeers =
+            hasService && (contenders.isEmpty || contenders.contains(where: mayRunService))
+        return !leader.hasAlwaysBeenSlow && formQuorum(countsOnSilentPeers ? possiblyUp : heard)
     }
 
     /// Returns whether these followers are a majority without the leader.
@@ -88,7 +92,8 @@ extension RaftNode {
     private func mayRunService(_ follower: Progress) -> Bool {
         guard follower.isWilling, membership.priority(of: follower.peer) > 0 else { return false }
         return switch follower.fitness.rank {
-        // A failure in term zero means that the program is missing.
+        // A failure in term zero means that the program is missing. Such a follower is worth a try
+        // only if the service has failed on this leader too.
         case .failed(.zero), .failing, .lastResort: fitness.failure != nil
         case .healthy, .failed: true
         }

@@ -2,7 +2,8 @@
 ///
 /// Probes are not part of the Raft paper. A follower uses them to check on a late leader, and a
 /// peer that has just started uses them to learn the state of the cluster. Unlike a heartbeat, a
-/// probe promises nothing (see <doc:Algorithm>).
+/// probe renews no lease (see <doc:Algorithm>). Probes also test links, and carry the release of
+/// a lease.
 public struct Probe: Hashable, Sendable {
     /// The sender's term.
     public let term: Term

@@ -181,7 +181,7 @@ public struct RaftNode: Hashable, Sendable {
     /// which the leader may give way.
     package var interruptedTerm: Term?
 
-    /// Whether this peer, as the leader, will hand over to a follower with a higher priority.
+    /// Whether this peer is configured to hand over to a follower with a higher priority.
     ///
     /// The caller keeps this value up to date.
     package var isPreempting = false

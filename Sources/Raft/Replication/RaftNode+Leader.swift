@@ -106,6 +106,7 @@ extension RaftNode {
             timing
         )
         recordLeaseRenewal(since: previousQuorumContact, &step)
+        // The follower's first reply shows whether it knows link checks.
         if leader[peer]?.links == nil { requestLinkCheckIfNeeded(from: peer, &step) }
         advanceCommit(&step)
         replicate(to: peer, &step)

@@ -45,15 +45,15 @@ struct PartitionStories {
             &cluster,
             tells: """
                 50 peer 3 * loses its power
-                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go unanswered
+                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
                 313 peer 1 no longer leads term 1: no majority answered in time
-                568 peer 1 starts an election in term 2, because no leader was heard for an \
-                election timeout
-                569 peer 2 votes for peer 1 in term 2
-                570 peer 1 leads term 2 with 2 of 3 votes, because no leader was heard for an \
-                election timeout
-                571 peer 2 follows peer 1, the leader of term 2, elected because no leader was heard \
-                for an election timeout
+                518 peer 2 suspects leader 1: the leader no longer leads
+                615 peer 1 starts an election in term 2, because the leader no longer leads
+                616 peer 2 votes for peer 1 in term 2
+                617 peer 1 leads term 2 with 2 of 3 votes, because the leader no longer leads
+                618 peer 2 follows peer 1, the leader of term 2, elected because the leader no \
+                longer leads
                 """)
     }
 
@@ -110,7 +110,7 @@ struct PartitionStories {
                 heartbeat is late and probes go unanswered
                 214 peer 5 follows peer 3, the leader of term 2, elected because the leader's \
                 heartbeat is late and probes go unanswered
-                313 peer 1 no longer leads term 1: no majority answered in time
+                308 peer 1 no longer leads term 1: peer 2 is in term 2
                 """)
     }
 
