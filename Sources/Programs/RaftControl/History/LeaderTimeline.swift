@@ -123,7 +123,8 @@ struct LeaderTimeline: Equatable {
                 Tenure(
                     leadership: leadership, since: change.at, beganEarlier: change.beganEarlier,
                     cause: change.cause, serviceStartTime: change.serviceStartTime,
-                    reportingPeers: [history.peer], outages: change.outages, hasLeaderGivenWay: change.hasLeaderGivenWay))
+                    reportingPeers: [history.peer], outages: change.outages,
+                    hasLeaderGivenWay: change.hasLeaderGivenWay))
             return
         }
         // The leader was the first to know of its election, so its own time wins, even if a slow

@@ -53,7 +53,8 @@ extension ReportedLeaderChanges {
                     serviceStartTime: change.commandAge.map {
                         EventTime($0, before: received.arrivalTime)
                     },
-                    beganEarlier: change.beganEarlier, gaps: change.downtimes, hasLeaderGivenWay: change.hasLeaderGivenWay)
+                    beganEarlier: change.beganEarlier, gaps: change.downtimes,
+                    hasLeaderGivenWay: change.hasLeaderGivenWay)
             }
         }
         if pages.last?.reply.nextPage != nil {

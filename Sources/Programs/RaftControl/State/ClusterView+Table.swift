@@ -47,7 +47,8 @@ extension ClusterView {
         guard electionCauses.count == 1, let cause = electionCauses.first else { return nil }
         // A peer that has restarted since the election does not know that a leader gave way.
         let description =
-            reports.first(where: \.hasLeaderGivenWay)?.causeDescription ?? cause.leaderChangeCauseDescription
+            reports.first(where: \.hasLeaderGivenWay)?.causeDescription
+            ?? cause.leaderChangeCauseDescription
         guard agreement.agreedLeader == nil else { return "elected because \(description)" }
         // Peers that still name a lost leader report the cause of that leader's election, which is
         // outdated.

@@ -100,7 +100,10 @@ struct LeaderChangeNotice: Equatable {
     /// Creates the notice for a new leader.
     ///
     /// `gap` is how long no leader was seen beforehand, or `nil` if that is not worth mentioning.
-    init(leadership: LeaderAndTerm, address: PeerAddress?, cause: String?, hasLeaderGivenWay: Bool = false, gap: Duration?) {
+    init(
+        leadership: LeaderAndTerm, address: PeerAddress?, cause: String?,
+        hasLeaderGivenWay: Bool = false, gap: Duration?
+    ) {
         leader = leadership.leader
         term = leadership.term
         self.address = address
