@@ -61,6 +61,7 @@ extension AppendEntries: WireObject {
                 .map { min($0, Limits.maximumRoundTrip) },
             snapshot: try fields.contains("snapshot")
                 ? SnapshotPiece(fields.object("snapshot")) : nil)
+        recentRuns = try fields.recentRuns()
         guard hasValidEntries else { throw fields.malformedError("entries") }
     }
 
@@ -86,6 +87,7 @@ extension AppendEntries: WireObject {
         fields.writeIfPresent(cause?.rawValue, "cause")
         try fields.writeMicrosecondsIfPresent(roundTrip, "roundTripMicroseconds")
         if let snapshot { try fields.write(snapshot, "snapshot") }
+        if let recentRuns { try fields.write(recentRuns, "runs") }
     }
 }
 
@@ -136,6 +138,25 @@ extension Fitness: WireObject {
         if readiness != .cold { fields.write(readiness == .ready, "ready") }
         fields.writeIfPresent(reason?.rawValue, "failing")
         try fields.writeIfPresent(failure?.term, "failedTerm")
+    }
+}
+
+extension RecentRuns: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            lastWorkingPeer: try fields.numberIfPresent("workedOn"),
+            failedPeers: try fields.numbers("failedOn"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.writeIfPresent(lastWorkingPeer, "workedOn")
+        fields.write(numbers: failedPeers, "failedOn")
+    }
+}
+
+extension FieldReader {
+    fileprivate func recentRuns() throws(WireError) -> RecentRuns? {
+        try contains("runs") ? RecentRuns(object("runs")) : nil
     }
 }
 
@@ -198,6 +219,7 @@ extension TimeoutNow: WireObject {
             lease: isLeaseFree ? .zero : lease,
             isLeaderDead: try fields.flagIfPresent("leaderDead"))
         isLeaderDeaf = try fields.flagIfPresent("leaderDeaf")
+        recentRuns = try fields.recentRuns()
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -207,6 +229,7 @@ extension TimeoutNow: WireObject {
         try fields.writeIfPresent(isLeaseFree ? nil : lease, "leaseMilliseconds")
         fields.writeIfSet(isLeaderDead, "leaderDead")
         fields.writeIfSet(isLeaderDeaf, "leaderDeaf")
+        if let recentRuns { try fields.write(recentRuns, "runs") }
     }
 }
 

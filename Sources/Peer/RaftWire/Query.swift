@@ -69,6 +69,11 @@ package enum Query: Hashable, Sendable {
     /// response (`Store`).
     case store(StoreDatagram)
 
+    /// Returns the request that keeps a leader from handing over to a preferred peer for 10 s.
+    ///
+    /// It is a transfer to the leader itself, which every release refuses without harm.
+    package static func stay(on leader: NodeID) -> Query { .transfer(to: leader) }
+
     /// The size in bytes to which the query is padded, which is also the maximum size of its reply.
     package var datagramBytes: Int { rpc.queryBytes }
 

@@ -61,6 +61,11 @@ extension RaftNode {
             && leader.followers.contains { $0.lastAnsweredSendTime == nil }
     }
 
+    /// Returns whether this peer has been the leader for at least `duration`.
+    package func hasLed(for duration: Duration, at now: Instant) -> Bool {
+        role.leader.map { now >= $0.electionTime + duration } ?? false
+    }
+
     /// Returns the fitness that a follower last reported to this leader, or the default fitness if
     /// it has reported none.
     package func fitness(of peer: NodeID) -> Fitness { role.leader?[peer]?.fitness ?? Fitness() }

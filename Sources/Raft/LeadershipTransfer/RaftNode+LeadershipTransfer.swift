@@ -53,8 +53,9 @@ extension RaftNode {
     ///    entries they lack.
     /// 2. Followers that have the whole log, apart from entries that are in flight, come first.
     /// 3. Followers that have answered one of the last two rounds come first.
-    /// 4. The follower with the fitter service comes first, and then the one with the higher
-    ///    priority.
+    /// 4. The follower with the fitter service comes first.
+    /// 5. After a failure, the follower on which the service last worked comes first.
+    /// 6. The follower with the higher priority comes first.
     public func successors(at now: Instant) -> [NodeID] {
         guard let leader = role.leader, leader.transfer == nil else { return [] }
         return successors(of: leader, now)
@@ -108,9 +109,10 @@ extension RaftNode {
             let missingEntries = keepsUp ? 0 : log.last.index.number - follower.match.number
             let logRank = follower.isUpToDate(with: log) ? 0 : 1
             let contactRank = lastAnswered >= recent ? 0 : 1
+            let priorityRank = follower.peer == recentRuns?.fallbackPeer ? Int.min : -priority
             ranks.append(
                 (
-                    missingEntries, logRank, contactRank, follower.fitness.rank, -priority,
+                    missingEntries, logRank, contactRank, follower.fitness.rank, priorityRank,
                     follower.peer
                 ))
         }

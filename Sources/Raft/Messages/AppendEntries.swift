@@ -32,6 +32,13 @@ public struct AppendEntries: Hashable, Sendable {
     /// (Figure 13).
     public let snapshot: SnapshotPiece?
 
+    /// Where the service has last worked and failed.
+    ///
+    /// Only a heartbeat has room for this value.
+    package var recentRuns: RecentRuns?
+
+    package var isHeartbeat: Bool { entries.isEmpty && snapshot == nil }
+
     /// Creates an AppendEntries request.
     public init(
         term: Term, leader: NodeID, previous: LogPosition, entries: [LogEntry] = [],

@@ -26,6 +26,9 @@ public struct TimeoutNow: Hashable, Sendable {
     /// Whether the leader is handing over because it receives no messages from any other peer.
     package var isLeaderDeaf = false
 
+    /// Where the service has last worked and failed.
+    package var recentRuns: RecentRuns?
+
     /// The cause of the election that this request triggers.
     ///
     /// Only a voluntary hand-over counts as a leadership transfer.

@@ -191,6 +191,11 @@ public struct RaftNode: Hashable, Sendable {
     /// The caller keeps this value up to date.
     package var fitness = Fitness()
 
+    /// Where the service has last worked and failed, or `nil` if the cluster has no service.
+    ///
+    /// The caller keeps this value up to date.
+    package var recentRuns: RecentRuns?
+
     /// The last log index that this follower may acknowledge, or `nil` if there is no limit.
     ///
     /// The caller sets a limit while the state machine is far behind with applying entries. To the

@@ -136,10 +136,19 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     private mutating func reportWorkStatusToRaftServer(at now: Instant) {
         peer.workState = work.state
-        var fitness = Fitness(isWarming ? .warming : .cold, failure: attempts?.failures.last)
-        let unpreferredUntil = attempts?.failures.unpreferredUntil ?? now
-        fitness.mustNotPreempt = now < unpreferredUntil
-        peer.fitness = work.state == .stuck ? .unableToRunService(.stuck) : fitness
+        let serviceHealth = serviceHealth
+        peer.fitness = serviceHealth.fitness()
+        guard let attempts else { return }
+        peer.fitness.mustNotPreempt = now < attempts.failures.unpreferredUntil
+        peer.recordRuns(of: serviceHealth)
+    }
+
+    /// The health of the leader's work, which takes the place of a service in a `RaftPeer`.
+    private var serviceHealth: ServiceHealth {
+        var health = attempts?.healthTracker.health ?? ServiceHealth()
+        if isWarming { health.readiness = .warming }
+        if work.state == .stuck { health.blocker = .stuck }
+        return health
     }
 
     /// Whether the state machine is so far behind that the leader's work could not start at once on
@@ -189,7 +198,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         switch query {
         case .state(let asksForLease, let client):
             var state = peer.stateReport(at: step.now)
-            state.command = attempts?.report(peer.fitness, at: step.now)
+            state.command = attempts?.report(peer.addingRecentRuns(to: serviceHealth), at: step.now)
             if health.isBlocked {
                 state.stateMachineFault = .blocked
             } else {

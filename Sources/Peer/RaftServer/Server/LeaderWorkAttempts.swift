@@ -5,6 +5,7 @@ internal import RaftWire
 /// form as the runs of a service.
 struct LeaderWorkAttempts: Hashable, Sendable {
     private(set) var failures = WorkFailureTracker()
+    private(set) var healthTracker = ServiceHealthTracker(hasCheck: false)
     private var report = CommandReport(state: .idle, timeInState: .zero)
     private var stateStartTime: Instant
 
@@ -21,7 +22,8 @@ struct LeaderWorkAttempts: Hashable, Sendable {
     mutating func recordWorkFinished(in term: Term, error: String?, _ step: inout ServerStep) {
         guard let error else { return finishedTerm = term }
         enterState(.backingOff, at: step.now)
-        failures.beginBackoff(after: .init(.run, in: term), handsOver: true, at: step.now)
+        healthTracker.handle(.failed(.init(.run, in: term)), at: step.now)
+        failures.beginBackoff(handsOver: true, at: step.now)
         report.exits += 1
         report.reason = "with the error \(error.truncated(toBytes: 80))"
         step.log(.workFailed(error, in: term, backoff: failures.backoffEnd - step.now))
@@ -34,10 +36,10 @@ struct LeaderWorkAttempts: Hashable, Sendable {
         let hasFinishedThisTerm = node.isLeader && finishedTerm == node.durable.term
         if work.isRunning(at: now) || hasFinishedThisTerm {
             enterState(.running, at: now)
-            if now - stateStartTime >= WorkFailureTracker.probationRange.lowerBound {
-                failures.last = nil
-            }
+            let streak = failures.consecutiveFailures(currentRun: now - stateStartTime, at: now)
+            healthTracker.handle(.running(isHealthy: streak == nil), at: now)
         } else if report.state != .backingOff {
+            healthTracker.handle(.stopped, at: now)
             enterState(work.state == .ended ? .idle : .stopping, at: now)
         }
     }
@@ -53,10 +55,11 @@ struct LeaderWorkAttempts: Hashable, Sendable {
         stateStartTime = now
     }
 
-    func report(_ fitness: Fitness, at now: Instant) -> CommandReport {
+    func report(_ health: ServiceHealth, at now: Instant) -> CommandReport {
         var report = report
         report.timeInState = now - stateStartTime
-        report.failing = fitness.reason
+        report.reportedHealth = health
+        report.failing = health.fitness().reason
         if report.state == .running {
             report.failures = failures.consecutiveFailures(
                 currentRun: now - stateStartTime, at: now)

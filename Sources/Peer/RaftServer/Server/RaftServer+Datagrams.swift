@@ -79,6 +79,7 @@ extension RaftServer {
                 at: step.now)
             step.log(rollback.map(LogLine.init))
             guard !handleDiskRollback(&step) else { return nil }
+            adoptRecentRuns(from: message)
             // A follower whose disk could not save its own vote must not offer to take over.
             if case .appendEntries = message, diskHealth.isHung || !diskHealth.isWritable {
                 stepNode(.electionCooldown(for: node.timing.heartbeatInterval), &step)

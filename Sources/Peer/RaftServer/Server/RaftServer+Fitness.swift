@@ -85,7 +85,13 @@ extension RaftServer {
             }
         case .stuck: return findSuccessor("the last run does not end") { _ in true }
         case .start where workState == .ended && fitness.failure?.term == node.durable.term:
-            return findSuccessor("the service cannot start") { $0.reason != .start }
+            // A follower on which the start has failed too may have been repaired, so it gets
+            // another turn after a while. One that still sees its program missing is `warming`.
+            let isTurnOver = node.hasLed(for: WorkFailureTracker.backoffRange.upperBound, at: now)
+            return findSuccessor("the service cannot start") { follower in
+                let mayBeRepaired = isTurnOver && follower.readiness != .warming
+                return follower.reason != .start || mayBeRepaired
+            }
         case .noService:
             return node.fittestSuccessor(at: now) { peer, _ in peersWithCommand.contains(peer) }
                 .map { ($0, .handingOverToPeerWithService(to: $0)) }

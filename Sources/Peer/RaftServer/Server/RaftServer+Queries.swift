@@ -186,6 +186,7 @@ extension RaftServer {
         case .transferring, .yielding, .resigning, .stopping:
             return "it is stopping, resigning or handing over to another peer"
         }
+        if target == node.id { postponePreemption(at: step.now) }
         if target == node.id, node.isLeader { return "it leads already" }
         switch node.transferRefusal(to: target, at: step.now) {
         case nil:
@@ -321,6 +322,7 @@ extension StateReport {
             $0.moved = []
             $0.electionTimer = nil
         },
+        { $0.command?.reportedHealth = nil },
         {
             $0.distantFollowers = []
             $0.suggestedElectionTimeout = nil

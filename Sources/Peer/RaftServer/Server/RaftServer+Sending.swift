@@ -82,6 +82,12 @@ extension RaftServer {
             membersPolicy.annotateProbeReply(&reply, of: node, at: now)
             reply.hasCommand = settings.hasCommand == true
             return .probeReply(reply)
+        case .appendEntries(var request) where request.isHeartbeat:
+            request.recentRuns = recentRunsToSend
+            return .appendEntries(request)
+        case .timeoutNow(var request) where !request.isLeaderDead:
+            request.recentRuns = recentRunsToSend
+            return .timeoutNow(request)
         case .appendEntriesReply(var reply) where diskHealth.isFull:
             // A peer with a full disk claims a recent failure. Otherwise a leader might stop a
             // working service to hand over to a machine that cannot save the service's last
@@ -162,7 +168,8 @@ extension Envelope {
         guard to == other.to, sequence == other.sequence, case .appendEntries(let own) = message,
             case .appendEntries(let request) = other.message, own.term == request.term,
             own.commit == request.commit, own.roundTrip == request.roundTrip,
-            own.cause == request.cause, own.snapshot == nil, request.snapshot == nil
+            own.cause == request.cause, !own.entries.isEmpty, !request.entries.isEmpty,
+            own.snapshot == nil, request.snapshot == nil
         else { return nil }
         return request
     }

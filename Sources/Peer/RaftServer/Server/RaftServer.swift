@@ -74,6 +74,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// This limits how often such hand-overs happen.
     var nextFitnessHandOver = Instant.zero
 
+    /// The earliest time at which this leader hands over to a peer with a higher priority.
+    var nextPreemption = Instant.zero
+
+    /// How many of this peer's failed runs have been added to the node's `recentRuns`.
+    var recordedFailedRuns: UInt64 = 0
+
     /// Whether the state machine has been up to date with the committed log at least once since
     /// this peer started.
     package internal(set) var hasCaughtUp = false

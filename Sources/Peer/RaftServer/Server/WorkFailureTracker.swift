@@ -13,11 +13,6 @@ package import Raft
 /// ends when a run lasts twice as long as the last failed run. That required length is called the
 /// *probation*.
 package struct WorkFailureTracker: Hashable, Sendable {
-    /// The most recent failure.
-    ///
-    /// The value is `nil` if the work has not failed on this peer, or has succeeded here since.
-    package var last: Fitness.ServiceFailure?
-
     /// The earliest time at which the work may be started again after a failure.
     package var backoffEnd = Instant.zero
 
@@ -117,9 +112,6 @@ package struct WorkFailureTracker: Hashable, Sendable {
     ///
     /// A streak is outdated if it has not been extended for a minute. It is also outdated if
     /// another peer has run the work and handed over without failing.
-    ///
-    /// The most recent failure (``last``) is not forgotten, so that all other peers are still
-    /// preferred to this one as leader.
     package mutating func forgetFailureStreakIfOutdated(_ node: RaftNode, at now: Instant) {
         guard let lastUpdate = streakUpdateTime else { return }
         // Work that crashes every 10 s takes over a minute to go around seven peers. So the streak
@@ -138,27 +130,17 @@ package struct WorkFailureTracker: Hashable, Sendable {
         backoffEnd = min(backoffEnd, now + nextBackoff)
     }
 
-    /// Records a failure, starts the backoff that follows it, and doubles the delays for the next
-    /// failure.
-    package mutating func beginBackoff(
-        after failure: Fitness.ServiceFailure, handsOver: Bool, at now: Instant
-    ) {
+    /// Starts the backoff that follows a failure, and doubles the delays for the next failure.
+    package mutating func beginBackoff(handsOver: Bool, at now: Instant) {
         backoffEnd = now + nextBackoff
-        // A standby that fails while its peer holds no lease has term zero. It only counts as not
-        // ready yet, so no failure is recorded.
-        if failure.term != .zero {
-            recordFailure(failure, unpreferredUntil: handsOver ? now + nextPreemptionDelay : .zero)
-        }
+        if handsOver { avoidPreempting(until: now + nextPreemptionDelay) }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
         nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelayRange.upperBound)
         streakUpdateTime = now
         handOvers = HandOverTracker()
     }
 
-    package mutating func recordFailure(
-        _ failure: Fitness.ServiceFailure, unpreferredUntil end: Instant = .zero
-    ) {
-        last = failure
+    package mutating func avoidPreempting(until end: Instant) {
         unpreferredUntil = max(unpreferredUntil, end)
     }
 

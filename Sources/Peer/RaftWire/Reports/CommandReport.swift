@@ -41,6 +41,12 @@ package struct CommandReport: Hashable, Sendable {
 
     package var state: State
 
+    /// Whether the service works on this peer, and whether the peer could take it over.
+    package var health: ServiceHealth { reportedHealth ?? ServiceHealth(derivedFrom: self) }
+
+    /// The health as the peer sent it, or `nil` if the peer runs an earlier release.
+    package var reportedHealth: ServiceHealth?
+
     /// The name of the service's systemd unit, such as `nginx`.
     ///
     /// It is `nil` unless the service consists of exactly one unit.
@@ -217,6 +223,8 @@ extension CommandReport: WireObject {
         isUnfit = try fields.flagIfPresent("unfit")
         failing = try fields.textIfPresent("failing").flatMap(Fitness.FailureReason.init)
         standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
+        reportedHealth =
+            try fields.contains("health") ? ServiceHealth(fields.object("health")) : nil
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -245,5 +253,6 @@ extension CommandReport: WireObject {
         fields.writeIfSet(isUnfit, "unfit")
         fields.writeIfPresent(failing?.rawValue, "failing")
         fields.writeIfPresent(standby?.rawValue, "standby")
+        if let reportedHealth { try fields.write(reportedHealth, "health") }
     }
 }

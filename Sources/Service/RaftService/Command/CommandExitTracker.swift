@@ -175,24 +175,14 @@ struct CommandExitTracker: Hashable, Sendable {
         _ policy: CommandSettings.ExitPolicy, after failure: Fitness.ServiceFailure, status: UInt32,
         at now: Instant
     ) -> FailureReaction {
-        failures.beginBackoff(
-            after: failure, handsOver: policy == .resign || failure.reason == .start, at: now)
+        // A waiting standby has term zero, and no leadership to hand over.
+        let handsOver = policy == .resign || failure.reason == .start
+        failures.beginBackoff(handsOver: handsOver && failure.term != .zero, at: now)
         return switch policy {
         case .restart: .restart(after: failures.backoffEnd - now)
         case .resign: .resign
         case .exit: .exit(status: Int32(clamping: status))
         }
-    }
-
-    /// Clears the peer's last failure once the current run shows that the service works.
-    ///
-    /// The run must have passed its health check or, if there is no check, have lasted 5 s. A
-    /// failure to start is cleared as soon as the service runs.
-    mutating func clearFailureIfHealthy(_ run: CommandRun, runningFor duration: Duration) {
-        let works =
-            settings.plan.check == nil
-            ? duration >= WorkFailureTracker.probationRange.lowerBound : run.hasPassedCheck
-        if works || failures.last?.reason == .start { failures.last = nil }
     }
 }
 

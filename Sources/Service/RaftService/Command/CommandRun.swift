@@ -31,6 +31,8 @@ struct CommandRun: Hashable, Sendable {
     /// Whether the health check has failed so often in a row that the guard process is stopping the
     /// service.
     var hasReachedCheckFailureLimit = false
+    /// Whether the current failures of the `--check-on all` check were counted as a failed run.
+    var hasCountedMachineCheck = false
     /// Whether the health check has passed at least once during this run.
     var hasPassedCheck = false
     /// Whether the service has passed its health check, and that result still counts.

@@ -23,7 +23,7 @@ extension LeaderCommand {
         let mayHaveMissedFailure =
             settings.exitPolicy == .exit && node.isLeader && node.cause == .leadershipTransfer
         let keepsGrace =
-            exitTracker.failures.last != nil || node.hasFailingFollower || mayHaveMissedFailure
+            hasFailure || node.hasFailingFollower || mayHaveMissedFailure
         guard keepsGrace != isFullGracePeriodOrdered else { return }
         isFullGracePeriodOrdered = keepsGrace
         step.actions.guardOrders.append(.keepFullGracePeriod(keepsGrace))

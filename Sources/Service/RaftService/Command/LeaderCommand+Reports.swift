@@ -22,8 +22,11 @@ extension LeaderCommand {
         case .activating(run?.term):
             if run?.isStopping == false { enterRunStage(.starting, at: step.now) }
             run?.markUnitActivating()
+            advanceTrial(at: step.now)
         case .crashed(run?.term, let end):
-            if let run { exitTracker.countCrash(end, in: run, &step) }
+            guard let run else { break }
+            exitTracker.countCrash(end, in: run, &step)
+            healthTracker.handle(.failed(.init(.run, in: run.term)), at: step.now)
         case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &step)
         case .started(run?.term, let process): handleServiceStarted(process, &step)
         case .cannotStart(run?.term, let number, let reason):
@@ -184,6 +187,8 @@ extension LeaderCommand {
         -> CommandExitTracker
         .FailureReaction?
     {
+        // A waiting standby has term zero, and its failures are not failed runs.
+        if term != .zero { healthTracker.handle(.failed(.init(.start, in: term)), at: step.now) }
         let wasStopping = run?.isStopping == true
         if wasStopping {
             enterPhaseAfterStop(at: step.now)
@@ -201,6 +206,7 @@ extension LeaderCommand {
     ) -> CommandExitTracker.FailureReaction? {
         guard let run else { return nil }
         if wasEndedByLeaseExpiry(end, at: step.now) { interruptions.recordInterruption(of: run) }
+        healthTracker.handle(healthEvent(for: end, of: run, at: step.now), at: step.now)
         let next = exitTracker.recordEndOfRun(run, end, run.isStandby ? .restart : policy, &step)
         if next == nil {
             enterPhaseAfterStop(at: step.now)
@@ -215,7 +221,7 @@ extension LeaderCommand {
     ///
     /// Suppose that the service fails on peers 2 and 3. Peer 2 gets a second turn, and hands over
     /// to peer 1 after 200 ms, before the service could fail again. If peer 2 then reported that it
-    /// is idle, `raftctl check` would count it as a working successor.
+    /// is idle, scripts and older clients would count it as a working successor.
     private mutating func enterPhaseAfterStop(at now: Instant) {
         if let failureTime = run?.previousFailureTime {
             enterPhase(.backingOff, at: failureTime)

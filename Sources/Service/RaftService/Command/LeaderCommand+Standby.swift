@@ -161,6 +161,7 @@ extension LeaderCommand {
     func makeCommandReport<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport
     {
         var report = makeBaseReport(given: peer.node, isWanted: peer.wantsWork, at: now)
+        report.reportedHealth = peer.addingRecentRuns(to: health(on: peer, at: now))
         guard settings.isStandby, !peer.isWitness else { return report }
         guard run?.isLeaseConfirmed != true else {
             report.standby = .answered

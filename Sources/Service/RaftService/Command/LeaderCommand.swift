@@ -1,5 +1,5 @@
 internal import Raft
-package import RaftGuard
+internal import RaftGuard
 internal import RaftWire
 internal import RaftServer
 
@@ -15,7 +15,7 @@ internal import RaftServer
 ///   orders the stop when leadership is lost. With `--standby`, `manageStandby` starts the service
 ///   ahead of time.
 /// - `handleGuardReport` processes what the guard reports back.
-/// - `work` and `fitness` tell the peer whether a hand-over has to wait for the service, and how
+/// - `work` and `health` tell the peer whether a hand-over has to wait for the service, and how
 ///   suitable this peer is as a leader.
 ///
 /// ## From a failing health check to a hand-over
@@ -27,8 +27,8 @@ internal import RaftServer
 ///    failing. Peer 1 keeps leading.
 /// 2. After three failures in a row (the default), the guard stops the service without waiting for
 ///    an order. It runs the clean-up, and reports `.ended` with the reason `.check`.
-/// 3. `finishRun` passes that end to `CommandExitTracker.recordEndOfRun`, which records a failure
-///    in term 5, starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
+/// 3. `finishRun` records a failure in term 5 in the `healthTracker`. The `exitTracker`
+///    starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
 ///    would return `.restart`, and the service would start again on peer 1 after the backoff.
 /// 4. `ServiceServer.applyFailureReaction` calls `RaftServer.planResignation()`. Then
 ///    `ServiceServer.syncPeerAndService` tells the peer that `work` has ended, and that its
@@ -48,6 +48,7 @@ struct LeaderCommand: Hashable, Sendable {
     private(set) var phaseStartTime: Instant
     var guardState = GuardState.starting
     var exitTracker: CommandExitTracker
+    var healthTracker: ServiceHealthTracker
     var interruptions = LeaseExpiryTracker()
     /// When this peer last checked whether to start the service.
     ///
@@ -137,6 +138,7 @@ struct LeaderCommand: Hashable, Sendable {
         phaseStartTime = now
         lastStartCheck = now
         exitTracker = CommandExitTracker(settings)
+        healthTracker = ServiceHealthTracker(hasCheck: settings.plan.check != nil)
     }
 
     /// The run of the service that was ordered and has not ended, or `nil` if there is none.
@@ -235,10 +237,7 @@ extension LeaderCommand {
             retryCleanupIfDue(before: isWanted && node.isLeader ? node.durable.term : nil, &step)
             return reaction
         }
-        if run.state == .running {
-            exitTracker.clearFailureIfHealthy(run, runningFor: step.now - phaseStartTime)
-            if exitTracker.failures.last == nil { self.run?.previousFailureTime = nil }
-        }
+        advanceTrial(at: step.now)
         if !node.isLeader || node.durable.term != run.term {
             if !run.isStopping { stopService(by: run.leaseUntil, &step) }
         } else if let lease = node.lease(at: step.now), !run.isStuck,
@@ -278,7 +277,7 @@ extension LeaderCommand {
                 return nil
             }
             var run = CommandRun(in: node.durable.term, at: step.now, leaseUntil: step.now + lease)
-            if phase == .backingOff, exitTracker.failures.last != nil {
+            if phase == .backingOff, hasFailure {
                 run.previousFailureTime = phaseStartTime
             }
             enterPhase(.ordered(run), at: step.now)
@@ -333,8 +332,8 @@ extension LeaderCommand {
         }
         nextSocketResignation = step.now + Self.socketResignationInterval
         stopService(&step)
-        exitTracker.failures.recordFailure(
-            .init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
+        healthTracker.handle(.disqualified(run.term), at: step.now)
+        exitTracker.failures.avoidPreempting(until: nextSocketResignation)
         return .resign
     }
 
@@ -433,49 +432,5 @@ extension LeaderCommand {
         text.addGauge(
             "raft_cleanup_failed", "Whether the cleanup has failed, and is being retried.",
             report.cleanupFailure == nil ? "0" : "1")
-    }
-}
-
-/// The settings of the service that `raftd` runs on the leader.
-package struct CommandSettings: Hashable, Sendable {
-    package typealias ExitPolicy = RaftGuard.ExitPolicy
-
-    /// The name of the service in the log.
-    ///
-    /// It is made from the program or the systemd units or, if there are neither, from the floating
-    /// addresses.
-    package let name: String
-
-    /// The name of the service's systemd unit, without `.service`.
-    ///
-    /// It is `nil` unless the service consists of exactly one unit.
-    package var unit: String?
-
-    /// What the peer does when the service exits by itself or fails its health check (`--on-exit`).
-    package let exitPolicy: ExitPolicy
-    /// The settings with which the guard process runs, checks and stops the service.
-    package let plan: GuardPlan
-
-    /// Whether the service starts on every peer ahead of time, and asks to lead once it has warmed
-    /// up (`--standby`).
-    package var isStandby: Bool
-
-    /// Whether the service could start processes as another user, which `raftd` would not be
-    /// permitted to kill.
-    package var mayEscape = false
-
-    /// Whether the health check runs only on the leader or on all peers (`--check-on`).
-    package var checkScope = HealthCheckScope.leader
-
-    /// The floating IP addresses, without their prefix lengths and interface names.
-    package var addresses: [String] = []
-
-    package init(
-        name: String, exitPolicy: ExitPolicy, plan: GuardPlan = GuardPlan(), isStandby: Bool = false
-    ) {
-        self.isStandby = isStandby
-        self.name = name
-        self.exitPolicy = exitPolicy
-        self.plan = plan
     }
 }

@@ -65,7 +65,7 @@ extension LeaderCommand {
         // again.
         if case .cannotStart(.refused) = phase {
             enterPhase(.idle, at: step.now)
-            exitTracker.failures.last = nil
+            healthTracker.handle(.startRepaired, at: step.now)
         }
     }
 

@@ -108,6 +108,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         }
         command?.interruptions.recordOutageIfEnded(peer.node, at: step.now)
         command?.exitTracker.failures.forgetFailureStreakIfOutdated(peer.node, at: step.now)
+        command?.restoreFailureAfterExit(peer.node, at: step.now)
         command?.markStuckIfOverdue(&step)
         syncPeerAndService(&step)
         if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,
@@ -209,6 +210,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         peer.workState = command?.work ?? .ended
         peer.hasFailedCleanup = command?.failedCleanup != nil
         peer.fitness = fitness(at: step.now)
+        if let health = command?.healthTracker.health { peer.recordRuns(of: health) }
         guard !step.peer.leaderChanges.isEmpty else { return }
         for change in step.peer.leaderChanges {
             step.actions.notifications.append(.status(change.statusText(for: peer.node.id)))

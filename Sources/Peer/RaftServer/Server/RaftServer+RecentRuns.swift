@@ -1,0 +1,53 @@
+internal import Raft
+package import RaftWire
+
+// Passes `RecentRuns` from one leader to the next, in heartbeats and in `TimeoutNow`.
+//
+// A message without that field means that the service works on its sender. So a healthy cluster
+// sends nothing extra, and a leader of an older release counts as working.
+extension RaftServer {
+    /// Adds this peer's failed or proven runs to those of the earlier leaders.
+    ///
+    /// Call this method in every step if the peer has a service.
+    package mutating func recordRuns(of health: ServiceHealth) {
+        if node.recentRuns == nil { node.recentRuns = RecentRuns() }
+        let id = node.id
+        while recordedFailedRuns < health.failedRuns {
+            node.recentRuns?.recordFailure(on: id)
+            recordedFailedRuns += 1
+        }
+        if health.isProven, node.isLeader {
+            node.recentRuns = RecentRuns(lastWorkingPeer: id)
+        }
+    }
+
+    /// Returns `health` with the failed runs of all machines, if this peer leads.
+    package func addingRecentRuns(to health: ServiceHealth) -> ServiceHealth {
+        var health = health
+        if node.isLeader { health.recentlyFailedPeers = node.recentRuns?.failedPeers ?? [] }
+        return health
+    }
+
+    /// The value for this leader's messages, or `nil` if the receiver assumes it anyway.
+    var recentRunsToSend: RecentRuns? {
+        guard let runs = node.recentRuns else { return nil }
+        let hasWorkedElsewhere = runs.lastWorkingPeer.map { $0 != node.id } ?? false
+        return hasWorkedElsewhere || !runs.failedPeers.isEmpty ? runs : nil
+    }
+
+    /// Adopts what the current leader says about the recent runs.
+    mutating func adoptRecentRuns(from message: Message) {
+        // A witness without a service may lead for a moment, and has to pass the value on.
+        guard node.recentRuns != nil || lacksCommand else { return }
+        switch message {
+        case .appendEntries(let request)
+        where request.term >= node.durable.term && request.isHeartbeat:
+            node.recentRuns = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
+        // The request of a dead leader was prepared in advance, and knows less than its heartbeats.
+        case .timeoutNow(let request)
+        where request.term == node.durable.term && !request.isLeaderDead:
+            node.recentRuns = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
+        default: break
+        }
+    }
+}

@@ -1,0 +1,157 @@
+package import Raft
+internal import RaftGuard
+internal import RaftServer
+internal import RaftWire
+
+// The health of the service on this peer, including the check that every peer runs under
+// `--check-on all`.
+extension LeaderCommand {
+    /// The state of the health check that runs on every peer under `--check-on all`.
+    struct MachineHealthCheck: Hashable {
+        /// The latest result of the check, or `nil` until the first check has finished.
+        var result: HealthCheckResult?
+        /// The last term in which the check passed.
+        var lastPassingTerm = Term.zero
+    }
+
+    /// Returns everything that this peer knows about whether the service works on its machine.
+    func health<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> ServiceHealth {
+        var health = healthTracker.health
+        health.blocker = blocker
+        health.readiness = readiness(on: peer, at: now)
+        health.hasLeftovers = failedCleanup != nil || unkillableProcess != nil
+        return health
+    }
+
+    /// Returns this peer's fitness, which tells the other peers how well the service would work
+    /// here.
+    func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
+        let lastPassingTerm = machineHealthCheck?.lastPassingTerm ?? .zero
+        var fitness = health(on: peer, at: now).fitness(lastPassingTerm: lastPassingTerm)
+        if now < exitTracker.failures.unpreferredUntil { fitness.mustNotPreempt = true }
+        return fitness
+    }
+
+    /// Whether the service has failed on this peer, and has not been proven here since.
+    var hasFailure: Bool { healthTracker.health.failure != nil }
+
+    /// What keeps this peer from running the service, or `nil` if nothing is known to.
+    private var blocker: ServiceHealth.Blocker? {
+        if networkProblem != nil { return .network }
+        if work == .stuck { return .stuck }
+        // A single failed check keeps a peer from getting the service, but is not enough to move a
+        // running service away.
+        if case .failing(let count, _, _) = machineHealthCheck?.result,
+            run == nil || count >= failureLimit
+        {
+            return .check
+        }
+        // A standby is retried on every peer, and counts as warming up until it starts.
+        guard !settings.isStandby else { return nil }
+        if startBlocker != nil { return .program }
+        if case .cannotStart = phase { return .start }
+        if case .cannotStart = guardState { return .start }
+        return nil
+    }
+
+    /// Tells the `healthTracker` how the current run is doing.
+    mutating func advanceTrial(at now: Instant) {
+        guard let run, run.isLeaseConfirmed, now < run.leaseUntil else { return }
+        switch run.state {
+        case .running, .failingCheck:
+            let uptime = exitTracker.uptime(of: run, at: now)
+            let streak = exitTracker.failures.consecutiveFailures(currentRun: uptime, at: now)
+            let isChecked = settings.plan.check == nil || run.hasCurrentCheckPass
+            let hasProblem = run.problem != nil || blocker == .check
+            healthTracker.handle(
+                .running(isHealthy: isChecked && !hasProblem && streak == nil), at: now)
+        // During a pause, it is the operator who has stopped the unit.
+        case .starting: healthTracker.handle(isPaused ? .stopped : .activating, at: now)
+        case .idle, .stopping, .backingOff, .cannotStart: break
+        }
+        if !hasFailure { self.run?.previousFailureTime = nil }
+    }
+
+    /// Returns what the end of `run` says about the health of the service.
+    func healthEvent(for end: CommandEnd, of run: CommandRun, at now: Instant)
+        -> ServiceHealthTracker.Event
+    {
+        guard !run.isStandby else { return .stopped }
+        // `raftd` kills the service itself if the guard does not stop it in time.
+        let wasKilled = end.reason == .itself && end.exit == .signal(9)
+        if wasKilled, run.isStopping { return .stopped }
+        if wasKilled, wasEndedByLeaseExpiry(end, at: now) { return .disqualified(run.term) }
+        return switch end.reason {
+        case .itself, .check, .address: .failed(.init(.run, in: run.term))
+        case .shutdown: .disqualified(run.term)
+        case .lease, .ordered: .stopped
+        }
+    }
+
+    /// Restores the failure that made the previous `raftd` exit under `--on-exit exit`, if the
+    /// leader still remembers it.
+    ///
+    /// Otherwise this peer would look untried after each restart. Peers 1 and 2 could then pass a
+    /// broken service back and forth, and peer 3 would never get its turn.
+    mutating func restoreFailureAfterExit(_ node: RaftNode, at now: Instant) {
+        guard settings.exitPolicy == .exit, settings.checkScope == .leader, !node.isLeader,
+            !hasFailure, healthTracker.health.failedRuns == 0,
+            node.recentRuns?.failedPeers.contains(node.id) == true
+        else { return }
+        healthTracker.handle(.disqualified(node.durable.term), at: now)
+    }
+
+    /// How many health checks must fail in a row before the service is moved.
+    private var failureLimit: UInt32 { settings.plan.check?.failures ?? 1 }
+
+    /// Orders the guard process to start or stop the health check of `--check-on all`.
+    ///
+    /// The check runs on every peer that may lead. A witness (a peer with priority 0) runs it only
+    /// while it is the leader.
+    mutating func startOrStopMachineHealthCheck<Machine>(
+        on peer: RaftServer<Machine>, _ step: inout ServiceStep
+    ) {
+        guard settings.checkScope == .all, guardState == .ready else { return }
+        if machineHealthCheck?.result == .passing {
+            machineHealthCheck?.lastPassingTerm = peer.node.durable.term
+        }
+        let isWanted = !peer.isWitness || peer.node.isLeader
+        guard isWanted != (machineHealthCheck != nil) else { return }
+        machineHealthCheck = isWanted ? MachineHealthCheck() : nil
+        step.actions.guardOrders.append(.checkMachine(isWanted))
+    }
+
+    /// Records and logs a result of the health check that runs under `--check-on all`.
+    mutating func handleMachineHealthResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
+    {
+        machineHealthCheck?.result = result
+        if result == .passing { run?.hasCountedMachineCheck = false }
+        if blocker == .check, let run, !run.isStandby, !run.hasCountedMachineCheck {
+            self.run?.hasCountedMachineCheck = true
+            healthTracker.handle(.machineCheckFailed, at: step.now)
+        }
+        applyHealthCheckResult(result, at: step.now)
+        // The checked server may be down for days, and its failures must not fill the log.
+        if case .failing(let count, _, _) = result, count > failureLimit { return }
+        step.log(.healthCheckFinished(settings.name, result))
+    }
+
+    /// Adds the result of the `--check-on all` health check to a report, if the service is not
+    /// running on this peer.
+    func addMachineHealth(to report: inout CommandReport) {
+        guard let machineHealthCheck, run == nil else { return }
+        report.isUnchecked = machineHealthCheck.result == nil
+        report.reason =
+            machineHealthCheck.result?.failure.map { "its check \($0)" } ?? report.reason
+    }
+}
+
+extension ServiceServer {
+    /// Returns how much longer this peer must wait before it may take over from a leader with a
+    /// lower priority.
+    ///
+    /// The result is zero unless the service has recently failed here.
+    package func remainingPreemptionDelay(at now: Instant) -> Duration {
+        max(.zero, (command?.exitTracker.failures.unpreferredUntil ?? .zero) - now)
+    }
+}
