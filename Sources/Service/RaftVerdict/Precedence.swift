@@ -41,7 +41,7 @@ extension Finding.Code {
         .otherLayout: [.reloadRefused, .needsRestart],
         .needsRestart: [.otherTiming],
         .noVote: [.diskReadOnly, .diskUnwritable, .nothingToJoin, .clusterExists, .waitsToJoin],
-        .noSuccessor: [.checkFails],
+        .noSuccessor: [.checkFails, .stillStopping],
         .failedBefore: [.noSuccessor],
         .cannotStart: [.noSuccessor, .standbysFail],
         .drained: [.noEligiblePeer, .successorsDrained],

@@ -117,7 +117,7 @@ extension ClusterView {
 
 extension Array where Element: Hashable {
     /// The elements in their original order, without duplicates.
-    var distinct: Self {
+    package var distinct: Self {
         var seen = Set<Element>()
         return filter { seen.insert($0).inserted }
     }

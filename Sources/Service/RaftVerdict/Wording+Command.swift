@@ -34,7 +34,11 @@ extension CommandReport {
     /// It describes a service that has just been restarted. The value is `nil` while the service is
     /// stopped, and once the new run has lasted longer than the failed runs.
     package var repeatedFailureDescription: String? {
-        guard let failures, state == .starting || state == .running else { return nil }
+        guard state == .starting || state == .running else { return nil }
+        guard let failures else {
+            return health.isFailingRepeatedly
+                ? "has yet to prove that it works, after several failed runs in a row" : nil
+        }
         let status = lastStatus.map { " with status \($0)" } ?? ""
         let how = failedCheck ? " its check" : status
         return "keeps failing\(how), \(failures) times in a row"

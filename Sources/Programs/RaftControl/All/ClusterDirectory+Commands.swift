@@ -94,6 +94,7 @@ extension ClusterDirectory {
         _ context: CommandContext,
         _ change: @escaping @Sendable (CommandContext, [NodeID], ClusterClient) throws -> String
     ) throws -> ExitStatus {
+        context.console.signals?.ignoreHangUp()
         // Use a longer default timeout, because many simultaneous hand-overs take longer than one.
         let outcomes = try runConcurrently(context.withDefaultTimeout(.seconds(2))) {
             context -> String? in
@@ -103,10 +104,12 @@ extension ClusterDirectory {
         }
         for outcome in outcomes {
             guard case .success(let message) = outcome.result else { continue }
-            try context.console.write("\(outcome.cluster.name): \(message ?? "no peer is here")\n")
+            // An ssh connection to a floating address has ended with the drain.
+            try? context.console.write("\(outcome.cluster.name): \(message ?? "no peer is here")\n")
         }
         let hasNoLocalPeer = outcomes.allSatisfy { $0.value == .some(nil) }
         return exitStatus(
+            isGood: context.console.signals?.isInterrupted != true,
             printingErrors: outcomes.compactMap(\.problem)
                 + (hasNoLocalPeer ? [Self.noLocalPeerMessage] : []))
     }

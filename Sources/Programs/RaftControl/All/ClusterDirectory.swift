@@ -144,6 +144,7 @@ extension CommandContext {
         clusterContext.console = Console(isTerminal: false, environment: Environment()) { bytes in
             printed.withLock { $0 += bytes }
         }
+        clusterContext.console.signals = console.signals
         let result = Result { try action(clusterContext) }
         let text = printed.withLock { String(decoding: $0, as: UTF8.self) }
         return ClusterDirectory.PerClusterResult(cluster: cluster, output: text, result: result)

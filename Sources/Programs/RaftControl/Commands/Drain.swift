@@ -21,19 +21,23 @@ extension Command {
                 peer still votes. Without ID, the command drains this machine's peer.
 
                 On the leader, drain first waits for a standby that is still warming up. After the
-                hand-over, it waits until the service has run on another machine for 2 s and has
-                passed its health check. Without --timeout, it allows as long as the service takes
-                to stop and start, and 30 s for a standby or a health check.
+                hand-over, it waits until the service is proven on another machine: it has passed
+                its health check and lasted 2 s or, without a check, has lasted 5 s. Without
+                --timeout, drain allows 30 s plus the time that the service takes to stop and start,
+                and then still waits for the result of the run that is in progress.
 
                 If no other peer is willing to lead, the drained peer remains the leader. If every
                 other machine is known to be unable to run the service, nothing is drained. If the
-                service fails on all other machines after the hand-over, drain undoes itself and
-                brings the service back.
+                service fails on all other machines, three times on one, or after the time is up,
+                drain undoes itself and brings the service back.
 
-                Exits with 1 if the peer refuses or still leads, or if the service fails. If the
-                time runs out while the service is still starting elsewhere, it exits with 0. With
-                --all, it exits with 0 only if this machine no longer leads any cluster, every
-                service works elsewhere, and every cluster has a majority without this machine.
+                Ctrl-C and SIGTERM lift an unfinished drain, and move the service back if a run has
+                failed. The end of an ssh connection does not stop the command.
+
+                Exits with 1 if the peer refuses or still leads, or if the drain was undone. If the
+                time runs out while the service is starting elsewhere and no run has failed, it
+                exits with 0. With --all, it exits with 0 only if every service is proven elsewhere,
+                and every cluster has a majority without this machine.
 
                 This command needs the key file. If the cluster has no keys, run it on the peer's
                 own machine.
@@ -48,8 +52,11 @@ extension Command {
         let context = context.extendingDefaultTimeout(
             forElectionTimeouts: 1, of: client.configuration.timing)
         let id = try context.peerToDrainOrUndrain(client)
+        // An ssh connection to the floating address ends with every drain of the leader.
+        context.console.signals?.ignoreHangUp()
         var drain = Drain([id], context, client)
         let state = try context.fetchState(of: id, client)
+        try drain.warnIfMajorityNeedsMachine()
         if !state.isLeader {
             let reply = try context.withFreshDeadline.sendAndThrowIfRefused(
                 .drain, to: id, client)
@@ -61,8 +68,10 @@ extension Command {
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
-        try context.console.write(drain.handOver() + "\n")
-        return .done
+        let message = try drain.handOver()
+        try? context.console.write(message + "\n")
+        // After Ctrl-C at the last moment, `raftctl drain && reboot` must not go on either.
+        return context.console.signals?.isInterrupted == true ? .no : .done
     }
 
     /// The `raftctl undrain` command, which allows a drained peer to lead again.

@@ -24,6 +24,10 @@ extension Command {
                 service takes to stop. Exits with 1 if the leadership did not move, or moved to a
                 different peer than --to names.
 
+                Without --to, it refuses to stop a working service if every other machine is known
+                to be unable to start it. It does not wait to see whether the service works after
+                the move; raftctl rehearse and raftctl drain do.
+
                 If another machine is preferred, the service moves on to that machine after about 30
                 s, and transfer warns you. To keep the service off a machine, use raftctl drain.
 
@@ -47,8 +51,9 @@ extension Command {
             context.warnIfLeaderWillBePreempted(old.leader, formerLeader: old.leader, client)
             return .done
         }
+        if target == nil, view.serviceName != nil { try context.requireAbleSuccessor(client) }
         let start = Instant.now
-        let new = try context.transferLeadership(from: old, to: target, client)
+        let new = try context.withFreshDeadline.transferLeadership(from: old, to: target, client)
         if let failure = new.transferFailureMessage(after: old, target: target) {
             throw CommandError(failure)
         }
@@ -62,6 +67,15 @@ extension Command {
 }
 
 extension CommandContext {
+    /// Throws if a transfer would stop a working service that no other machine can start.
+    fileprivate func requireAbleSuccessor(_ client: ClusterClient) throws {
+        let view = try client.fetchClusterView(until: .now + .milliseconds(500)) {
+            $0.isComplete || !$0.serviceSuccessors.isEmpty
+        }
+        guard let blocker = view.transferBlocker else { return }
+        throw CommandError("the service was not moved, because \(view.verdict.text(of: blocker))")
+    }
+
     /// Prints a warning if a peer with a higher priority will soon take over from the new leader.
     fileprivate func warnIfLeaderWillBePreempted(
         _ leader: NodeID, formerLeader former: NodeID, _ client: ClusterClient
@@ -143,8 +157,7 @@ extension ClusterView {
             guard let report = candidate.report, !report.isDrained else { return false }
             // If the service has failed while running on a peer, that only delays the takeover. Any
             // other failure prevents it.
-            let failing = report.command?.failing
-            let canTakeOver = failing == nil || failing == .run
+            let canTakeOver = report.command?.health.blocker == nil
             return candidate.peer.priority > current.peer.priority && canTakeOver
         }
         guard current.report?.isPaused != true,

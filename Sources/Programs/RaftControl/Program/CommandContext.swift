@@ -76,6 +76,21 @@ struct CommandContext {
         return context
     }
 
+    /// Returns a copy of this context with a fresh deadline, and a timeout of at most `limit`.
+    func withFreshDeadline(atMost limit: Duration) -> CommandContext {
+        var context = self
+        context.timeout = min(timeout, limit)
+        return context.withFreshDeadline
+    }
+
+    /// The start of a suggested command that acts on the same cluster as this one.
+    var raftctlForThisCluster: String {
+        let isChosen = [Flag.configuration, .cluster, .all].contains(where: arguments.has)
+        let configuration = isChosen ? " --config \(configurationPath.shellQuoted)" : ""
+        let keyFile = arguments.value(.keyFile).map { " --key-file \($0.shellQuoted)" } ?? ""
+        return "raftctl" + configuration + keyFile
+    }
+
     /// Whether to print JSON for programs instead of text for people.
     var isJSON: Bool { arguments.has(.json) }
 

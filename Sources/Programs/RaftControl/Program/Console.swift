@@ -26,14 +26,23 @@ struct Console {
     /// Writes text to standard error exactly as given.
     let writeToStandardError: @Sendable (String) -> Void
 
+    /// Reads a line that the user types, and is `nil` if standard input is not a terminal.
+    var readAnswer: (@Sendable () -> String?)?
+
+    /// The signals of this process, or `nil` in a test, which shares its process with other tests.
+    var signals: TerminationSignals?
+
     /// A function that writes bytes to standard output, or to a replacement for it.
     typealias OutputWriter = @Sendable ([UInt8]) throws(SystemError) -> Void
 
     /// The console that writes to the real standard output and standard error of this process.
     static var standard: Console {
-        Console(
+        var console = Console(
             isTerminal: StandardStream.output.isTerminal, width: StandardStream.output.columns,
             environment: Environment.inherited)
+        if StandardStream.isInputTerminal { console.readAnswer = { readLine() } }
+        console.signals = TerminationSignals()
+        return console
     }
 
     /// Creates a console.

@@ -30,7 +30,10 @@ package enum Raftctl {
     /// To add a command, declare it in a new file in `Commands`, and list it here.
     static let commands: [Command] =
         [.initialize, .invite, .join, .update, .leave]
-        + [.state, .leader, .wait, .transfer, .drain, .undrain, .members, .recover, .vouch]
+        + [
+            .state, .leader, .wait, .transfer, .drain, .undrain, .rehearse, .members, .recover,
+            .vouch,
+        ]
         + [.pause, .resume, .watch, .history, .metrics] + storeCommands
         + [.lead, .check, .serve, .keygen, .completions]
 

@@ -21,9 +21,9 @@ final class InterruptionMonitor {
 }
 
 extension CommandContext {
-    /// Waits until the service runs on this machine and has passed its health check.
+    /// Waits until the service is proven on this machine.
     ///
-    /// It throws an error if the service fails or the wait times out.
+    /// It throws an error if the service fails, or does not work yet when the time is up.
     func awaitService(
         _ service: ServiceDefinition, units: [UnitName], of id: NodeID,
         _ installation: Installation,
@@ -43,7 +43,7 @@ extension CommandContext {
         }
         var start = FirstStartStatus.pending
         var report: StateReport?
-        while start == .pending, .now < context.deadline {
+        while start == .pending || start == .onTrial, .now < context.deadline {
             Poll.sleep(for: .milliseconds(100))
             let view = try client.fetchClusterView(until: .now + .seconds(1)) {
                 $0.report(of: id) != nil

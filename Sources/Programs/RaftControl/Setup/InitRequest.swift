@@ -121,13 +121,16 @@ struct InitRequest {
 
 /// The progress of the service's first start, which `raftctl init` waits for.
 enum FirstStartStatus: Equatable {
-    case pending, done
+    case pending
+    /// The service works, but has not lasted long enough to be proven.
+    case onTrial
+    case done
     /// The service has failed to start.
     ///
     /// The text completes a sentence that begins with "the service".
     case failed(String)
 
-    /// How long the service must have been running for its start to count as successful.
+    /// How long the service must have run if a short `--timeout` leaves no time for its whole trial.
     ///
     /// Without this minimum, a command that exits immediately could pass.
     static let minimumRunTime = Duration.milliseconds(500)
@@ -140,18 +143,17 @@ enum FirstStartStatus: Equatable {
             self = report.holdsLease ? .done : .pending
             return
         }
-        // With `--check-on all`, a failing health check does not stop the service, so `failedCheck`
-        // alone would miss it.
-        let isFailingCheck = command.failing == .check && command.state == .failingCheck
-        let hasEnded = command.failedCheck || command.exits > 0
-        if isFailingCheck || hasEnded || command.state == .cannotStart {
+        // A standby that exits before its takeover is no failed run, but it dooms a first start.
+        if command.health.failedRuns > 0 || command.exits > 0 || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
             let problem = command.problemDescription ?? "exited\(status)"
             self = .failed(command.failedCheck ? "failed its check" : problem)
+        } else if command.health.isProven {
+            self = .done
         } else {
             let isActive =
                 command.state == .running && command.waitingStandby == nil && !command.isUnchecked
-            self = isActive && command.timeInState >= Self.minimumRunTime ? .done : .pending
+            self = isActive && command.timeInState >= Self.minimumRunTime ? .onTrial : .pending
         }
     }
 }

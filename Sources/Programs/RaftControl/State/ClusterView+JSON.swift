@@ -123,6 +123,7 @@ extension CommandReport {
         json.write(lastStatus, "lastStatus")
         json.write(milliseconds: timeUntilRestart, "nextTry")
         json.write(reason, "reason")
+        if reportedHealth?.isProven == true { json.write(true, "proven") }
         if let failures { json.write(failures, "failures") }
         if failedCheck { json.write(true, "failedCheck") }
         if let interruptions { json.write(interruptions, "interruptions") }

@@ -1,6 +1,6 @@
 package import Raft
 package import RaftClient
-package import RaftWire
+internal import RaftWire
 
 // Decides whether it is safe to stop the machine of some drained peers. The operator drains a peer
 // to make it give up the leadership and not seek it again.
@@ -23,31 +23,59 @@ extension ClusterView {
         return "the cluster has no majority without this machine" + problems.joined()
     }
 
-    /// Explains why the service does not yet count as moved away from the given peers.
+    /// Returns a warning if the other members are no majority without the given peers.
     ///
-    /// The result is `nil` once another peer leads and the service has run there without problems
-    /// for a short while.
-    package func reasonServiceMoveIsUnconfirmed(awayFrom ids: [NodeID]) -> String? {
-        guard let leader = leaderReport, !ids.contains(leader.id) else {
-            return reasonNotToStop(ids)
+    /// Unlike `reasonNotToStop`, it ignores what passes by itself, such as an election.
+    package func majorityWarning(without ids: [NodeID]) -> String? {
+        let others = members.filter { !ids.contains($0) }
+        let down = others.filter { report(of: $0) == nil }
+        let abstaining = others.filter { report(of: $0)?.mayVote == false }
+        guard others.count - down.count - abstaining.count < quorum else { return nil }
+        var causes: [String] = []
+        if !down.isEmpty {
+            causes.append(
+                "\(machines.namesJoinedByAnd(down)) \(down.count == 1 ? "is" : "are") down")
         }
+        if !abstaining.isEmpty {
+            causes.append("\(machines.namesJoinedByAnd(abstaining)) may not vote")
+        }
+        let names = machines.namesJoinedByAnd(ids)
+        let because = causes.isEmpty ? "" : ", because \(causes.joined(separator: " and "))"
+        return "the cluster has no majority without \(names)\(because); "
+            + "if you stop or reboot \(names) now, nobody can lead"
+    }
+
+    /// The finding that says why the service does not work on the agreed leader.
+    ///
+    /// The result is `nil` if the service works there, proven or not, or if there is no such leader.
+    package var leaderServiceProblem: Finding? {
+        guard let leader = leaderReport else { return nil }
         let problemCodes: [Finding.Code] = [
             .leaderLacksCommand, .serviceFails, .leaderWarming, .serviceNotRunning, .unchecked,
             .replyShortened, .stateMachineBlocked, .stateMachineWarming,
         ]
-        if let problem = verdict.worstFinding(among: problemCodes, about: leader.id) {
-            return verdict.sentence(for: problem).cause
-        }
-        guard let command = leader.command,
-            command.timeInState < CommandReport.probationPeriod || command.failing != nil
-        else { return nil }
-        return "the service has only just started on \(machines.namesJoinedByAnd([leader.id]))"
+        return verdict.worstFinding(among: problemCodes, about: leader.id)
     }
-}
 
-extension CommandReport {
-    /// How long a service must have run before `raftctl` relies on it.
+    /// The agreed leader, if its run of the service is proven and still works.
     ///
-    /// A broken service starts too, and fails only a moment later.
-    package static let probationPeriod = Duration.seconds(2)
+    /// In a cluster without a service, any agreed leader counts.
+    package var provenLeader: NodeID? {
+        guard let leader = leaderReport, leader.command?.health.isProven != false else {
+            return nil
+        }
+        // A periodic worker stays proven while systemd waits to start it again.
+        let isBetweenPeriods = leader.command?.state == .starting
+        return isBetweenPeriods || leaderServiceProblem == nil ? leader.id : nil
+    }
+
+    /// The finding that every possible successor is known to be unable to start the service.
+    ///
+    /// The result is `nil` if the service does not work on the leader either.
+    package var transferBlocker: Finding? {
+        guard let leader = leaderReport, leader.command != nil, leaderServiceProblem == nil,
+            successors.allSatisfy({ $0.lacksCommand || $0.command?.health.blocker != nil })
+        else { return nil }
+        return handOverBlocker(from: [leader.id])
+    }
 }

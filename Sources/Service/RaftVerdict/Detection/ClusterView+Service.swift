@@ -70,13 +70,10 @@ extension ClusterView {
     }
 
     /// The electable followers that appear able to take over the service.
-    var serviceSuccessors: [StateReport] {
-        let failed = earlierFailureFindings.flatMap(\.peers)
-        return successors.filter { peer in
+    package var serviceSuccessors: [StateReport] {
+        successors.filter { peer in
             guard let command = peer.command else { return !peer.lacksCommand }
-            return !command.cannotTakeOver && command.startError == nil
-                && command.cleanupFailure == nil
-                && command.failing != .stuck && !failed.contains(peer.id)
+            return command.health.takeover == .ready
                 && command.addresses == leaderReport?.command?.addresses
         }
     }
@@ -89,14 +86,14 @@ extension ClusterView {
     /// A warning about the followers on which the service failed when it last ran.
     ///
     /// A follower does not run the service, so it cannot know whether the cause has been fixed. The
-    /// warning therefore expires after an hour. It stays if the service has failed on every
-    /// electable follower.
+    /// warning therefore stays until a run is proven there.
     private var earlierFailureFindings: [Finding] {
-        let hasHealthySuccessor = successors.contains { $0.command?.hasFailed != true }
-        return makeFindings(.failedBefore) { peer in
-            guard peer.id != leaderReport?.id, let command = peer.command else { return false }
-            guard command.hasFailed else { return false }
-            return !hasHealthySuccessor || command.timeInState < .seconds(3_600)
+        makeFindings(.failedBefore) { peer in
+            guard peer.id != leaderReport?.id, let health = peer.command?.health else {
+                return false
+            }
+            // A blocker has a finding of its own.
+            return health.failure != nil && health.blocker == nil
         }
     }
 
@@ -206,7 +203,7 @@ extension ClusterView {
         if !spares.isEmpty, spares.allSatisfy(\.hasSlowStateMachine) {
             return Finding(.stateMachineWarming, spares.map(\.id))
         }
-        let stuck = spares.filter { $0.command?.failing == .stuck }
+        let stuck = spares.filter { $0.command?.health.blocker == .stuck }
         if !stuck.isEmpty,
             spares.allSatisfy({ stuck.contains($0) || $0.command?.cannotTakeOver == true })
         {
@@ -227,7 +224,7 @@ extension StateReport {
     /// `version` before `command`. So `version` must be present too.
     var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
-    fileprivate var failsHealthCheck: Bool { command?.failing == .check }
+    fileprivate var failsHealthCheck: Bool { command?.health.blocker == .check }
 
     /// Whether the peer's state machine is blocked, or still has a backlog of commands to apply.
     var hasSlowStateMachine: Bool { stateMachineFault == .warming || stateMachineFault == .blocked }
@@ -256,18 +253,24 @@ extension CommandReport {
         return state == .idle ? reason : nil
     }
 
-    /// Whether the service's last run failed its health check or exited with an error, and the
-    /// service has not been restarted since.
-    var hasFailed: Bool {
-        guard state == .backingOff else { return false }
-        let exitedWithError = exits > 0 && lastStatus != 0
-        return failedCheck || exitedWithError
-    }
-
     /// Whether this peer would be unable to run the service if it became the leader now.
     fileprivate var cannotTakeOver: Bool {
-        let hasFailedRecently = hasFailed && timeInState < Self.cooldownAfterFailure
-        return waitingStandby == .warming || state == .cannotStart || failing == .check
-            || hasFailedRecently
+        switch health.takeover {
+        case .ready: false
+        case .unable: true
+        // A state machine that is warming up has a finding of its own, and the first health check
+        // takes only a moment.
+        case .warming: standby != nil || hasJustCrashed
+        case .doubtful: hasJustCrashed
+        }
+    }
+
+    /// Whether the service failed its check or exited with an error within `cooldownAfterFailure`.
+    ///
+    /// Any other failure is only a warning, so that it does not hold up the rollout of its fix.
+    private var hasJustCrashed: Bool {
+        guard state == .backingOff, timeInState < Self.cooldownAfterFailure else { return false }
+        let exitedWithError = exits > 0 && lastStatus != 0
+        return failedCheck || exitedWithError
     }
 }

@@ -96,6 +96,29 @@ package struct SignalPipe: ~Copyable {
     }
 }
 
+/// The signals of a command that has to undo its work before it exits.
+///
+/// Unlike a ``SignalPipe``, this value can be polled by several threads, and its handlers stay until
+/// the process exits.
+package struct TerminationSignals: Sendable {
+    private static let interruptions: [Signal] = [.interrupt, .terminate]
+
+    package init() {}
+
+    /// Lets this process outlive its terminal or its ssh connection.
+    package func ignoreHangUp() { setHandler(for: .hangUp, to: SIG_IGN) }
+
+    /// Makes SIGINT and SIGTERM set ``isInterrupted`` instead of ending this process.
+    package func catchInterruptions() {
+        for signal in Self.interruptions { setHandler(for: signal, to: recordSignal) }
+    }
+
+    package var isInterrupted: Bool {
+        let pending = pendingSignals.load(ordering: .sequentiallyConsistent)
+        return Self.interruptions.contains { pending & 1 << UInt64($0.rawValue) != 0 }
+    }
+}
+
 private func isIgnored(_ signal: Signal) -> Bool {
     var action = sigaction()
     guard unsafe sigaction(signal.rawValue, nil, &action) == 0 else { return false }

@@ -1,0 +1,136 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftVerdict
+internal import RaftWire
+
+/// Carries out `raftctl drain` for one cluster with a `ServiceMove`, and puts the outcome into words.
+///
+/// `handOver()` is the entry point for a plain drain, and `vacateMachine()` for `drain --all`.
+struct Drain {
+    /// The ids of the peers to drain.
+    private let ids: [NodeID]
+    private let context: CommandContext
+    private let client: ClusterClient
+
+    /// The peers that the caller has just drained itself, before it started the hand-over.
+    ///
+    /// If the drain has to be undone, these peers are undrained too. Peers that an earlier `raftctl
+    /// drain` has drained stay drained.
+    var drainedByThisCommand: [NodeID] = []
+
+    init(_ ids: [NodeID], _ context: CommandContext, _ client: ClusterClient) {
+        self.ids = ids
+        self.context = context
+        self.client = client
+    }
+
+    /// Drains the leader, and returns a message that says where the service has moved.
+    ///
+    /// If the time runs out while the service is still starting on the new leader, and no run has
+    /// failed, the drain counts as a success.
+    func handOver() throws -> String {
+        var driver = MoveDriver(.drain(ids), alreadyDrained: drainedByThisCommand, context, client)
+        let outcome = try driver.run()
+        guard outcome.isSuccess, let leader = driver.view.agreement.agreedLeader else {
+            throw CommandError(describeFailure(outcome, driver))
+        }
+        let message = "\(subjectAndVerb) drained; \(machines.describe(leader))"
+        guard outcome.ending == .starting else { return message }
+        return "\(message); the service is still starting there: see raftctl state"
+    }
+
+    /// Drains this machine's peers for `drain --all`, and returns a message that names the leader.
+    ///
+    /// It succeeds only if this machine can be switched off afterwards, which means that the
+    /// service is proven elsewhere and that the other peers form a majority.
+    func vacateMachine() throws -> String {
+        guard ids.count < client.configuration.peers.count else {
+            throw CommandError("all its peers are on this machine, so nothing was drained")
+        }
+        var driver = MoveDriver(
+            .vacate(ids), context.withDefaultTimeout(context.timeout * 2), client)
+        let outcome = try driver.run()
+        guard outcome.ending == .proven else {
+            throw CommandError(describeFailure(outcome, driver))
+        }
+        let (newLeader, view) = try client.waitForLeader(until: .now + context.timeout) {
+            $1.reasonNotToStop(ids) == nil || context.console.signals?.isInterrupted == true
+        }
+        guard let newLeader, view.reasonNotToStop(ids) == nil else {
+            let reason = view.reasonNotToStop(ids) ?? view.verdict.summaryWithCause
+            throw CommandError("\(subjectAndVerb) drained, but \(reason)")
+        }
+        return "\(subjectAndVerb) drained; \(machines.describe(newLeader))"
+    }
+
+    /// Prints a warning if the cluster would stop together with the drained machine.
+    func warnIfMajorityNeedsMachine() throws {
+        let view = try client.fetchClusterView(until: .now + .milliseconds(500)) {
+            $0.isComplete || $0.majorityWarning(without: ids) == nil
+        }
+        guard let warning = view.majorityWarning(without: ids) else { return }
+        context.console.printNotice("warning: \(warning)")
+    }
+}
+
+// The drain's messages.
+extension Drain {
+    private var machines: MachineNames { MachineNames(client.configuration) }
+
+    /// The start of a message about the drained machines, such as "db1 is" or "db1 and db2 are".
+    private var subjectAndVerb: String {
+        "\(machines.namesJoinedByAnd(ids)) \(ids.count == 1 ? "is" : "are")"
+    }
+
+    private func describeFailure(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
+        let cause = driver.explanation(of: outcome.ending)
+        guard outcome.stillDrained.isEmpty else {
+            return "\(subjectAndVerb) probably still drained, although \(cause); \(recoveryAdvice)"
+        }
+        guard outcome.undrained.isEmpty else { return describeUndoneDrain(outcome, driver) }
+        let isDrained = ids.allSatisfy { driver.view.report(of: $0)?.isDrained == true }
+        switch outcome.ending {
+        case .refused: return cause
+        case .unreachable: return "the service was not moved, because \(cause)"
+        case .blocked where isDrained:
+            return
+                "\(subjectAndVerb) still drained, and the service was not moved, because \(cause)"
+        case .blocked: return "nothing was drained, because \(cause)"
+        case .interrupted where !isDrained: return "nothing was drained, because \(cause)"
+        case .notHandedOver:
+            return "\(subjectAndVerb) drained, and leads on until it can hand over: no other peer "
+                + "took over within \(driver.duration.inWords); see raftctl state"
+        case .proven, .starting, .failed, .timedOut, .interrupted:
+            return "\(subjectAndVerb) drained, but \(cause); \(recoveryAdvice)"
+        }
+    }
+
+    private func describeUndoneDrain(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
+        let headline =
+            outcome.ending == .failed ? "the service does not work on another machine: " : ""
+        let undone =
+            "\(headline)\(driver.explanation(of: outcome.ending)); "
+            + "the drain of \(machines.namesJoinedByAnd(outcome.undrained)) was undone"
+        if let host = outcome.restoredOn {
+            return "\(undone), and the service runs on \(machines.namesJoinedByAnd([host]))"
+        }
+        guard let origin = driver.move.origin else { return "\(undone); see raftctl state" }
+        guard driver.view.leaderReport?.id != origin else {
+            return "\(undone), and \(machines.namesJoinedByAnd([origin])) leads; see raftctl state"
+        }
+        return "\(undone); to move the service back, run: \(transferCommand(to: origin))"
+    }
+
+    /// The advice that tells the user how to bring the service back to the drained machine.
+    private var recoveryAdvice: String {
+        "to run the service there again, run: \(context.raftctlForThisCluster) undrain "
+            + "\(machines.operand(for: ids[0])) && \(transferCommand(to: ids[0]))"
+    }
+
+    private func transferCommand(to id: NodeID) -> String {
+        "\(context.raftctlForThisCluster) transfer --to \(machines.operand(for: id))"
+    }
+}

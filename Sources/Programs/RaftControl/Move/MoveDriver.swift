@@ -1,0 +1,132 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftVerdict
+internal import RaftWire
+
+/// Carries out a `ServiceMove` against the real peers, and prints each step on standard error.
+struct MoveDriver {
+    private(set) var move: ServiceMove
+    private let context: CommandContext
+    private let client: ClusterClient
+
+    /// Whether the peers have to test their paths to each other before the move begins.
+    private let testsPaths: Bool
+
+    /// The latest view of the cluster.
+    private(set) var view: ClusterView
+
+    /// Why the service did not work when the move itself ended, before anything was undone.
+    private(set) var lastProblem = ""
+
+    /// The time from the request until the service worked again, without the rest of its trial.
+    private(set) var duration = Duration.zero
+
+    private var requestTime: Instant?
+    private var wasWorking = false
+
+    /// Why the last unanswered request got no reply.
+    private var sendError: (any Error)?
+    private var narrator = MoveNarrator()
+
+    /// The longest wait for one reply, during which a signal goes unnoticed.
+    private static let requestTimeout = Duration.seconds(2)
+
+    /// Prepares a move whose successor has to be elected within the timeout of `context`.
+    init(
+        _ goal: ServiceMove.Goal, alreadyDrained: [NodeID] = [], _ context: CommandContext,
+        _ client: ClusterClient
+    ) {
+        let timeouts = ServiceMove.Timeouts(
+            handOver: context.timeout, isExplicit: context.arguments.has(.timeout))
+        move = ServiceMove(goal, timeouts, alreadyDrained: alreadyDrained, at: .now)
+        testsPaths = if case .vacate = goal { true } else { false }
+        view = ClusterView(of: [], in: client.configuration)
+        self.context = context
+        self.client = client
+    }
+
+    mutating func run() throws -> MoveOutcome {
+        context.console.signals?.catchInterruptions()
+        while true {
+            view = try fetchView()
+            recordProgress()
+            if context.console.signals?.isInterrupted == true { move.interrupt() }
+            let action = move.step(view, at: .now)
+            let prefix = context.arguments.has(.all) ? "\(view.cluster): " : ""
+            for line in narrator.newLines(about: move, view) {
+                context.console.printNotice(prefix + line)
+            }
+            switch action {
+            case .send(let query, let peer): send(query, to: peer)
+            case .wait: Poll.sleep(for: ServiceMove.pollInterval)
+            case .finish(let outcome): return outcome
+            }
+        }
+    }
+
+    private func fetchView() throws -> ClusterView {
+        if testsPaths, move.phase == .checking {
+            let limit = min(context.timeout / 4, Self.requestTimeout)
+            return try client.pollClusterHealth(until: .now + limit) { $0.pathFindings.isEmpty }
+                .view
+        }
+        // A machine that is off must not slow down every poll.
+        let start = Instant.now
+        let expected = view.reports.map(\.id)
+        return try client.fetchClusterView(until: start + .milliseconds(500)) { next in
+            if next.isComplete { return true }
+            return move.phase != .checking && .now >= start + ServiceMove.pollInterval
+                && next.leaderReport != nil && expected.allSatisfy { next.report(of: $0) != nil }
+        }
+    }
+
+    private mutating func send(_ query: Query, to peer: NodeID) {
+        requestTime = requestTime ?? .now
+        do {
+            let reply = try context.withFreshDeadline(atMost: Self.requestTimeout)
+                .sendControlRequest(query, to: peer, client)
+            move.handleReply(reply)
+            if reply.isAccepted, move.phase == .requesting { return }
+        } catch {
+            sendError = error
+        }
+        Poll.sleep(for: ServiceMove.pollInterval / 2)
+    }
+
+    /// Updates `duration` and `lastProblem` from the latest view, unless the move is being undone.
+    private mutating func recordProgress() {
+        guard [.requesting, .handingOver, .proving].contains(move.phase) else { return }
+        if !wasWorking, let requestTime { duration = .now - requestTime }
+        wasWorking = false
+        guard let leader = view.leaderReport?.id else {
+            lastProblem = "there is \(view.verdict)"
+            return
+        }
+        let name = view.machines.namesJoinedByAnd([leader])
+        if !move.goal.accepts(leader) {
+            lastProblem = "\(name) leads instead"
+        } else if let problem = view.leaderServiceProblem {
+            lastProblem = view.verdict.sentence(for: problem).cause
+        } else {
+            lastProblem = "the service has only just started on \(name)"
+            wasWorking = true
+        }
+    }
+
+    /// Says why the move has not ended with a proven run.
+    func explanation(of ending: MoveOutcome.Ending) -> String {
+        switch ending {
+        case .proven, .starting, .notHandedOver: lastProblem
+        case .blocked(let finding): view.verdict.text(of: finding)
+        case .unreachable(let ids): "there is no answer from \(view.machines.namesJoinedByAnd(ids))"
+        case .refused(let peer, let reply?): "\(client.refusalError(reply, from: peer, "refuses"))"
+        case .refused(let peer, nil): sendError.map { "\($0)" } ?? "peer \(peer) did not answer"
+        case .failed: move.failedRuns.last?.sentence(in: view) ?? lastProblem
+        case .timedOut:
+            "the time ran out, and \(move.failedRuns.last?.sentence(in: view) ?? lastProblem)"
+        case .interrupted: "the command was interrupted"
+        }
+    }
+}

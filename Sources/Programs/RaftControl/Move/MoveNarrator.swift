@@ -1,0 +1,58 @@
+internal import Raft
+internal import RaftClient
+internal import RaftVerdict
+internal import RaftWire
+
+/// Puts the steps of a `ServiceMove` into words, each of them once.
+struct MoveNarrator {
+    private var lastStep: String?
+    private var reportedFailures = 0
+
+    /// Returns a line for everything that has happened since the previous call.
+    mutating func newLines(about move: ServiceMove, _ view: ClusterView) -> [String] {
+        var lines = move.failedRuns.dropFirst(reportedFailures).map { $0.sentence(in: view) }
+        reportedFailures += lines.count
+        if let step = Self.describeStep(of: move, view), step != lastStep {
+            lines.append(step)
+            lastStep = step
+        }
+        return lines
+    }
+
+    private static func describeStep(of move: ServiceMove, _ view: ClusterView) -> String? {
+        let subject = view.serviceName == nil ? "the leadership" : "the service"
+        if case .returning(_, let origin) = move.phase {
+            return "moving \(subject) back to \(view.machines.namesJoinedByAnd([origin]))"
+        }
+        guard let leader = view.leaderReport else { return nil }
+        let name = view.machines.namesJoinedByAnd([leader.id])
+        switch move.phase {
+        case .checking: return "waiting for a machine that is ready to take over"
+        case .requesting where !move.goal.accepts(leader.id): return "asking \(name) to hand over"
+        case .handingOver where leader.command?.state == .stopping:
+            return "the service is stopping on \(name)"
+        case .proving where view.leaderServiceProblem == nil:
+            return "the service runs on \(name); waiting to see that it stays up"
+        case .proving where leader.command?.health.isProven == false:
+            let isStarting = [.idle, .starting, .running].contains(leader.command?.state)
+            return isStarting ? "the service is starting on \(name)" : nil
+        default: return nil
+        }
+    }
+}
+
+extension FailedRun {
+    /// Returns a sentence such as "the service on db2 failed its check".
+    func sentence(in view: ClusterView) -> String {
+        let name = view.machines.namesJoinedByAnd([peer])
+        guard let report else { return "the service on \(name) failed" }
+        let problem: String? =
+            switch report.state {
+            case .backingOff, .cannotStart, .failingCheck: report.problemDescription
+            case _ where report.failedCheck || report.health.blocker == .check: "failed its check"
+            // The service has been restarted already.
+            default: report.lastStatus.map { "exited with status \($0)" }
+            }
+        return "the service on \(name) \(problem ?? "failed")"
+    }
+}

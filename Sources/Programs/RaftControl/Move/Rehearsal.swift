@@ -1,0 +1,176 @@
+internal import RaftCommandLine
+internal import RaftJSON
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftVerdict
+internal import RaftWire
+
+/// Carries out `raftctl rehearse`: one `ServiceMove` to each machine, and a last one back home.
+struct Rehearsal {
+    private enum Trial {
+        case works(after: Duration)
+        case fails(reason: String)
+    }
+
+    let targets: [NodeID]
+
+    /// The peer that leads before and after the rehearsal.
+    private let home: NodeID
+    private let hasService: Bool
+    private let context: CommandContext
+    private let client: ClusterClient
+    private var trials: [NodeID: Trial] = [:]
+
+    /// When the service last had a rest from being moved.
+    private var lastRest = Instant.now
+
+    /// How long the moves may follow each other before the service gets a rest.
+    ///
+    /// The alert `RaftOutage` pages after five minutes in which no scrape has seen the service work.
+    /// Five starts of a minute each would look like that.
+    private static let longestTimeWithoutRest = Duration.seconds(150)
+
+    /// The length of a rest, which exceeds the default scrape interval of Prometheus.
+    private static let restDuration = Duration.seconds(70)
+
+    /// Plans a rehearsal on the `named` peers, or on all possible successors if there are none.
+    ///
+    /// - Throws: `CommandError` if the cluster is in no state to be rehearsed.
+    init(of named: [NodeID], _ context: CommandContext, _ client: ClusterClient) throws {
+        let view = try client.pollClusterHealth(until: .now + .seconds(1)) {
+            $0.leaderReport != nil && $0.leaderServiceProblem == nil
+        }.view
+        func refusal(_ reason: String) -> CommandError {
+            CommandError("nothing was rehearsed, because \(reason)")
+        }
+        guard let leader = view.leaderReport else { throw refusal("there is \(view.verdict)") }
+        // The service could not come back to a drained leader.
+        let state = view.verdict.worstFinding(among: [.paused, .drained], about: leader.id)
+        if let problem = state ?? (view.provenLeader == nil ? view.leaderServiceProblem : nil) {
+            throw refusal(view.verdict.text(of: problem))
+        }
+        let witnesses = view.peers.filter { $0.peer.priority == 0 }.map(\.id)
+        if let witness = named.first(where: witnesses.contains) {
+            let name = view.machines.namesJoinedByAnd([witness])
+            throw refusal("\(name) is a witness, which never runs the service")
+        }
+        let successors = view.members.filter {
+            $0 != leader.id && !witnesses.contains($0) && view.report(of: $0)?.isDrained != true
+        }
+        targets = named.isEmpty ? successors : named.distinct
+        guard !targets.isEmpty else { throw refusal("no other machine may take over") }
+        home = leader.id
+        hasService = view.serviceName != nil
+        self.context = context
+        self.client = client
+    }
+
+    /// Runs the rehearsal, and returns what has gone wrong, or `nil` if nothing has.
+    mutating func run() throws -> String? {
+        // A run that has only just begun may still fail, and then there is nothing to return to.
+        let first = try visit(home)
+        guard first.outcome.ending == .proven else {
+            return
+                "nothing was rehearsed, because \(first.driver.explanation(of: first.outcome.ending))"
+        }
+        for target in targets {
+            let (outcome, driver) = try visit(target)
+            let reason = driver.explanation(of: outcome.ending)
+            trials[target] =
+                outcome.ending == .proven ? .works(after: driver.duration) : .fails(reason: reason)
+            if isInterrupted { return "the rehearsal was interrupted; \(wayHome(driver.view))" }
+            guard let host = driver.view.provenLeader else {
+                return "the rehearsal has stopped, because \(subject) has not come back to a "
+                    + "working machine; \(wayHome(driver.view))"
+            }
+            restIfDue(on: host)
+        }
+        let (outcome, driver) = try visit(home)
+        guard outcome.ending == .proven else {
+            return "\(subject) is not back on \(name(of: home)), because "
+                + "\(driver.explanation(of: outcome.ending)); \(wayHome(driver.view))"
+        }
+        let failed = targets.filter { if case .fails = trial(on: $0) { true } else { false } }
+        guard !failed.isEmpty else { return nil }
+        return "the rehearsal has failed on \(machines.namesJoinedByAnd(failed)); "
+            + "\(subject) is back on \(name(of: home))"
+    }
+
+    private var isInterrupted: Bool { context.console.signals?.isInterrupted == true }
+
+    private func visit(_ peer: NodeID) throws -> (outcome: MoveOutcome, driver: MoveDriver) {
+        var driver = MoveDriver(.visit(peer), context, client)
+        let outcome = try driver.run()
+        return (outcome, driver)
+    }
+
+    private mutating func restIfDue(on host: NodeID) {
+        guard .now >= lastRest + Self.longestTimeWithoutRest else { return }
+        context.console.printNotice(
+            "leaving the service on \(name(of: host)) for \(Self.restDuration.inWords), so that "
+                + "monitoring does not take the moves for one long outage")
+        lastRest = .now + Self.restDuration
+        while .now < lastRest, !isInterrupted {
+            _ = try? context.withFreshDeadline(atMost: .seconds(1))
+                .sendControlRequest(.stay(on: host), to: host, client)
+            Poll.sleep(for: .milliseconds(500))
+        }
+    }
+}
+
+// The rehearsal's output.
+extension Rehearsal {
+    private var machines: MachineNames { MachineNames(client.configuration) }
+    private var subject: String { hasService ? "the service" : "the leadership" }
+
+    private func name(of id: NodeID) -> String { machines.namesJoinedByAnd([id]) }
+    private func trial(on id: NodeID) -> Trial { trials[id] ?? .fails(reason: "it was not tried") }
+
+    /// What the user should know before agreeing to the rehearsal.
+    var warning: String {
+        let plan =
+            "This moves \(subject) to \(machines.namesJoinedByAnd(targets)), and back to \(name(of: home))."
+        guard hasService else { return plan }
+        return
+            "\(plan)\nEach move interrupts the service, and real clients reach each machine's data."
+    }
+
+    private func wayHome(_ view: ClusterView) -> String {
+        let command =
+            "\(context.raftctlForThisCluster) transfer --to \(machines.operand(for: home))"
+        guard view.leaderReport?.id == home, view.leaderReport?.command?.state != .stopping else {
+            return "to move \(subject) back, run: \(command)"
+        }
+        return "\(name(of: home)) leads: see raftctl state"
+    }
+
+    var tableLines: [String] {
+        let rows = targets.map { id -> [Table.Cell] in
+            switch trial(on: id) {
+            case .works(let duration):
+                [.init(name(of: id)), .init("yes", .good), .init("moved in \(duration.inWords)")]
+            case .fails(let reason):
+                [.init(name(of: id)), .init("no", .bad), .init(reason.printable)]
+            }
+        }
+        let columns = ["MACHINE", "WORKS", "DETAILS"].map { (title: $0, isNumber: false) }
+        return Table(columns: columns, rows: rows)
+            .lines(context.console.paint, width: context.console.width)
+    }
+
+    var json: String {
+        JSONWriter.multilineArray(targets) { id, json in
+            json.write(id.number, "id")
+            switch trial(on: id) {
+            case .works(let duration):
+                json.write(true, "works")
+                json.write(milliseconds: duration, "milliseconds")
+            case .fails(let reason):
+                json.write(false, "works")
+                json.write(reason, "reason")
+            }
+        }
+    }
+}

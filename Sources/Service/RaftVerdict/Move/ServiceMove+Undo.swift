@@ -1,0 +1,55 @@
+internal import Raft
+internal import RaftClient
+internal import RaftWire
+
+// The phases of a move that has been given up.
+extension ServiceMove {
+    /// How long an undrain is repeated, however short `--timeout` is.
+    private static let undrainTimeout = Duration.seconds(10)
+
+    /// Undrains the peers that this command has drained, so that the service is free to return.
+    mutating func liftDrains(_ outcome: MoveOutcome, at now: Instant) -> Decision {
+        var outcome = outcome
+        outcome.undrained = ownDrains.filter(confirmedPeers.contains)
+        outcome.stillDrained = ownDrains.filter { !confirmedPeers.contains($0) }
+        if let next = outcome.stillDrained.first, now < phaseStart + Self.undrainTimeout {
+            return .act(.send(.undrain, to: next))
+        }
+        guard let origin, wantsServiceBack(after: outcome.ending),
+            !goal.peersToDrain.contains(origin) || outcome.undrained.contains(origin)
+        else { return .enter(.finished(outcome)) }
+        failuresBeforeReturn = tally.count(on: origin)
+        return .enter(.returning(outcome, to: origin))
+    }
+
+    private func wantsServiceBack(after ending: MoveOutcome.Ending) -> Bool {
+        switch ending {
+        case .failed, .timedOut: true
+        case .interrupted: !failedRuns.isEmpty
+        case .proven, .starting, .blocked, .unreachable, .refused, .notHandedOver: false
+        }
+    }
+
+    /// Transfers the leadership back to `origin`, and waits until the service is proven again.
+    mutating func bringBack(
+        to origin: NodeID, _ outcome: MoveOutcome, _ view: ClusterView, at now: Instant
+    ) -> Decision {
+        var outcome = outcome
+        outcome.restoredOn = view.provenLeader
+        let hasFailedAtOrigin = tally.count(on: origin) > failuresBeforeReturn
+        // The end of a drain's time says nothing against the run that is starting just then.
+        let sparesRun =
+            outcome.ending == .timedOut && goal.isDrain
+            && isStartingAtDestination(view)
+        guard outcome.restoredOn == nil, !hasFailedAtOrigin, !sparesRun,
+            proofDeadline.allowsWaiting(after: view, at: now)
+        else { return .enter(.finished(outcome)) }
+        switch view.leaderReport?.id {
+        case nil: return .act(.wait)
+        // Whoever has pressed Ctrl-C does not want to wait for the start.
+        case origin: return isInterrupted ? .enter(.finished(outcome)) : .act(.wait)
+        // The leader refuses until it has learned of the undrain, so the request is repeated.
+        case let leader?: return .act(.send(.transfer(to: origin), to: leader))
+        }
+    }
+}

@@ -1,0 +1,290 @@
+package import Raft
+package import RaftClient
+package import RaftWire
+
+/// Moves the service to another machine, waits until it is proven there, and undoes the move if it
+/// fails.
+///
+/// This type does no I/O, so `raftctl` and the simulator run the same code. The caller polls the
+/// cluster, passes each view to ``step(_:at:)``, and carries out the action that it gets back.
+///
+/// Suppose that the service runs on peer 1, and that a bad version is installed on peers 2 and 3.
+/// A drain of peer 1 goes through all phases:
+///
+/// 1. `checking`: nothing is known against peers 2 and 3, so the move may begin.
+/// 2. `requesting`: peer 1 is told to drain.
+/// 3. `handingOver`: peer 1 stops the service, and peer 2 is elected.
+/// 4. `proving`: the service fails on peer 2, and then on peer 3. No successor is left.
+/// 5. `lifting`: peer 1 is undrained.
+/// 6. `returning`: the leadership is transferred to peer 1, until the service is proven there.
+package struct ServiceMove: Sendable {
+    package enum Goal: Hashable, Sendable {
+        /// Drains these peers, and lets the cluster choose where the service goes.
+        case drain([NodeID])
+        /// Like `drain`, but refuses if the other peers could not reach each other (`drain --all`).
+        case vacate([NodeID])
+        /// Transfers the leadership to this peer, and gives up at the first failed run.
+        case visit(NodeID)
+    }
+
+    package struct Timeouts: Sendable {
+        /// The time for a reply, and for the election of the successor.
+        let handOver: Duration
+
+        /// Whether the user has given `--timeout`, which applies to each phase and is never extended.
+        let isExplicit: Bool
+
+        /// The time for a standby to warm up, and for the service to pass its health check.
+        var service: Duration { isExplicit ? handOver : .seconds(30) }
+
+        package init(handOver: Duration, isExplicit: Bool) {
+            self.handOver = handOver
+            self.isExplicit = isExplicit
+        }
+    }
+
+    package enum Action: Hashable, Sendable {
+        /// Send this request, and pass its reply to ``ServiceMove/handleReply(_:)`` if one arrives.
+        case send(Query, to: NodeID)
+        /// Wait for ``ServiceMove/pollInterval``.
+        case wait
+        case finish(MoveOutcome)
+    }
+
+    package enum Phase: Hashable, Sendable {
+        case checking, requesting, handingOver, proving
+        case lifting(MoveOutcome)
+        case returning(MoveOutcome, to: NodeID)
+        case finished(MoveOutcome)
+    }
+
+    package static let pollInterval = Duration.milliseconds(100)
+
+    /// How often the service may fail on one successor before a drain gives up.
+    ///
+    /// With `--on-exit restart`, a failing service stays on its machine, and the other machines are
+    /// never tried.
+    static let maximumFailuresOnOnePeer = 3
+
+    /// How long a refused transfer is repeated, because a new leader has yet to hear its followers.
+    private static let refusalTimeout = Duration.seconds(3)
+
+    /// How often the visited peer is asked not to hand over to a preferred peer.
+    private static let stayInterval = Duration.seconds(2)
+
+    package let goal: Goal
+    let timeouts: Timeouts
+    package private(set) var phase = Phase.checking
+    private(set) var phaseStart: Instant
+    private var handOverDeadline: ServiceDeadline
+    var proofDeadline: ProofDeadline
+    private(set) var tally = FailureTally()
+    private(set) var isInterrupted = false
+
+    /// The peer that the service is leaving, if the service worked there.
+    package private(set) var origin: NodeID?
+
+    /// The peers that this command has drained or tried to drain, and may therefore undrain.
+    var ownDrains: [NodeID]
+
+    /// The peers that have accepted the request of the current phase.
+    private(set) var confirmedPeers: [NodeID] = []
+    private var lastRecipient: NodeID?
+    private var lastRefusal: ControlReply?
+    private var nextStayRequest = Instant.zero
+
+    /// How often the service had failed on `origin` when the return began.
+    var failuresBeforeReturn = 0
+
+    /// Creates a move.
+    ///
+    /// `alreadyDrained` has the peers that the same command has just drained by itself.
+    package init(_ goal: Goal, _ timeouts: Timeouts, alreadyDrained: [NodeID] = [], at now: Instant)
+    {
+        self.goal = goal
+        self.timeouts = timeouts
+        ownDrains = alreadyDrained
+        phaseStart = now
+        handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
+        proofDeadline = ProofDeadline(timeouts, from: now)
+    }
+
+    /// The runs that have failed where the service was meant to go.
+    package var failedRuns: [FailedRun] { tally.failedRuns.filter { goal.accepts($0.peer) } }
+
+    /// Makes the move give up in its next step, after SIGINT or SIGTERM.
+    package mutating func interrupt() { isInterrupted = true }
+
+    /// Records the reply to the last request.
+    package mutating func handleReply(_ reply: ControlReply) {
+        guard let recipient = lastRecipient.take() else {
+            return assertionFailure("each request has at most one reply")
+        }
+        lastRefusal = reply.isAccepted ? nil : reply
+        if reply.isAccepted { confirmedPeers.append(recipient) }
+    }
+
+    /// Returns what to do next, given a view that was fetched after the previous action.
+    package mutating func step(_ view: ClusterView, at now: Instant) -> Action {
+        if phase == .checking { tally = FailureTally() }
+        tally.record(view, at: now)
+        while true {
+            switch decide(view, at: now) {
+            case .enter(let next): enter(next, at: now)
+            case .act(let action):
+                assertInvariants(before: action)
+                if case .send(_, let recipient) = action { lastRecipient = recipient }
+                return action
+            }
+        }
+    }
+
+    /// What a phase makes of a view: an action for the caller, or a later phase that gets the same
+    /// view.
+    enum Decision {
+        case act(Action)
+        case enter(Phase)
+    }
+
+    private mutating func decide(_ view: ClusterView, at now: Instant) -> Decision {
+        switch phase {
+        case .checking: check(view, at: now)
+        case .requesting: request(view, at: now)
+        case .handingOver: awaitHandOver(view, at: now)
+        case .proving: awaitProof(view, at: now)
+        case .lifting(let outcome): liftDrains(outcome, at: now)
+        case .returning(let outcome, let origin): bringBack(to: origin, outcome, view, at: now)
+        case .finished(let outcome): .act(.finish(outcome))
+        }
+    }
+
+    private mutating func enter(_ next: Phase, at now: Instant) {
+        phase = next
+        phaseStart = now
+        confirmedPeers = []
+        lastRefusal = nil
+        handOverDeadline = ServiceDeadline(
+            timeouts.handOver, from: now, extendedWhile: timeouts.isExplicit ? [] : [.stopping])
+        proofDeadline = ProofDeadline(timeouts, from: now)
+    }
+
+    private func assertInvariants(before action: Action) {
+        switch action {
+        case .send(.undrain, let peer): assert(ownDrains.contains(peer), "earlier drains stay")
+        case .send(.drain, let peer): assert(goal.peersToDrain.contains(peer))
+        case .finish(let outcome) where outcome.isSuccess:
+            assert(outcome.undrained.isEmpty, "a successful move undoes nothing")
+            assert(outcome.ending == .proven || failedRuns.isEmpty, "a failure needs a proof")
+        case .send, .wait, .finish: break
+        }
+    }
+}
+
+// The phases of a move that goes well.
+extension ServiceMove {
+    /// Ends the move, and leaves any drain in place.
+    private func finish(_ ending: MoveOutcome.Ending) -> Decision {
+        .enter(.finished(MoveOutcome(ending: ending)))
+    }
+
+    /// Ends the move, and undoes it.
+    private func giveUp(_ ending: MoveOutcome.Ending) -> Decision {
+        .enter(.lifting(MoveOutcome(ending: ending)))
+    }
+
+    /// Waits until the service could start at once where it is meant to go.
+    private mutating func check(_ view: ClusterView, at now: Instant) -> Decision {
+        guard !isInterrupted else { return giveUp(.interrupted) }
+        let silent = goal.namedPeers.filter { view.report(of: $0) == nil }
+        guard silent.isEmpty else {
+            return now < handOverDeadline.end ? .act(.wait) : finish(.unreachable(silent))
+        }
+        // Without an agreed leader, the view shows neither the successors nor where to return to.
+        if view.leaderReport == nil, now < handOverDeadline.end { return .act(.wait) }
+        if let blocker = goal.blocker(in: view) {
+            let isWarming = blocker.code == .standbysWarming || blocker.code == .stateMachineWarming
+            guard isWarming, now < phaseStart + timeouts.service else {
+                return giveUp(.blocked(blocker))
+            }
+            // However long the warm-up has taken, one lost reply must not end the move.
+            handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
+            return .act(.wait)
+        }
+        if let leader = view.leaderReport, !goal.accepts(leader.id) {
+            let works = view.leaderServiceProblem == nil || leader.command?.health.isProven == true
+            origin = works ? leader.id : nil
+        }
+        let undrained = goal.peersToDrain.filter { view.report(of: $0)?.isDrained == false }
+        ownDrains = (ownDrains + undrained).distinct
+        return .enter(.requesting)
+    }
+
+    private mutating func request(_ view: ClusterView, at now: Instant) -> Decision {
+        guard !isInterrupted else { return giveUp(.interrupted) }
+        if case .visit(let target) = goal { return requestTransfer(to: target, view, at: now) }
+        guard let next = goal.peersToDrain.first(where: { !confirmedPeers.contains($0) }) else {
+            return .enter(.handingOver)
+        }
+        let hasTimedOut = lastRecipient == next && now >= handOverDeadline.end
+        guard lastRefusal != nil || hasTimedOut else { return .act(.send(.drain, to: next)) }
+        // A request without a reply may still have arrived, unless the view shows otherwise.
+        ownDrains.removeAll { view.report(of: $0)?.isDrained == false }
+        return giveUp(.refused(by: next, lastRefusal))
+    }
+
+    private mutating func requestTransfer(to target: NodeID, _ view: ClusterView, at now: Instant)
+        -> Decision
+    {
+        let leader = view.leaderReport?.id
+        // The transfer may have happened although its reply was lost.
+        guard confirmedPeers.isEmpty, leader != target, failedRuns.isEmpty else {
+            return .enter(.handingOver)
+        }
+        guard now < phaseStart + Self.refusalTimeout else {
+            return giveUp(leader.map { .refused(by: $0, lastRefusal) } ?? .timedOut)
+        }
+        return .act(leader.map { .send(.transfer(to: target), to: $0) } ?? .wait)
+    }
+
+    private mutating func awaitHandOver(_ view: ClusterView, at now: Instant) -> Decision {
+        // A service that fails at once can pass through several leaders between two views.
+        let hasSuccessor = view.leaderReport.map { goal.accepts($0.id) } ?? false
+        if hasSuccessor || !failedRuns.isEmpty { return .enter(.proving) }
+        guard !isInterrupted else { return giveUp(.interrupted) }
+        if let command = view.leaderReport?.command {
+            handOverDeadline.extendIfNeeded(for: command, at: now)
+        }
+        guard now >= handOverDeadline.end else { return .act(.wait) }
+        // A drained leader keeps running the service until a successor appears.
+        let leadsOn = goal.peersToDrain.contains { view.report(of: $0)?.isLeader == true }
+        return leadsOn ? finish(.notHandedOver) : giveUp(.timedOut)
+    }
+
+    private mutating func awaitProof(_ view: ClusterView, at now: Instant) -> Decision {
+        if !goal.isDrain, !failedRuns.isEmpty { return giveUp(.failed) }
+        if let leader = view.provenLeader, goal.accepts(leader) { return finish(.proven) }
+        if hasFailedTooOften(view, at: now) { return giveUp(.failed) }
+        guard !isInterrupted else { return giveUp(.interrupted) }
+        guard proofDeadline.allowsWaiting(after: view, at: now) else {
+            let mayGoOn = goal.isDrain && failedRuns.isEmpty && isStartingAtDestination(view)
+            return mayGoOn ? finish(.starting) : giveUp(.timedOut)
+        }
+        guard case .visit(let target) = goal, now >= nextStayRequest else { return .act(.wait) }
+        nextStayRequest = now + Self.stayInterval
+        return .act(.send(.stay(on: target), to: target))
+    }
+
+    private func hasFailedTooOften(_ view: ClusterView, at now: Instant) -> Bool {
+        guard let latest = failedRuns.last else { return false }
+        return proofDeadline.hasPassed(at: latest.time)
+            || failedRuns.contains { tally.count(on: $0.peer) >= Self.maximumFailuresOnOnePeer }
+            || !tally.untriedPeers(in: view, at: now).contains(where: goal.accepts)
+    }
+
+    /// Returns whether the service is on its way up where it was meant to go.
+    func isStartingAtDestination(_ view: ClusterView) -> Bool {
+        guard let leader = view.leaderReport, goal.accepts(leader.id) else { return false }
+        guard let command = leader.command else { return !leader.lacksCommand }
+        return command.state != .backingOff && command.health.blocker == nil
+    }
+}
