@@ -16,8 +16,8 @@ struct DrainTests {
     private static let broken = CommandReport(
         state: .cannotStart, timeInState: .zero, reason: "no file")
 
-    private static func exited(_ count: UInt64, ago: Duration = .zero) -> CommandReport {
-        CommandReport(state: .backingOff, timeInState: ago, exits: count, lastStatus: 1)
+    private static func exited(_ count: UInt64) -> CommandReport {
+        CommandReport(state: .backingOff, timeInState: .zero, exits: count, lastStatus: 1)
     }
 
     /// Runs a test in which peer 1 runs the service and peer 2 is its only possible successor.
@@ -98,46 +98,16 @@ struct DrainTests {
     }
 
     @Test(
-        "a drain counts as failed once the service has failed on every eligible peer, or three times on one peer"
-    )
-    func status() throws {
-        var failsCheck = Self.idle
-        failsCheck.failing = .check
-        let oldFailure = Self.exited(1, ago: .seconds(60))
-        let justStarted = CommandReport(state: .running, timeInState: .zero, exits: 1)
-        // Peer 3 is drained. Each case has the reports of the leader, peer 1, and of peer 2.
-        let cases: [(CommandReport, CommandReport, ServiceMoveTracker.Status)] = [
-            (Self.running, Self.exited(1), .works),
-            (Self.starting, Self.exited(1), .starting),
-            (justStarted, Self.exited(1), .starting),
-            (Self.exited(1), Self.idle, .undecided),
-            (Self.exited(1), oldFailure, .undecided),
-            (Self.exited(1), Self.exited(1), .failed),
-            (Self.broken, Self.broken, .failed),
-            (Self.broken, failsCheck, .failed),
-            (Self.exited(3), Self.idle, .failed),
-        ]
-        for (leader, follower, expected) in cases {
-            var move = ServiceMoveTracker(
-                awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
-            let view = try servingView { reports in
-                reports[0].command = leader
-                reports[1].command = follower
-                reports[2].isDrained = true
-            }
-            let status = move.update(with: view, at: .zero + .seconds(1))
-            #expect(status == expected, "\(leader.state) and \(follower.state)")
+        "a drain warns if the cluster has no majority without the machine",
+        arguments: [false, true])
+    func majorityWarning(isOneDown: Bool) throws {
+        try withPeers(successor: Self.running) { peers in
+            peers.change { $0.silent = isOneDown ? [3] : [] }
+            let output = CapturedOutput()
+            let status = try Command.drain.run(peers.context("drain 2 --timeout 20s", on: output))
+            #expect(status == .done)
+            let warning = "no majority without peer 2, because peer 3 is down"
+            #expect(output.errorText.contains(warning) == isOneDown)
         }
-    }
-
-    @Test(
-        "a drain gives up on a possible successor only after that peer has missed two polls in a row"
-    )
-    func silentPeer() throws {
-        var move = ServiceMoveTracker(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
-        var view = try servingView { $0[0].command = Self.broken }
-        view.peers[1].status = .unreachable(.noAnswer)
-        let statuses = (1...2).map { move.update(with: view, at: .zero + .seconds($0)) }
-        #expect(statuses == [.undecided, .failed])
     }
 }

@@ -150,7 +150,7 @@ struct InitRequestTests {
     }
 
     @Test(
-        "raftctl init considers the service started once it has run for 500 ms and passed its health check"
+        "raftctl init considers the service started once its run is proven"
     )
     func firstStart() {
         func start(_ command: CommandReport?) -> FirstStartStatus {
@@ -170,7 +170,8 @@ struct InitRequestTests {
         #expect(start(nil) == .pending)
         #expect(start(.init(state: .starting, timeInState: .seconds(9))) == .pending)
         #expect(start(.init(state: .running, timeInState: .milliseconds(499))) == .pending)
-        #expect(start(.init(state: .running, timeInState: .milliseconds(500))) == .done)
+        #expect(start(.init(state: .running, timeInState: .milliseconds(500))) == .onTrial)
+        #expect(start(.init(state: .running, timeInState: .seconds(5))) == .done)
         #expect(
             start(.init(state: .idle, timeInState: .zero, exits: 1, lastStatus: 3))
                 == .failed("exited with status 3"))

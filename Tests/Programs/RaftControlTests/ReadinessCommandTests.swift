@@ -56,14 +56,14 @@ struct ReadinessCommandTests {
     }
 
     @Test(
-        "a drained machine may be stopped once the service has run elsewhere for 2 s and passed its health check",
-        arguments: [(1, false, false), (2, true, false), (2, false, true)])
+        "the run of an older peer is proven once it has lasted 5 s and passed any health check",
+        arguments: [(4, false, false), (5, true, false), (5, false, true)])
     func served(seconds: Int, isUnchecked: Bool, mayGo: Bool) throws {
         let view = try servingView {
             $0[0].command?.timeInState = .seconds(seconds)
             $0[0].command?.isUnchecked = isUnchecked
         }
-        #expect((view.reasonServiceMoveIsUnconfirmed(awayFrom: [NodeID(2)]) == nil) == mayGo)
+        #expect((view.provenLeader != nil) == mayGo)
     }
 
     @Test(
@@ -71,11 +71,11 @@ struct ReadinessCommandTests {
     )
     func failing() throws {
         let view = try servingView {
-            $0[0].command?.timeInState = .seconds(3)
+            $0[0].command?.timeInState = .seconds(6)
             $0[0].command?.failing = .run
             for index in 1...2 { $0[index].command?.failing = .check }
         }
-        #expect(view.reasonServiceMoveIsUnconfirmed(awayFrom: [NodeID(2)]) != nil)
+        #expect(view.provenLeader == nil)
         #expect(view.drainBlocker(for: [NodeID(1)])?.code == .checkFails)
     }
 

@@ -191,6 +191,7 @@ struct FitnessTests {
         rig.leadOn(for: .milliseconds(300))
         rig.take(.guardReport(.started(Term(5), process: 813)))
         rig.take(.guardReport(.checked(.passing)))
+        rig.leadOn(for: .milliseconds(2_300))
         rig.take(failure(0))
         #expect(rig.orders.contains(.keepFullGracePeriod(false)))
         #expect(rig.state()?.command?.state == .failingCheck)

@@ -49,6 +49,7 @@ private let pinnedStrings: [Strings] = [
     Strings(
         Fitness.FailureReason.self,
         ["run", "start", "check", "stuck", "noService", "network", "drained"]),
+    Strings(ServiceHealth.Blocker.self, ["network", "stuck", "check", "program", "start"]),
     Strings(NodeStateSummary.LeaderHealth.self, ["off", "trusting", "probing", "suspecting"]),
     Strings(NodeStateSummary.RoleName.self, ["follower", "candidate", "leader"]),
     Strings(LogLevel.self, ["error", "warning", "info", "debug"]),

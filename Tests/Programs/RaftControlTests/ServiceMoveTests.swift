@@ -1,0 +1,207 @@
+import Raft
+import RaftClient
+import RaftWire
+import Testing
+
+@testable import RaftVerdict
+
+/// A cluster in simulated time whose service works on peer 1, together with a move.
+private struct Stage {
+    var view: ClusterView
+    var move: ServiceMove
+    var now = Instant.zero
+    var outcome: MoveOutcome?
+    var requests: [Query] = []
+    var losesReplies = false
+
+    init(
+        _ goal: ServiceMove.Goal = .drain([NodeID(1)]), peers: Int = 3, timeout: Duration? = nil,
+        before: (inout Stage) -> Void = { _ in }
+    ) throws {
+        view = try servingView(of: peers).withModifiedReports {
+            $0.command?.reportedHealth = ServiceHealth()
+        }
+        let timeouts = ServiceMove.Timeouts(
+            handOver: timeout ?? .seconds(4), isExplicit: timeout != nil)
+        move = ServiceMove(goal, timeouts, at: .zero)
+        prove(on: 1)
+        before(&self)
+        run(for: 0.2)
+    }
+
+    var isDrained: Bool { view.reports[0].isDrained }
+    var hasAskedForReturn: Bool { requests.contains(.transfer(to: NodeID(1))) }
+
+    mutating func change(_ id: UInt64, _ body: (inout StateReport) -> Void) {
+        view = view.withModifiedReports { if $0.id.number == id { body(&$0) } }
+    }
+
+    /// Elects a peer, and starts a run there that has not passed its check.
+    mutating func start(on id: UInt64) {
+        view = view.withModifiedReports { peer in
+            let leads = peer.id.number == id
+            peer.term = peer.term.next
+            peer.leader = NodeID(id)
+            peer.role = leads ? .leader : .follower
+            peer.holdsLease = leads
+            peer.command?.state = leads ? .running : .idle
+            peer.command?.isUnchecked = leads
+            peer.command?.reportedHealth?.isProven = false
+        }
+    }
+
+    /// Counts a failed run, whose moment no view catches.
+    mutating func fail(on id: UInt64) { change(id) { $0.command?.reportedHealth?.failedRuns += 1 } }
+
+    mutating func prove(on id: UInt64) {
+        change(id) {
+            $0.command?.isUnchecked = false
+            $0.command?.reportedHealth?.isProven = true
+        }
+    }
+
+    mutating func run(for seconds: Double) {
+        let end = now + .seconds(seconds)
+        while now < end, outcome == nil {
+            switch move.step(view, at: now) {
+            case .wait: break
+            case .finish(let result): outcome = result
+            case .send(let query, let peer):
+                requests.append(query)
+                if query == .drain || query == .undrain {
+                    change(peer.number) { $0.isDrained = query == .drain }
+                }
+                if !losesReplies {
+                    move.handleReply(ControlReply(isAccepted: true, leader: nil, term: .zero))
+                }
+            }
+            now = now + .milliseconds(200)
+        }
+    }
+
+    /// Lets the service fail on peer 2, and start on peer 3.
+    mutating func failOnFirstSuccessor() {
+        fail(on: 2)
+        start(on: 3)
+        run(for: 1)
+    }
+}
+
+@Suite("A move of the service ends well or says so")
+struct ServiceMoveTests {
+    @Test("a drain succeeds if one successor fails and another works")
+    func secondSuccessorWorks() throws {
+        var stage = try Stage()
+        stage.failOnFirstSuccessor()
+        #expect(stage.outcome == nil)
+        stage.prove(on: 3)
+        stage.run(for: 1)
+        #expect(stage.outcome?.ending == .proven)
+        #expect(stage.requests == [.drain])
+    }
+
+    @Test(
+        "a drain is undone when every successor has failed, or one has failed three times",
+        arguments: [([2, 3], true), ([2, 2, 2], true), ([2, 2], false)] as [([UInt64], Bool)])
+    func failureLimits(failures: [UInt64], isUndone: Bool) throws {
+        var stage = try Stage()
+        stage.start(on: 2)
+        for id in failures { stage.fail(on: id) }
+        stage.run(for: 1)
+        #expect(stage.isDrained == !isUndone)
+        #expect(stage.hasAskedForReturn == isUndone)
+    }
+
+    @Test(
+        "the run at the default deadline gets its whole start period, and its failure undoes the drain"
+    )
+    func overtime() throws {
+        var stage = try Stage(peers: 5)
+        stage.start(on: 2)
+        stage.run(for: 45)
+        #expect(stage.outcome == nil)
+        stage.failOnFirstSuccessor()
+        #expect(stage.hasAskedForReturn)
+        stage.start(on: 1)
+        stage.prove(on: 1)
+        stage.run(for: 1)
+        #expect(
+            stage.outcome
+                == MoveOutcome(ending: .failed, undrained: [NodeID(1)], restoredOn: NodeID(1)))
+    }
+
+    @Test(
+        "a short --timeout lifts the drain only after a failure, and stops no starting run",
+        arguments: [false, true])
+    func shortTimeout(hasFailed: Bool) throws {
+        var stage = try Stage(timeout: .seconds(2))
+        stage.start(on: 2)
+        if hasFailed { stage.failOnFirstSuccessor() }
+        stage.run(for: 10)
+        #expect(stage.outcome?.ending == (hasFailed ? .timedOut : .starting))
+        #expect(stage.isDrained == !hasFailed)
+        #expect(!stage.hasAskedForReturn)
+    }
+
+    @Test(
+        "a signal lifts the drain, and moves the service back only after a failed run",
+        arguments: [false, true])
+    func signal(hasFailed: Bool) throws {
+        var stage = try Stage()
+        stage.start(on: 2)
+        if hasFailed { stage.failOnFirstSuccessor() }
+        stage.move.interrupt()
+        stage.run(for: 1)
+        #expect(!stage.isDrained)
+        #expect(stage.hasAskedForReturn == hasFailed)
+    }
+
+    @Test("the service is not moved back to a machine on which it did not work")
+    func brokenOrigin() throws {
+        var stage = try Stage { $0.start(on: 1) }
+        stage.fail(on: 3)
+        stage.failOnFirstSuccessor()
+        #expect(stage.requests == [.drain, .undrain])
+    }
+
+    @Test("a failure counts although its peer has exited, if the next leader knows of it")
+    func failureOfExitedPeer() throws {
+        var stage = try Stage()
+        stage.start(on: 2)
+        stage.change(2) {
+            $0.command?.reportedHealth?.recentlyFailedPeers = [NodeID(2), NodeID(3)]
+        }
+        stage.run(for: 1)
+        #expect(stage.hasAskedForReturn)
+    }
+
+    @Test("a drain gives up on an untried successor only after 2 s of silence")
+    func silentSuccessor() throws {
+        var stage = try Stage()
+        stage.start(on: 2)
+        stage.fail(on: 2)
+        stage.view.peers[2].status = .unreachable(.noAnswer)
+        stage.run(for: 1)
+        #expect(stage.isDrained)
+        stage.run(for: 2)
+        #expect(!stage.isDrained)
+    }
+
+    @Test("a drain that was never confirmed is lifted, because it may have arrived")
+    func lostReplies() throws {
+        var stage = try Stage { $0.losesReplies = true }
+        stage.run(for: 20)
+        #expect(stage.outcome?.isSuccess == false)
+        #expect(!stage.isDrained)
+    }
+
+    @Test("a visit holds off preemption, returns at the first failure, and never drains")
+    func visit() throws {
+        var stage = try Stage(.visit(NodeID(2)))
+        stage.start(on: 2)
+        stage.run(for: 10)
+        #expect(stage.requests.count { $0 == .stay(on: NodeID(2)) } > 3)
+        stage.failOnFirstSuccessor()
+        #expect(Set(stage.requests) == [.transfer(to: NodeID(2)), .transfer(to: NodeID(1))])
+    }
+}
