@@ -59,8 +59,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: Peer {{ $labels.peer }} has not answered for 2 min.
+      # Hand-overs have a higher limit, because a rehearsal makes up to two for each follower.
       - alert: RaftLeaderFlaps
-        expr: max by (cluster, exported_cluster) (sum without (cause) (increase(raft_leader_changes_total[15m]))) > 4
+        expr: >
+          max by (cluster, exported_cluster)
+            (sum without (cause) (increase(raft_leader_changes_total{cause!="handover"}[15m]))) > 4
+            or max by (cluster, exported_cluster) (sum without (cause) (increase(raft_leader_changes_total[15m]))) > 14
         labels: { severity: ticket }
         annotations:
           summary: The leader changed more than four times in 15 min.

@@ -180,6 +180,13 @@ tests:
     alert_rule_test:
       - { eval_time: 9m, alertname: RaftCommandKeepsFailing, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "1"}, exp_annotations: {summary: The command of peer 1 has failed more than four times in 5 min.} } ] }
       - { eval_time: 9m, alertname: RaftCleanupFails, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "2"}, exp_annotations: {summary: "The cleanup of peer 2 fails, so its machine may still act as the leader."} } ] }
+  - name: a rehearsal on five machines is no flapping, but endless hand-overs are
+    interval: 1m
+    input_series:
+      - { series: 'raft_leader_changes_total{cluster="a",peer="1",cause="handover"}', values: 0 0 4 8x20 }
+      - { series: 'raft_leader_changes_total{cluster="b",peer="1",cause="handover"}', values: 0+2x20 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: RaftLeaderFlaps, exp_alerts: [ { exp_labels: {severity: ticket, cluster: b}, exp_annotations: {summary: The leader changed more than four times in 15 min.} } ] }
   - name: one lapsed lease alerts for an hour, and a restart of the peer does not
     interval: 1m
     input_series:

@@ -161,6 +161,12 @@ def drain(walk):
     walk.type(leader, "Work on a machine", "raftctl undrain")
 
 
+def rehearse(walk):
+    leader = walk.settles()
+    walk.type(leader, "Prove that every machine can take over")
+    check(walk.settles() is leader, "the service is back")
+
+
 def deploy(walk):
     former, _ = walk.moves(lambda leader: walk.type(leader, "Deploy a new version", "raftctl drain"))
     walk.type(former, "Deploy a new version", "raftctl undrain")
@@ -299,7 +305,7 @@ def move_and_prefer_a_peer(walk):
 
 
 STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, five_machines,
-         three_machines, drain, deploy, deploy_a_broken_version, edit_the_file, rotate_the_key, replace_a_disk,
+         three_machines, rehearse, drain, deploy, deploy_a_broken_version, edit_the_file, rotate_the_key, replace_a_disk,
          two_are_down, both_are_back, the_plain_service, write_the_files, switch_keys_on_and_upgrade,
          move_and_prefer_a_peer]
 

@@ -108,6 +108,9 @@ extension Raftctl {
               become root.
             unchecked
               In command: true until the current run of the service has passed its health check.
+            proven
+              In command: true once the current run has passed its health check and lasted 2 s
+              or, without a check, has lasted 5 s.
             failedCheck
               In command: true if a failed health check ended the last run.
             interruptions, sparingTimeout
