@@ -111,14 +111,13 @@ struct TransferTests {
         "if a peer refuses a request because it came from another machine, the error says where to run the command"
     )
     func refusalMessages() {
-        func words(_ reason: String?) -> String {
-            ControlReply(isAccepted: false, leader: nil, term: Term(4), reason: reason)
+        func words(_ reason: String?, _ code: ControlReply.RefusalCode? = nil) -> String {
+            ControlReply(isAccepted: false, leader: nil, term: Term(4), reason: reason, code: code)
                 .refusalMessage(peerHost: "10.0.1.12")
         }
         #expect(
-            words(ControlReply.notLocalReason)
-                == "accepted only from its own machine, over a loopback address; run this on "
-                + "10.0.1.12, its machine")
+            words("not from there", .notLocal)
+                == "not from there; run this on 10.0.1.12, its machine")
         #expect(words("it leads already") == "it leads already")
         #expect(words(nil) == "it gives no reason")
     }

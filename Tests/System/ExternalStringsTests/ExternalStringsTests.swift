@@ -68,6 +68,7 @@ private let pinnedStrings: [Strings] = [
             "transferRefused", "leaseOutOfReach", "committed", "contradicted",
         ]),
     Strings(StepDownReason.Kind.self, ["higherTerm", "lostQuorum", "handover", "handoverFailed"]),
+    Strings(ControlReply.RefusalCode.self, ["notLocal", "unwilling", "noLiveFollower"]),
     Strings(LinkRating.self, ["good", "unknown", "poor"]),
     Strings(Succession.Reason.self, ["drained", "deaf", "priority"]),
     Strings(TransferRefusal.Kind.self, ["notLeader", "noLiveFollower", "unwilling", "underWay"]),

@@ -51,23 +51,25 @@ extension RaftServer {
             }
         case .drain:
             bytes = executeControlRequest(Reply.drain, isAllowed, client, &step) {
-                $0.setDrained(true, &$1)
+                $0.setDrained(true, &$1).map(ControlRefusal.because)
             }
         case .undrain:
             bytes = executeControlRequest(Reply.undrain, isAllowed, client, &step) {
-                $0.setDrained(false, &$1)
+                $0.setDrained(false, &$1).map(ControlRefusal.because)
             }
         case .pause(let isPaused):
             bytes = executeControlRequest(Reply.pause, isAllowed, client, &step) {
-                $0.setPaused(isPaused, &$1)
+                $0.setPaused(isPaused, &$1).map(ControlRefusal.because)
             }
         case .vouch, .vouchForFile:
             bytes = executeControlRequest(Reply.vouch, isAllowed, client, &step) {
-                $0.handleVouchRequest(query == .vouchForFile, client.sequence, &$1)
+                $0.handleVouchRequest(query == .vouchForFile, client.sequence, &$1).map(
+                    ControlRefusal.because)
             }
         case .recover(let gone):
             bytes = executeControlRequest(Reply.recover, isAllowed, client, &step) {
-                $0.recoverFromLostMajority(gone: gone, request: client.sequence, &$1)
+                $0.recoverFromLostMajority(gone: gone, request: client.sequence, &$1).map(
+                    ControlRefusal.because)
             }
         case .members(let offset):
             bytes = membersPage(from: offset, at: step.now).flatMap {
@@ -156,14 +158,16 @@ extension RaftServer {
     /// the client would never learn the outcome.
     private mutating func executeControlRequest(
         _ reply: (ControlReply) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
-        _ step: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
+        _ step: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> ControlRefusal?
     ) -> [UInt8]? {
         var changed = self
         var changedStep = step
-        let refusal = isAllowed ? change(&changed, &changedStep) : ControlReply.notLocalReason
-        let controlReply = ControlReply(
+        let refusal = isAllowed ? change(&changed, &changedStep) : .notLocal
+        var controlReply = ControlReply(
             isAccepted: refusal == nil, leader: changed.node.leader,
-            term: changed.node.durable.term, reason: refusal)
+            term: changed.node.durable.term, reason: refusal?.reason, code: refusal?.code)
+        // An older client may have padded its query for a reply without the code.
+        if encode(reply(controlReply), for: client) == nil { controlReply.code = nil }
         guard let bytes = encode(reply(controlReply), for: client) else { return nil }
         self = changed
         step = changedStep
@@ -178,27 +182,31 @@ extension RaftServer {
 
     /// Plans a hand-over that a client has requested, and returns the reason if the request is
     /// refused.
-    private mutating func requestTransfer(to target: NodeID?, _ step: inout ServerStep) -> String? {
+    private mutating func requestTransfer(to target: NodeID?, _ step: inout ServerStep)
+        -> ControlRefusal?
+    {
         switch lifecycle {
         case .transferring(target): return nil
         case .yielding(let successor) where successor == target: return nil
         case .running: break
         case .transferring, .yielding, .resigning, .stopping:
-            return "it is stopping, resigning or handing over to another peer"
+            return .because("it is stopping, resigning or handing over to another peer")
         }
         if target == node.id { postponePreemption(at: step.now) }
-        if target == node.id, node.isLeader { return "it leads already" }
+        if target == node.id, node.isLeader { return .because("it leads already") }
         switch node.transferRefusal(to: target, at: step.now) {
         case nil:
             // Do not stop the service unless a successor can be expected to take over.
             guard node.hasSuccessorThatKeepsUp(target, at: step.now) else {
                 let who = target.map { "peer \($0)" } ?? "every willing follower"
-                return "\(who) lags behind the log; its disk may be full or slow"
+                return .because("\(who) lags behind the log; its disk may be full or slow")
             }
-            if let refusal = reasonSuccessorIsUnfit(target, at: step.now) { return refusal }
+            if let refusal = reasonSuccessorIsUnfit(target, at: step.now) {
+                return .because(refusal)
+            }
             lifecycle = .transferring(to: target)
         case .underWay: break
-        case let refusal?: return "\(refusal)"
+        case let refusal?: return ControlRefusal(refusal)
         }
         return nil
     }

@@ -19,17 +19,34 @@ package struct ControlReply: Hashable, Sendable {
     /// It is limited to a few dozen bytes so that the reply fits.
     package var reason: String?
 
-    /// The error message for a control request that came from another machine.
-    ///
-    /// A peer without authentication keys accepts control requests only from its own machine.
-    package static let notLocalReason =
-        "accepted only from its own machine, over a loopback address"
+    /// The kind of the refusal, or `nil` if it is not one that clients treat specially.
+    package var code: RefusalCode?
 
-    package init(isAccepted: Bool, leader: NodeID?, term: Term, reason: String? = nil) {
+    /// The refusals that a client reacts to, other than by printing the reason.
+    package enum RefusalCode: String, Hashable, Sendable, CaseIterable {
+        /// The request came from another machine, and was not signed.
+        case notLocal
+        /// The requested successor, or every follower, does not want to lead.
+        case unwilling
+        /// The requested successor, or every follower, has not answered the leader recently.
+        case noLiveFollower
+    }
+
+    /// Whether a refused transfer may be accepted a moment later.
+    ///
+    /// The leader learns that a follower was undrained or has restarted only from the reply to its
+    /// next heartbeat.
+    package var isWorthRetrying: Bool { code == .unwilling || code == .noLiveFollower }
+
+    package init(
+        isAccepted: Bool, leader: NodeID?, term: Term, reason: String? = nil,
+        code: RefusalCode? = nil
+    ) {
         self.isAccepted = isAccepted
         self.leader = leader
         self.term = term
         self.reason = reason
+        self.code = code
     }
 }
 
@@ -54,6 +71,11 @@ extension ControlReply: ReplyBody {
             isAccepted: try fields.flag("accepted"),
             leader: try fields.numberOrNull("leader"), term: try fields.number("term"),
             reason: try fields.textIfPresent("reason"))
+        if let name = try fields.textIfPresent("code") {
+            code = RefusalCode(rawValue: name)
+        } else {
+            code = reason.flatMap(OlderPeers.refusalCode)
+        }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -61,5 +83,6 @@ extension ControlReply: ReplyBody {
         try fields.writeOrNull(leader, "leader")
         try fields.write(term, "term")
         fields.writeIfPresent(reason, "reason")
+        fields.writeIfPresent(code?.rawValue, "code")
     }
 }

@@ -141,7 +141,7 @@ extension CommandContext {
             (waiting + remaining).first { client.isSigning || localIDs.contains($0) }
             ?? remaining[0]
         let report = try sendControlRequest(.recover(gone: gone), to: id, client)
-        guard report.reason != ControlReply.notLocalReason else {
+        guard report.code != .notLocal else {
             throw client.refusalError(report, from: id, "refuses")
         }
         guard !report.isAccepted else { return nil }

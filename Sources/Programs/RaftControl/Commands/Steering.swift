@@ -88,7 +88,7 @@ extension ControlReply {
     /// If the peer accepts such requests only from its own machine, the text tells the user to run
     /// the command on `host`.
     func refusalMessage(peerHost host: String) -> String {
-        let advice = reason == Self.notLocalReason ? "; run this on \(host), its machine" : ""
+        let advice = code == .notLocal ? "; run this on \(host), its machine" : ""
         return (reason?.printable ?? "it gives no reason") + advice
     }
 }

@@ -122,23 +122,20 @@ extension CommandContext {
 
     /// Sends the request for a transfer, and retries briefly if `target` is unwilling or silent.
     ///
-    /// The leader learns that a follower was undrained or has restarted only from the reply to its
-    /// next heartbeat. The retries use at most half of an explicit `--timeout`, so that time is
-    /// left for the hand-over, and they do not count against the default timeout.
+    /// The retries use at most half of an explicit `--timeout`, so that time is left for the
+    /// hand-over, and they do not count against the default timeout.
     ///
     /// - Returns: The last reply, and the context in which to wait for the new leader.
     private func requestTransfer(
         from old: LeaderAndTerm, to target: NodeID?, _ client: ClusterClient
     ) throws -> (ControlReply, CommandContext) {
-        let transientRefusals = [TransferRefusal.unwilling(target), .noLiveFollower(target)]
         var retryEnd = Instant.now + Self.transferRetryPeriod
         if arguments.has(.timeout) { retryEnd = min(retryEnd, deadline - timeout / 2) }
         var context = self
         while true {
             let reply = try context.sendControlRequest(
                 .transfer(to: target), to: old.leader, client)
-            guard target != nil, reply.term == old.term, .now < retryEnd,
-                transientRefusals.contains(where: { $0.description == reply.reason })
+            guard target != nil, reply.term == old.term, .now < retryEnd, reply.isWorthRetrying
             else { return (reply, context) }
             Poll.sleep(for: min(.milliseconds(50), timeout / 10))
             context = withDefaultTimeout(timeout)

@@ -1,0 +1,28 @@
+internal import Raft
+
+/// Derives codes from the sentences of peers that are too old to send the codes.
+///
+/// This is the only code that interprets a peer's sentence. It runs while a reply is decoded, and
+/// only if the reply has no code. The texts here are those of earlier releases, so they must not
+/// change when a message is reworded.
+enum OlderPeers {
+    static func refusalCode(from sentence: String) -> ControlReply.RefusalCode? {
+        switch splittingOffPeer(sentence).rest {
+        case "accepted only from its own machine, over a loopback address": .notLocal
+        case "does not want to lead", "no follower wants to lead": .unwilling
+        case "has not answered recently", "no follower has answered recently": .noLiveFollower
+        case _: nil
+        }
+    }
+
+    /// Splits `peer 2 does not answer` into the id 2 and `does not answer`.
+    ///
+    /// A sentence that does not begin with a peer is returned whole.
+    private static func splittingOffPeer(_ sentence: String) -> (peer: NodeID?, rest: String) {
+        let words = sentence.split(separator: " ", maxSplits: 2)
+        guard words.count == 3, words[0] == "peer", let number = UInt64(words[1]),
+            (1...Limits.maximumNumber).contains(number)
+        else { return (nil, sentence) }
+        return (NodeID(number), String(words[2]))
+    }
+}
