@@ -57,7 +57,7 @@ extension ClusterClient {
             let index = index(of: leader.id)
         else { return }
         view.waitingFor = try fetchMembersReports(ofPeersAt: [index], until: deadline).first?
-            .waitingFor
+            .waitingFor?.sentence
     }
 }
 

@@ -11,10 +11,10 @@ package struct MembersReport: Hashable, Sendable {
     /// membership version.
     package let digest: ConfigurationDigest
 
-    /// A description of what is blocking a membership change.
+    /// What is blocking a membership change.
     ///
     /// It is `nil` unless this peer leads and a change is blocked.
-    package let waitingFor: String?
+    package let waitingFor: ChangeBlocker?
 
     /// The peer's membership record.
     ///

@@ -6,7 +6,7 @@ struct MembershipChangeStep: Hashable {
     var decision: PolicyDecision?
 
     /// The reason why a change cannot proceed yet, or `nil` if nothing is blocked.
-    var blocker: String?
+    var blocker: ChangeBlocker?
 
     /// Whether a leader that is leaving the cluster should keep leading for now.
     ///
@@ -33,7 +33,7 @@ extension MembersPolicy {
             }
         } else if let reason = step.blocker, let due = blockedChange?.reportAt, step.now >= due {
             blockedChange?.reportAt = nil
-            decisions.append(.report(.changeBlocked(reason)))
+            decisions.append(.report(.changeBlocked(reason.sentence)))
         }
         return decisions
     }
@@ -151,10 +151,12 @@ extension MembershipPlanner {
         // Keep leading while the successors lag. A leader that gave up its priority too early could
         // not run the service after another election.
         if hasSuccessor, !node.mustHandOver, node.upToDateSuccessor(at: now) == nil {
-            let reason = "peer \(node.id) leaves, but the peers that stay lag behind its log"
+            let reason = ChangeBlocker(
+                "peer \(node.id) leaves, but the peers that stay lag behind its log")
             return MembershipChangeStep(blocker: reason, keepsLeading: true, now: now)
         }
-        let reason = "peer \(node.id) leaves, and no peer that stays has taken over yet"
+        let reason = ChangeBlocker(
+            "peer \(node.id) leaves, and no peer that stays has taken over yet")
         return MembershipChangeStep(
             blocker: hasSuccessor ? reason : noSuccessorReason, keepsLeading: !hasSuccessor,
             now: now)
@@ -169,11 +171,15 @@ extension MembershipPlanner {
             record.phase == .recovering ? .skipAhead(andWrite: record) : .write(record)
         return MembershipChangeStep(
             decision: node.hasOwnRecord ? nil : rewrite,
-            blocker: "a majority has not saved the members and the log yet", now: now)
+            blocker: ChangeBlocker(
+                "a majority has not saved the members and the log yet", code: .uncommitted),
+            now: now)
     }
 
-    private var noSuccessorReason: String {
-        "peer \(node.id) leaves, but no peer that stays would lead; undrain one, or use the previous file"
+    private var noSuccessorReason: ChangeBlocker {
+        ChangeBlocker(
+            "peer \(node.id) leaves, but no peer that stays would lead; undrain one, or use the previous file"
+        )
     }
 
     /// Returns whether the operator has reverted the removal of this leader.
@@ -189,7 +195,7 @@ extension MembershipPlanner {
     /// An address or a priority changes only if a majority of the peers' cluster files agree on it.
     ///
     /// - Returns: The reason why a replacement disk has to wait, or `nil` if none has to.
-    private func applyFileSettings(_ record: inout MembershipRecord) -> String? {
+    private func applyFileSettings(_ record: inout MembershipRecord) -> ChangeBlocker? {
         // Ignore the files of peers whose disks are not members. Otherwise a machine that was
         // replaced could vote itself back in.
         let vacancies = node.membership.vacancies
@@ -199,7 +205,7 @@ extension MembershipPlanner {
             layouts.count { $0 == layout } > file.peers.count / 2
         }
         let isAgreed = isSharedByMajority(context.digest.layout)
-        var reason: String?
+        var reason: ChangeBlocker?
         for (index, old) in record.members.enumerated() where old.isVoting {
             guard let listed = file[old.id] else { continue }
             let hasMoved = listed.address != old.address
@@ -222,13 +228,14 @@ extension MembershipPlanner {
     }
 
     /// Returns why a member's vote cannot be transferred to its new disk yet, or `nil` if it can.
-    private func diskReplacementBlocker(for peer: NodeID, isDisputed: Bool) -> String? {
+    private func diskReplacementBlocker(for peer: NodeID, isDisputed: Bool) -> ChangeBlocker? {
         if let reason = catchUpBlocker(for: peer) { return reason }
         guard !isDisputed, !context.peersAtOldAddress.contains(peer) else {
-            return "most files have another address for the new disk of peer \(peer)"
+            return ChangeBlocker("most files have another address for the new disk of peer \(peer)")
         }
         return node.membership.isQuorum(where: isResponsive)
-            ? nil : "too few members answer to give the new disk of peer \(peer) a vote"
+            ? nil
+            : ChangeBlocker("too few members answer to give the new disk of peer \(peer) a vote")
     }
 
     /// Returns why the members cannot be changed to match the leader's cluster file yet, or `nil`
@@ -237,8 +244,8 @@ extension MembershipPlanner {
     /// Every peer has its own copy of the cluster file. A majority of the old members and a
     /// majority of the new members must have copies with the same ids as the leader's. Otherwise a
     /// later leader with an outdated copy could undo the change.
-    private func memberChangeBlocker(after record: MembershipRecord) -> String? {
-        if let error = file.validationError(against: record) { return error }
+    private func memberChangeBlocker(after record: MembershipRecord) -> ChangeBlocker? {
+        if let error = file.validationError(against: record) { return ChangeBlocker(error) }
         let wanted = file.ids
         let old = record.ids
         let new = wanted.filter { !old.contains($0) }
@@ -251,9 +258,12 @@ extension MembershipPlanner {
                 let peer = (old + wanted).filter({ isResponsive($0) && !listsSamePeerIDs($0) })
                     .min()
             else {
-                return "too few peers answer to decide on the file of peer \(node.id)"
+                return ChangeBlocker(
+                    "too few peers answer to decide on the file of peer \(node.id)")
             }
-            return "peer \(peer) has other ids in its file than peer \(node.id), the leader"
+            return ChangeBlocker(
+                "peer \(peer) has other ids in its file than peer \(node.id), the leader",
+                code: .otherIDs, peer: peer)
         }
         // Only members report whether they are willing to lead, so assume that the newcomers are.
         let successors = node.successors(at: now) + new
@@ -263,7 +273,7 @@ extension MembershipPlanner {
         }
         guard hasLeader else { return noSuccessorReason }
         return new.first(where: isInProbationPeriod).map {
-            "peer \($0) has not answered for 2 s yet"
+            ChangeBlocker("peer \($0) has not answered for 2 s yet", code: .probation, peer: $0)
         }
     }
 
@@ -275,17 +285,20 @@ extension MembershipPlanner {
 
     /// Returns the reason why a peer has not caught up with the leader's log, or `nil` if it has
     /// caught up.
-    private func catchUpBlocker(for peer: NodeID) -> String? {
+    private func catchUpBlocker(for peer: NodeID) -> ChangeBlocker? {
         guard !node.hasCaughtUp(peer, at: now) else { return nil }
-        if context.peersWithOtherTiming.contains(peer) { return "peer \(peer) has another timing" }
+        if context.peersWithOtherTiming.contains(peer) {
+            return ChangeBlocker("peer \(peer) has another timing")
+        }
         guard policy.wasHeardRecently(peer, by: node, at: now) else {
-            return "peer \(peer) does not answer"
+            return ChangeBlocker("peer \(peer) does not answer", code: .silent, peer: peer)
         }
         guard let header = digest(of: peer)?.membershipHeader else {
-            return "peer \(peer) runs an earlier version"
+            return ChangeBlocker("peer \(peer) runs an earlier version")
         }
         return header.clusterID == node.record?.clusterID
-            ? "peer \(peer) is getting the log" : "peer \(peer) belongs to another cluster"
+            ? ChangeBlocker("peer \(peer) is getting the log", code: .catchingUp, peer: peer)
+            : ChangeBlocker("peer \(peer) belongs to another cluster")
     }
 
     /// Returns whether a peer is responsive and its cluster file lists the same ids as this peer's

@@ -94,7 +94,7 @@ package struct MembersPolicy: Hashable, Sendable {
     }
 
     struct BlockedChange: Hashable {
-        let reason: String
+        let reason: ChangeBlocker
 
         /// When to log the reason, or `nil` if it has already been logged.
         var reportAt: Instant?
@@ -107,7 +107,7 @@ package struct MembersPolicy: Hashable, Sendable {
     }
 
     /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.
-    package var waitingFor: String? { blockedChange?.reason }
+    package var waitingFor: ChangeBlocker? { blockedChange?.reason }
 
     /// Returns whether a change of the members is in progress, or whether this peer is the leader
     /// and is waiting to start one.

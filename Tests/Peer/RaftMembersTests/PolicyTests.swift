@@ -44,7 +44,7 @@ struct PolicyTests {
         let written = bench.decide().compactMap {
             if case .write(let record) = $0 { record.nextIDs.map(\.number) } else { nil }
         }
-        #expect(bench.policy.waitingFor == change.blocker)
+        #expect(bench.policy.waitingFor?.sentence == change.blocker)
         #expect(written == (change.blocker == nil ? [change.wanted] : []))
     }
 

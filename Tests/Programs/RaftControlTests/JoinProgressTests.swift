@@ -1,11 +1,11 @@
 import Raft
 import RaftConfiguration
-import RaftWire
 import Testing
 
 @testable import RaftClient
 @testable import RaftControl
 @testable import RaftVerdict
+@testable import RaftWire
 
 @Suite("What raftctl join and members say about the other machines")
 struct JoinProgressTests {
@@ -29,7 +29,8 @@ struct JoinProgressTests {
             digest.membershipHeader = MembershipHeader(
                 disk: id, clusterID: 7, version: record.version)
             return MembersReport(
-                id: NodeID(id), digest: digest, waitingFor: id == 1 ? leaderSays : nil,
+                id: NodeID(id), digest: digest,
+                waitingFor: id == 1 ? leaderSays.map(OlderPeers.changeBlocker) : nil,
                 record: members.contains(id) ? record : nil, foreignPeer: nil)
         }
         let status = MembersStatus(file, reports)

@@ -69,6 +69,8 @@ private let pinnedStrings: [Strings] = [
         ]),
     Strings(StepDownReason.Kind.self, ["higherTerm", "lostQuorum", "handover", "handoverFailed"]),
     Strings(ControlReply.RefusalCode.self, ["notLocal", "unwilling", "noLiveFollower"]),
+    Strings(
+        ChangeBlocker.Code.self, ["catchingUp", "probation", "uncommitted", "silent", "otherIds"]),
     Strings(LinkRating.self, ["good", "unknown", "poor"]),
     Strings(Succession.Reason.self, ["drained", "deaf", "priority"]),
     Strings(TransferRefusal.Kind.self, ["notLeader", "noLiveFollower", "unwilling", "underWay"]),

@@ -210,7 +210,7 @@ extension RaftServer {
     func membersPage(from offset: Int?, at now: Instant) -> MembersPage? {
         guard let offset else {
             let refusal = reloadState.refusal.map {
-                "peer \(node.id) has refused its new file: \($0)"
+                ChangeBlocker("peer \(node.id) has refused its new file: \($0)")
             }
             return .first(
                 advertisedConfiguration, waitingFor: refusal ?? membersPolicy.waitingFor,

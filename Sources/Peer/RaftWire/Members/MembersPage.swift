@@ -8,7 +8,7 @@ package enum MembersPage: Hashable, Sendable {
     /// id and membership version. `waitingFor` is set only by a leader, and says why a membership
     /// change is blocked. The `ForeignPeer`, if any, is a machine that uses this cluster's name but
     /// is not accepted as a member.
-    case first(ConfigurationDigest, waitingFor: String?, ForeignPeer?)
+    case first(ConfigurationDigest, waitingFor: ChangeBlocker?, ForeignPeer?)
 
     /// A later page, which holds a piece of the peer's membership record.
     case piece(PayloadPiece)
@@ -50,7 +50,7 @@ extension MembersPage: ReplyBody {
     init(_ fields: FieldReader) throws(WireError) {
         if let file = try fields.configurationDigest() {
             self = .first(
-                file, waitingFor: try fields.textIfPresent("waitingFor"), try fields.foreignPeer())
+                file, waitingFor: try fields.changeBlocker(), try fields.foreignPeer())
         } else {
             self = .piece(try MembershipRecord.readPiece(from: fields))
         }
@@ -60,10 +60,23 @@ extension MembersPage: ReplyBody {
         switch self {
         case .first(let file, let waitingFor, let stranger):
             try fields.writeIfPresent(file)
-            fields.writeIfPresent(waitingFor, "waitingFor")
+            fields.writeIfPresent(waitingFor?.sentence, "waitingFor")
+            fields.writeIfPresent(waitingFor?.code?.rawValue, "waitingCode")
+            try fields.writeIfPresent(waitingFor?.peer, "waitingPeer")
             try fields.writeIfPresent(stranger)
         case .piece(let piece): try piece.write(to: &fields)
         }
+    }
+}
+
+extension FieldReader {
+    fileprivate func changeBlocker() throws(WireError) -> ChangeBlocker? {
+        guard let sentence = try textIfPresent("waitingFor") else { return nil }
+        guard let name = try textIfPresent("waitingCode") else {
+            return OlderPeers.changeBlocker(from: sentence)
+        }
+        return ChangeBlocker(
+            sentence, code: .init(rawValue: name), peer: try numberIfPresent("waitingPeer"))
     }
 }
 

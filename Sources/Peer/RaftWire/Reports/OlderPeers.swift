@@ -15,6 +15,19 @@ enum OlderPeers {
         }
     }
 
+    static func changeBlocker(from sentence: String) -> ChangeBlocker {
+        let (peer, rest) = splittingOffPeer(sentence)
+        let code: ChangeBlocker.Code? =
+            switch rest {
+            case "is getting the log": .catchingUp
+            case "has not answered for 2 s yet": .probation
+            case "a majority has not saved the members and the log yet": .uncommitted
+            case "does not answer": .silent
+            case _: rest.hasPrefix("has other ids") ? .otherIDs : nil
+            }
+        return ChangeBlocker(sentence, code: code, peer: code == nil ? nil : peer)
+    }
+
     /// Splits `peer 2 does not answer` into the id 2 and `does not answer`.
     ///
     /// A sentence that does not begin with a peer is returned whole.

@@ -27,9 +27,10 @@ struct JoinProgress {
     /// The lines to print while the cluster's members still differ from the peers in the cluster
     /// file.
     var linesAboutMembers: [String] {
-        let lines = blockers.map { reason in
-            reason.hasSuffix(MembersStatus.catchingUpSuffix)
-                ? "The cluster is getting ready: \(reason)." : Self.clusterIsWaitingMessage(reason)
+        let lines = blockers.map { blocker in
+            blocker.code == .catchingUp
+                ? "The cluster is getting ready: \(blocker.sentence)."
+                : Self.clusterIsWaitingMessage(blocker.sentence)
         }
         let uninvited = members.uninvitedPeers(excluding: ownID).new
         let advice = members.checksForSilentMachines(ignoring: uninvited).map { ["Check \($0)."] }
@@ -40,7 +41,7 @@ struct JoinProgress {
     ///
     /// Machines that have not been invited yet do not count as a reason, because
     /// `invitationReminder` covers them.
-    private var blockers: [String] {
+    private var blockers: [ChangeBlocker] {
         let uninvited = members.uninvitedPeers(excluding: ownID)
         return members.reasonsMembershipIsUnsettled(ignoring: uninvited.new + uninvited.outdated)
     }

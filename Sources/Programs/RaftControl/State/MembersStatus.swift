@@ -83,7 +83,7 @@ struct MembersStatus {
     /// - The committed members match the cluster file.
     /// - No member's disk has been replaced since it was recorded.
     /// - No peer receives messages from another cluster with the same name.
-    var waitingFor: [String] { reasonsMembershipIsUnsettled(ignoring: []) }
+    var waitingFor: [String] { reasonsMembershipIsUnsettled(ignoring: []).map(\.sentence) }
 
     /// Returns the peers on other machines that still need an invitation from `raftctl invite`.
     ///
@@ -99,7 +99,7 @@ struct MembersStatus {
     ///
     /// The peers in `uninvited` have not run `raftctl join` yet. Delays that are to be expected
     /// until they do are left out.
-    func reasonsMembershipIsUnsettled(ignoring uninvited: [NodeID]) -> [String] {
+    func reasonsMembershipIsUnsettled(ignoring uninvited: [NodeID]) -> [ChangeBlocker] {
         // A peer with a new disk reports its old disk as a foreign peer. While there is a leader,
         // that does not hold up the recovery, so such a report is ignored.
         let relevantReports = reports.filter { report in
@@ -112,24 +112,15 @@ struct MembersStatus {
         let foreignPeers = ForeignPeer.foreignPeerFindings(
             relevantReports.map { ($0.id, $0.foreignPeer) })
         let view = ClusterView(of: states, in: file)
-        return foreignPeers.map(view.verdict.text) + reasonsChangeIsIncomplete(ignoring: uninvited)
-            + misplaced
+        return foreignPeers.map { ChangeBlocker(view.verdict.text(of: $0)) }
+            + reasonsChangeIsIncomplete(ignoring: uninvited)
+            + misplaced.map { ChangeBlocker($0) }
     }
 
     /// Returns the reasons why the membership change is incomplete, or an empty list if it is
     /// complete.
-    private func reasonsChangeIsIncomplete(ignoring uninvited: [NodeID]) -> [String] {
-        guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
-        guard let record else {
-            let silent = desiredMembers.filter { report(of: $0) == nil }
-            return silent.isEmpty
-                ? fileMismatchMessages(ignoring: []) + [
-                    "the cluster is fixed until it has a leader that hears all peers"
-                ]
-                : silent.map {
-                    "the cluster is fixed: \(machineName($0)) does not answer, or runs an earlier version"
-                }
-        }
+    private func reasonsChangeIsIncomplete(ignoring uninvited: [NodeID]) -> [ChangeBlocker] {
+        guard let record else { return reasonsRecordIsMissing.map { ChangeBlocker($0) } }
         let newDisks = reports.filter(hasReplacedDisk)
         let isCommitted = record.votingMembership().isQuorum { id in
             guard let header = report(of: id)?.digest.membershipHeader else { return false }
@@ -141,25 +132,52 @@ struct MembersStatus {
             && isCommitted
         guard !isComplete else { return [] }
         let absent = desiredMembers.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
-        var reasons = absent.filter { !uninvited.contains($0) }.map {
+        var observed = absent.filter { !uninvited.contains($0) }.map {
             "\(machineName($0)) does not answer"
         }
-        if record.ids != desiredMembers { reasons += fileMismatchMessages(ignoring: uninvited) }
-        reasons += reports.compactMap(\.waitingFor)
-            .filter { !isExpectedDelayReason($0, whileAwaiting: uninvited) }
-            .map(machines.replacingIDs).filter { !reasons.contains($0) }
+        if record.ids != desiredMembers { observed += fileMismatchMessages(ignoring: uninvited) }
+        var reasons = observed.map { ChangeBlocker($0) }
+        reasons += reportedBlockers.filter {
+            !isExpected($0, whileAwaiting: uninvited) && !observed.contains($0.sentence)
+        }
         // The operator is asked to stop only one old disk at a time, because the old disks may be
         // the majority.
-        reasons += newDisks.compactMap { adviceToStopReplacedPeer(for: $0.id) }.prefix(1)
+        if let advice = newDisks.compactMap({ adviceToStopReplacedPeer(for: $0.id) }).first {
+            reasons.append(ChangeBlocker(advice))
+        }
         if !hasMajority, !isLeaderHeard {
             reasons.append(
-                "a majority of the members does not answer; start them, or see raftctl recover")
+                ChangeBlocker(
+                    "a majority of the members does not answer; start them, or see raftctl recover")
+            )
         } else if !hasMajority, reasons.isEmpty, newDisks.isEmpty {
-            reasons.append("there is a leader, but too few members answer this machine")
+            reasons.append(
+                ChangeBlocker("there is a leader, but too few members answer this machine"))
         }
         guard reasons.isEmpty, uninvited.isEmpty else { return reasons }
-        return newDisks.map { "the new disk of \(machineName($0.id)) has no vote yet" }
-            + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
+        if newDisks.isEmpty { return [ChangeBlocker("the leader has not finished the change")] }
+        return newDisks.map {
+            ChangeBlocker("the new disk of \(machineName($0.id)) has no vote yet")
+        }
+    }
+
+    private var reasonsRecordIsMissing: [String] {
+        guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
+        let silent = desiredMembers.filter { report(of: $0) == nil }
+        return silent.isEmpty
+            ? fileMismatchMessages(ignoring: []) + [
+                "the cluster is fixed until it has a leader that hears all peers"
+            ]
+            : silent.map {
+                "the cluster is fixed: \(machineName($0)) does not answer, or runs an earlier version"
+            }
+    }
+
+    /// The blockers that the peers report, with machine names instead of ids in their sentences.
+    private var reportedBlockers: [ChangeBlocker] {
+        reports.compactMap(\.waitingFor).map {
+            ChangeBlocker(machines.replacingIDs(in: $0.sentence), code: $0.code, peer: $0.peer)
+        }
     }
 
     /// Returns what to check on the machines that do not answer, as a clause that follows "check".
@@ -176,35 +194,15 @@ struct MembersStatus {
             + "firewall lets UDP port\(ports.count == 1 ? "" : "s") \(ports.joinedAsList(with: "and")) pass"
     }
 
-    /// The end of the text that the leader reports while a new peer is catching up with the log.
-    static let catchingUpSuffix = "is getting the log"
-
-    /// Returns whether `reason` describes a normal step of a membership change, rather than a
-    /// problem.
-    ///
-    /// `reason` is the leader's explanation of why the change has not finished.
-    private static func isNormalMembershipChangeStep(_ reason: String) -> Bool {
-        let steps = [
-            catchingUpSuffix, "has not answered for 2 s yet",
-            "a majority has not saved the members and the log yet",
-        ]
-        return steps.contains(where: reason.hasSuffix)
-    }
-
     /// Returns whether a delay of the membership change is to be expected while the `uninvited`
     /// peers have not joined.
     ///
-    /// `reason` is the leader's explanation of the delay. It is expected if it is a normal step of
-    /// the change, or if it says that an uninvited peer is silent or has an old cluster file. The
-    /// leader sends only text, so any unrecognized text counts as a real problem.
-    private func isExpectedDelayReason(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool
-    {
+    /// It is expected if it is a normal step of the change, or if an uninvited peer is silent or
+    /// has an old cluster file.
+    private func isExpected(_ blocker: ChangeBlocker, whileAwaiting uninvited: [NodeID]) -> Bool {
         guard !uninvited.isEmpty else { return false }
-        return Self.isNormalMembershipChangeStep(reason)
-            || uninvited.contains {
-                reason == "peer \($0) does not answer"
-                    || reason.hasPrefix("peer \($0) has other ids")
-            }
+        let needsInvitation = blocker.code == .silent || blocker.code == .otherIDs
+        return blocker.isNormalStep || needsInvitation && uninvited.contains { $0 == blocker.peer }
     }
 
     /// Whether the caller should also query the peers' state, and store the replies in `states`.
@@ -308,10 +306,8 @@ struct MembersStatus {
         let present = record == nil ? [] : ["the members are \(names)"]
         let done = paint("the members are \(names), as in \(fileName)", .good)
         // The leader may still report a step of the change that has just been completed.
-        let remarks = reports.compactMap(\.waitingFor).filter {
-            !Self.isNormalMembershipChangeStep($0)
-        }.map {
-            paint(machines.replacingIDs(in: $0).printable, .doubtful)
+        let remarks = reportedBlockers.filter { !$0.isNormalStep }.map {
+            paint($0.sentence.printable, .doubtful)
         }
         let advice = checksForSilentMachines().map { [paint("check \($0)", .doubtful)] } ?? []
         let summary = waits.isEmpty ? remarks + advice + [done] : present + waits + advice
@@ -334,7 +330,7 @@ struct MembersStatus {
                 json.write(listsSamePeerIDs(report), "sameIds")
                 json.write(report.digest.membershipHeader?.disk, "disk")
                 json.write(report.digest.membershipHeader?.clusterID, "history")
-                if let remark = report.waitingFor { json.write(remark, "remark") }
+                if let remark = report.waitingFor { json.write(remark.sentence, "remark") }
             }
         }
     }
