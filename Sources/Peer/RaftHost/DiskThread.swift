@@ -188,7 +188,10 @@ private final class DiskJobRunner: @unchecked Sendable {
             try storage.save(change)
             return .writeEnded(.saved(Instant.now - lastWrite))
         } catch {
-            if storage.isFull { return .writeEnded(.full(error.problem)) }
+            if storage.isFull {
+                return .writeEnded(
+                    .full(error.problem, isOutOfDescriptors: error.isOutOfDescriptors))
+            }
             guard storage.saveBlocker != nil else { return .failed(error) }
             blockedChange = change
             return nil
@@ -229,6 +232,10 @@ private final class DiskJobRunner: @unchecked Sendable {
 }
 
 extension StorageError {
+    fileprivate var isOutOfDescriptors: Bool {
+        if case .failed(let error) = self { error.isOutOfDescriptors } else { false }
+    }
+
     fileprivate var isReadOnly: Bool {
         if case .failed(let error) = self { error.number == .readOnlyFileSystem } else { false }
     }

@@ -146,7 +146,7 @@ extension SystemError {
     var isOutOfSpace: Bool { number == .noSpace || number == .quotaExceeded }
 
     /// Whether the process or the system has reached its limit of open files.
-    var isOutOfDescriptors: Bool {
+    package var isOutOfDescriptors: Bool {
         number == .tooManyOpenFiles || number == .tooManyOpenFilesInSystem
     }
 

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftJSON
 internal import RaftWire
 
 /// A change in the state of the data directory, which the host process reports to the server.
@@ -67,13 +66,13 @@ struct DiskHealth: Hashable, Sendable {
 
     /// Records that the disk is full for the given reason, or that it has space again if `reason`
     /// is `nil`.
-    mutating func setFull(_ reason: String?) -> LogLine? {
+    mutating func setFull(_ reason: String?, isOutOfDescriptors: Bool) -> LogLine? {
         guard isFull != (reason != nil) else { return nil }
         isFull.toggle()
         guard let reason else { return .diskHasRoom }
         // Running out of file descriptors blocks a new log file just as a full disk does, but the
         // operator needs different advice.
-        return reason.contains(text: "open files") ? .outOfDescriptors(reason) : .diskFull(reason)
+        return isOutOfDescriptors ? .outOfDescriptors(reason) : .diskFull(reason)
     }
 
     mutating func handle(_ event: DiskEvent, at now: Instant) -> LogLine? {

@@ -35,7 +35,7 @@ package enum WriteOutcome: Hashable, Sendable {
     /// The disk had no space for the log, for the given reason.
     ///
     /// The rest of the change was saved.
-    case full(String)
+    case full(String, isOutOfDescriptors: Bool = false)
 }
 
 /// Decides the order of a server's steps, disk writes and actions, for every program that runs a
@@ -108,9 +108,9 @@ package struct EventLoop<HostedServer: Server>: Sendable {
         case .saved:
             if wasFull { add(.diskFull(nil)) }
             end = groupCommit.endWrite()
-        case .full(let reason):
+        case .full(let reason, let isOutOfDescriptors):
             saveRetryTime = now + .seconds(1)
-            add(.diskFull(reason))
+            add(.diskFull(reason, isOutOfDescriptors: isOutOfDescriptors))
             end = groupCommit.endWriteOnFullDisk()
         }
         if !end.actions.isEmpty { readyActions += end.actions }

@@ -223,7 +223,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .snapshotRestored(let last, let applier):
             finishRestoringSnapshot(last, with: applier?.machine as? Machine, &step)
         case .event(let event): stepNode(event, &step)
-        case .diskFull(let reason): step.log(diskHealth.setFull(reason))
+        case .diskFull(let reason, let isOutOfDescriptors):
+            step.log(diskHealth.setFull(reason, isOutOfDescriptors: isOutOfDescriptors))
         case .disk(let diskEvent): handleDiskEvent(diskEvent, &step)
         case .recordSaved(let failure): finishRecordSave(failure: failure, &step)
         case .configurationRead(let change): reload(change, &step)

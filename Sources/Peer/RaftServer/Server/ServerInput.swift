@@ -44,8 +44,8 @@ package enum ServerInput: Hashable, Sendable {
 
     /// The disk has no space for the log, for the given reason.
     ///
-    /// `nil` means that it has space again.
-    case diskFull(String?)
+    /// `nil` means that it has space again. A lack of file descriptors counts as a full disk too.
+    case diskFull(String?, isOutOfDescriptors: Bool = false)
 
     case disk(DiskEvent)
 
