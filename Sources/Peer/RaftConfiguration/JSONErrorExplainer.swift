@@ -54,7 +54,7 @@ struct JSONErrorExplainer {
     /// It is `nil` if the parser stopped for another reason.
     private var wrongCharacterError: ConfigurationError? {
         if let invalid = bytes[offset...].firstInvalidUTF8,
-            invalid == offset || problem.expected == "text in UTF-8"
+            invalid == offset || problem.kind == .invalidUTF8
         {
             return error(
                 at: invalid, advice: "this character is not in UTF-8: save the file as UTF-8")

@@ -48,7 +48,7 @@ extension JSONParser {
         }
         if let text = String(validating: content, as: UTF8.self) { return text }
         position = start
-        throw syntaxError(expected: "text in UTF-8")
+        throw syntaxError(expected: "text in UTF-8", kind: .invalidUTF8)
     }
 
     /// Parses an escape sequence whose backslash has already been consumed.
@@ -65,7 +65,7 @@ extension JSONParser {
         case UInt8(ascii: "u"):
             position += 1
             return try parseCodePoint()
-        case _: throw syntaxError(expected: "an escape that JSON knows")
+        case _: throw syntaxError(expected: "an escape that JSON knows", kind: .unknownEscape)
         }
         position += 1
         return character
@@ -89,7 +89,7 @@ extension JSONParser {
         var unit: UInt16 = 0
         for index in position..<(position + 4) {
             guard index < bytes.count, let value = bytes[index].hexadecimalValue else {
-                throw syntaxError(expected: "four hexadecimal digits")
+                throw syntaxError(expected: "four hexadecimal digits", kind: .invalidUnicodeEscape)
             }
             unit = unit << 4 | value
         }

@@ -5,6 +5,13 @@ package struct JSONSyntaxError: Error, Hashable, Sendable {
 
     /// A description of what the parser expected at the error's position, such as `a colon`.
     package let expected: String
+
+    /// The kind of the error, or `nil` if it is not one that callers explain in their own words.
+    package let kind: Kind?
+
+    package enum Kind: Hashable, Sendable {
+        case invalidUTF8, unknownEscape, invalidUnicodeEscape, trailingText
+    }
 }
 
 /// A strict JSON parser (RFC 8259) that reports the position of a syntax error.
@@ -50,7 +57,7 @@ package struct JSONParser {
         try parser.scanValue(depth: 0)
         parser.skipSpace()
         guard parser.position == bytes.count else {
-            throw parser.syntaxError(expected: "the end of the file")
+            throw parser.syntaxError(expected: "the end of the file", kind: .trailingText)
         }
         return JSONDocument(bytes: bytes, tokens: parser.tokens)
     }
@@ -180,7 +187,7 @@ extension JSONParser {
     /// Creates a syntax error at the current position.
     ///
     /// This has to be cheap, because anybody can send invalid datagrams.
-    func syntaxError(expected: String) -> JSONSyntaxError {
-        JSONSyntaxError(offset: position, expected: expected)
+    func syntaxError(expected: String, kind: JSONSyntaxError.Kind? = nil) -> JSONSyntaxError {
+        JSONSyntaxError(offset: position, expected: expected, kind: kind)
     }
 }

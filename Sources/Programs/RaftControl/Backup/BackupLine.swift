@@ -84,13 +84,12 @@ extension BackupLine.ParseError {
         // start, a few bytes before the end of the line.
         let stopsNearEnd = bytes.count - offset < 6 && !bytes[offset...].contains(0x7D)
         let isCutOff = offset == bytes.count || stopsNearEnd
-        let isEscape = ["an escape that JSON knows", "four hexadecimal digits"].contains(
-            error.expected)
+        let isEscape = error.kind == .unknownEscape || error.kind == .invalidUnicodeEscape
         let beginsMultilineObject = nonBlank == [UInt8(ascii: "{")] && line.hasTerminator
         if nonBlank.first == UInt8(ascii: "[") || beginsMultilineObject {
             self.init(problem: .singleJSONDocument)
         } else if nonBlank.first == UInt8(ascii: "{"), !line.hasTerminator, isCutOff,
-            error.expected != "the end of the file"
+            error.kind != .trailingText
         {
             self.init(problem: .invalidLine("the file ends in the middle of a line"))
         } else if validUTF8Count < bytes.count {
@@ -99,11 +98,11 @@ extension BackupLine.ParseError {
             )
         } else if isEscape, let start = bytes[..<offset].lastIndex(of: UInt8(ascii: "\\")) {
             let escape = String(decoding: bytes[start...], as: UTF8.self)
-                .prefix(error.expected.hasPrefix("four") ? 6 : 2).prefix { $0 != "\"" }
+                .prefix(error.kind == .invalidUnicodeEscape ? 6 : 2).prefix { $0 != "\"" }
             self.init(
                 #"\#(escape) is no valid escape: write a backslash as \\"#, at: start, in: bytes)
         } else if nonBlank.first == UInt8(ascii: "{") {
-            let expected = error.expected == "the end of the file" ? "the end of the line" : nil
+            let expected = error.kind == .trailingText ? "the end of the line" : nil
             self.init("expected \(expected ?? error.expected)", at: offset, in: bytes)
         } else {
             self.init(problem: .notAnEntry)
