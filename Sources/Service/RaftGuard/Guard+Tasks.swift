@@ -149,7 +149,7 @@ extension Guard {
         releaseAddress(&actions)
         let end = CommandEnd(
             run.exit, because: reason, leavingOthers: run.hasLeftProcessesRunning,
-            cause: run.endCause)
+            cause: run.endCause, unit: run.endedUnit)
         guard plan.hasCleanup, !run.skipsCleanup else { return finishRun(run, end, &actions) }
         phase = .cleaning(run, end, limit: now + GuardPlan.cleanupTimeout)
         actions += [.report(.cleaning(run.term)), .spawn(.cleanup, run.term)]

@@ -47,6 +47,7 @@ extension Guard {
             // right.
             run.exit = end.exit
             run.endCause = end.cause
+            run.endedUnit = end.unit
             beginGracefulStop(
                 run, schedule, because: end.reason, killAt: now + plan.plannedGrace, at: now,
                 &actions

@@ -111,6 +111,7 @@ package struct Guard: Hashable, Sendable {
         ///
         /// Otherwise the text is empty.
         var endCause = ""
+        var endedUnit: CommandEnd.UnitEnd?
         /// Whether the main process exited successfully but left other processes running.
         var hasLeftProcessesRunning = false
         /// When to check next whether a signal such as SIGSTOP has suspended a process of the

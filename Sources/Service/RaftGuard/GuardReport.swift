@@ -146,7 +146,13 @@ extension GuardReport: GuardMessage {
 private func encodedWords(for end: CommandEnd) -> String {
     "\(end.reason.rawValue) \(encodedWord(end.exit))"
         + (end.leftProcessesRunning ? " leaving-others" : "")
+        + encodedWords(for: end.unit)
         + (end.cause.isEmpty ? "" : " \(encodedWord(end.cause))")
+}
+
+private func encodedWords(for unit: CommandEnd.UnitEnd?) -> String {
+    guard let unit else { return "" }
+    return " unit \(encodedWord(unit.name)) \(encodedWord(unit.event)) \(unit.isPlainExit ? 1 : 0)"
 }
 
 private func encodedWord(_ end: ProcessEnd?) -> String {
@@ -180,8 +186,17 @@ extension WordScanner {
         else { return nil }
         let leavesOthers = peek == "leaving-others"
         if leavesOthers { _ = next() }
+        var unit: CommandEnd.UnitEnd?
+        if peek == "unit" {
+            _ = next()
+            guard let name = readText(), let event = readText(), let flag = readUInt32() else {
+                return nil
+            }
+            unit = CommandEnd.UnitEnd(name: name, event: event, isPlainExit: flag == 1)
+        }
         guard let cause = isAtEnd ? "" : readText() else { return nil }
-        let result = CommandEnd(exit, because: reason, leavingOthers: leavesOthers, cause: cause)
+        let result = CommandEnd(
+            exit, because: reason, leavingOthers: leavesOthers, cause: cause, unit: unit)
         return (Term(term), result)
     }
 

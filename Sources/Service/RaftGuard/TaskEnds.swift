@@ -72,10 +72,25 @@ package struct CommandEnd: Hashable, Sendable {
     /// It is empty if ``reason`` needs no further detail.
     package let cause: String
 
+    /// The systemd unit that ended the run, or `nil` if the run ended in another way.
+    package let unit: UnitEnd?
+
+    /// How a systemd unit of the service has ended.
+    package struct UnitEnd: Hashable, Sendable {
+        package let name: String
+
+        /// What happened to the service, as a phrase such as `has stopped`.
+        package let event: String
+
+        /// Whether the exit status says all that ``event`` does.
+        package let isPlainExit: Bool
+    }
+
     package init(
         _ exit: ProcessEnd?, because reason: RunEndReason, leavingOthers: Bool = false,
-        cause: String = ""
+        cause: String = "", unit: UnitEnd? = nil
     ) {
+        self.unit = unit
         self.cause = cause
         self.exit = exit
         self.reason = reason

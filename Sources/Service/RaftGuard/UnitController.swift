@@ -369,7 +369,9 @@ extension UnitController {
                 "ended \(times) times in a row", hasFailed: true, isAlone: isAlone)
         } else if unit.state == .inactive && !unit.hasJob {
             let event = unit.failure.map { "failed (\($0))" } ?? "has stopped"
-            end = unit.makeCommandEnd(event, hasFailed: unit.failure != nil, isAlone: isAlone)
+            end = unit.makeCommandEnd(
+                event, hasFailed: unit.failure != nil, isAlone: isAlone,
+                isPlainExit: unit.failure == "exit-code")
         } else if deadDaemonDetectors[index].isDaemonDead {
             let event = "has no process left, although systemd calls it active"
             end = unit.makeCommandEnd(event, hasFailed: true, isAlone: isAlone)
@@ -397,13 +399,17 @@ extension UnitStatus {
     ///
     /// `event` is a phrase such as `has stopped`. `isAlone` is true if the service has no other
     /// units.
-    fileprivate func makeCommandEnd(_ event: String, hasFailed: Bool, isAlone: Bool) -> CommandEnd {
+    fileprivate func makeCommandEnd(
+        _ event: String, hasFailed: Bool, isAlone: Bool, isPlainExit: Bool = false
+    ) -> CommandEnd {
         // A unit can fail although its main process has not, for example in `ExecStartPre=`.
         let hasFailedElsewhere = hasFailed && exit == .status(0)
+        let end = CommandEnd.UnitEnd(
+            name: name, event: isAlone ? event : "ended, because \(name) \(event)",
+            isPlainExit: isAlone && isPlainExit)
         return CommandEnd(
             hasFailedElsewhere ? .status(1) : exit, because: .itself,
-            cause: (isAlone ? event : "ended, because \(name) \(event)")
-                + ": see journalctl -u \(name)")
+            cause: "\(end.event): see journalctl -u \(name)", unit: end)
     }
 }
 

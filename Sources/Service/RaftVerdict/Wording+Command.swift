@@ -1,6 +1,5 @@
 internal import RaftCommandLine
 internal import RaftClient
-internal import RaftJSON
 package import RaftWire
 
 extension CommandReport {
@@ -12,7 +11,7 @@ extension CommandReport {
         switch state {
         case .idle, .starting, .running, .stopping: reason?.printable ?? repeatedFailureDescription
         case .backingOff:
-            unitFailure.map { "\($0.description): see journalctl -u \($0.unit)" }
+            unitFailureInWords.map { "\($0.description): see journalctl -u \($0.unit)" }
                 ?? "\(exitDescription)\(reason.map { ", \($0.printable)" } ?? "")"
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)"
         case .failingCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
@@ -47,20 +46,13 @@ extension CommandReport {
     /// How a systemd unit of the service has ended, such as `failed 8 times with status 1`, and the
     /// name of that unit.
     ///
-    /// A peer reports both in one text: `it failed (exit-code): see journalctl -u nginx.service`.
-    /// The value is `nil` for any other reason.
-    var unitFailure: (description: String, unit: String)? {
-        guard state == .backingOff, let reason = reason?.printable, reason.hasPrefix("it ") else {
-            return nil
-        }
-        let parts = String(reason.dropFirst("it ".count)).parts(separatedBy: ": see journalctl -u ")
-        guard parts.count == 2 else { return nil }
-        let event = String(parts[0])
-        let unit = String(parts[1])
-        let failed = exits > 1 ? "failed \(exits) times" : "failed"
-        // For other events, such as a daemon that has vanished, the status is only a placeholder.
-        if event == "failed (exit-code)", let lastStatus {
-            return ("\(failed) with status \(lastStatus)", unit)
+    /// The value is `nil` if the service has another problem.
+    var unitFailureInWords: (description: String, unit: String)? {
+        guard state == .backingOff, let unitFailure else { return nil }
+        let unit = unitFailure.unit.printable
+        guard let event = unitFailure.event?.printable else {
+            let failed = exits > 1 ? "failed \(exits) times" : "failed"
+            return (lastStatus.map { "\(failed) with status \($0)" } ?? failed, unit)
         }
         return (exits > 1 ? "\(event) (\(exits) failures in all)" : event, unit)
     }

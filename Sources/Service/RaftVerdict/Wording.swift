@@ -302,7 +302,7 @@ extension Verdict {
     /// The unit's own journal explains such a failure better than that of `raftd`.
     private func unitFailureSentence(on ids: [NodeID]) -> Sentence? {
         guard let command = ids.first.flatMap(view.report(of:))?.command,
-            let failure = command.unitFailure
+            let failure = command.unitFailureInWords
         else { return nil }
         let service = command.unit?.printable ?? "the service"
         return (

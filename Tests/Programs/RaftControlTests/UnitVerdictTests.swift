@@ -29,16 +29,16 @@ struct UnitVerdictTests {
     @Test(
         "the finding for a unit that has ended names the unit, and points to its journal once",
         arguments: [
-            (8, "failed (exit-code)", "failed 8 times with status 1"),
-            (1, "failed (exit-code)", "failed with status 1"),
+            (8, nil, "failed 8 times with status 1"),
+            (1, nil, "failed with status 1"),
             (1, "has no process left", "has no process left"),
             (8, "has no process left", "has no process left (8 failures in all)"),
-        ] as [(UInt64, String, String)])
-    func aFailedUnitPointsToItsJournal(exits: UInt64, event: String, expected: String) throws {
+        ] as [(UInt64, String?, String)])
+    func aFailedUnitPointsToItsJournal(exits: UInt64, event: String?, expected: String) throws {
         var command = CommandReport(
             state: .backingOff, timeInState: .zero, exits: exits, lastStatus: 1)
         command.unit = "nginx"
-        command.reason = "it \(event): see journalctl -u nginx.service"
+        command.unitFailure = UnitFailure(unit: "nginx.service", event: event)
         let verdict = try servingView { $0[0].command = command }.verdict
         let finding = try #require(verdict.findings.first { $0.code == .serviceFails })
         let sentence = verdict.sentence(for: finding)

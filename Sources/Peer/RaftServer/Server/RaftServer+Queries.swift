@@ -319,9 +319,10 @@ extension StateReport {
     /// The steps that shorten a state report until it fits into the reply, in the order in which
     /// they are applied.
     ///
-    /// The first three only shorten a text or drop hints, which cannot mislead a client. From the
-    /// fourth step on, the report is marked with `isShortened`.
+    /// The first four only shorten a text or drop hints, which cannot mislead a client. From the
+    /// fifth step on, the report is marked with `isShortened`.
     fileprivate static let shorteningSteps: [@Sendable (inout StateReport) -> Void] = [
+        { $0.command?.unitFailure = nil },
         { $0.command?.unit = nil },
         { $0.reloadError = $0.reloadError?.truncated(toBytes: 120) },
         { $0.moved = Array($0.moved.prefix(2)) },

@@ -82,6 +82,9 @@ package struct CommandReport: Hashable, Sendable {
     /// The reason why the service cannot be started or stopped, limited to a few dozen bytes.
     package var reason: String?
 
+    /// The parts of ``reason``, if it is about a systemd unit that has ended.
+    package var unitFailure: UnitFailure?
+
     /// How many times in a row the service failed before its current run.
     ///
     /// It is `nil` unless the service is in a crash loop.
@@ -214,6 +217,7 @@ extension CommandReport: WireObject {
         isUnchecked = try fields.flagIfPresent("unchecked")
         lacksGate = try fields.flagIfPresent("lacksGate")
         unit = try fields.textIfPresent("unit")
+        unitFailure = try fields.unitFailure()
         ungatedUnit = try fields.textIfPresent("ungated")
         hasOutdatedGate = try fields.flagIfPresent("oldGate")
         pathThatExposesRoot = try fields.textIfPresent("rootGate")
@@ -244,6 +248,7 @@ extension CommandReport: WireObject {
         fields.writeIfSet(isUnchecked, "unchecked")
         fields.writeIfSet(lacksGate, "lacksGate")
         fields.writeIfPresent(unit, "unit")
+        fields.writeUnitFailure(unitFailure)
         fields.writeIfPresent(ungatedUnit, "ungated")
         fields.writeIfSet(hasOutdatedGate, "oldGate")
         fields.writeIfPresent(pathThatExposesRoot, "rootGate")

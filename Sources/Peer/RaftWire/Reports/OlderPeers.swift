@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftJSON
 
 /// Derives codes from the sentences of peers that are too old to send the codes.
 ///
@@ -26,6 +27,15 @@ enum OlderPeers {
             case _: rest.hasPrefix("has other ids") ? .otherIDs : nil
             }
         return ChangeBlocker(sentence, code: code, peer: code == nil ? nil : peer)
+    }
+
+    /// Reads a sentence such as `it failed (exit-code): see journalctl -u nginx.service`.
+    static func unitFailure(from sentence: String) -> UnitFailure? {
+        let parts = sentence.parts(separatedBy: ": see journalctl -u ")
+        guard parts.count == 2, parts[0].hasPrefix("it ") else { return nil }
+        let event = String(parts[0].dropFirst("it ".count))
+        return UnitFailure(
+            unit: String(parts[1]), event: event == "failed (exit-code)" ? nil : event)
     }
 
     /// Splits `peer 2 does not answer` into the id 2 and `does not answer`.

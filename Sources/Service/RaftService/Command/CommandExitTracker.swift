@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
+internal import RaftWire
 
 /// Records how each run of the service has ended, and decides whether the peer restarts the
 /// service, resigns or exits.
@@ -40,6 +41,9 @@ struct CommandExitTracker: Hashable, Sendable {
     ///
     /// It is `nil` if there is nothing to add to the exit status.
     private(set) var advice: String?
+
+    /// How a systemd unit ended the last run, or `nil` if the run ended in another way.
+    private(set) var unitFailure: UnitFailure?
 
     /// The term in which the last run was stopped because its lease was not renewed in time.
     ///
@@ -111,6 +115,9 @@ struct CommandExitTracker: Hashable, Sendable {
         advice =
             end.isInBackground ? "it goes into the background; start it in the foreground" : nil
         if !end.cause.isEmpty { advice = "it \(end.cause)" }
+        unitFailure = end.unit.map {
+            UnitFailure(unit: $0.name, event: $0.isPlainExit ? nil : $0.event)
+        }
     }
 
     /// Returns how long the service has been up, counted from its start order or from the last

@@ -391,6 +391,7 @@ extension LeaderCommand {
             report.state = .backingOff
             report.timeUntilRestart = nextTry
             report.reason = unkillableProcess ?? exitTracker.advice
+            if unkillableProcess == nil { report.unitFailure = exitTracker.unitFailure }
         case .cannotStart(let failure):
             report.state = .cannotStart
             report.timeUntilRestart = nextTry
