@@ -99,20 +99,22 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: An expired lease has stopped the service on peer {{ $labels.peer }} within the last hour; see raftctl check.
-      # With metrics --here there is no verdict, and a witness looks like a successor. So there, the second part fires
-      # if the drained peers leave only one other.
+      # With metrics --here there is no verdict. So there, the second part fires if the drained peers leave only one
+      # that may lead. Witnesses never lead, so they do not count.
       - alert: RaftSuccessorsDrained
         expr: >
           max by (cluster, exported_cluster) (raft_finding{code="successorsDrained"}) == 1
             or (
-              count by (cluster, exported_cluster) (max by (cluster, exported_cluster, peer) (raft_drained) == 0) == 1
-                and max by (cluster, exported_cluster) (raft_drained) == 1
+              count by (cluster, exported_cluster) (
+                max by (cluster, exported_cluster, peer) (raft_drained unless raft_witness == 1) == 0
+              ) == 1
+                and max by (cluster, exported_cluster) (raft_drained unless raft_witness == 1) == 1
                 unless max by (cluster, exported_cluster) (raft_healthy)
             )
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: Every successor in cluster {{ or $labels.exported_cluster $labels.cluster }} has been drained for an hour; run raftctl undrain.
+          summary: Every successor in cluster {{ or $labels.exported_cluster $labels.cluster }} has been drained for an hour; raftctl state says which machine to undrain.
       - alert: RaftLeaderWarming
         expr: >
           max by (cluster, exported_cluster) (raft_standby_state{state="warming"} == 1

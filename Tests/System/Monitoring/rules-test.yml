@@ -213,8 +213,32 @@ tests:
       - eval_time: 61m
         alertname: RaftSuccessorsDrained
         exp_alerts:
-          - { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: "Every successor in cluster a has been drained for an hour; run raftctl undrain."} }
-          - { exp_labels: {severity: ticket, cluster: c}, exp_annotations: {summary: "Every successor in cluster c has been drained for an hour; run raftctl undrain."} }
+          - { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: "Every successor in cluster a has been drained for an hour; raftctl state says which machine to undrain."} }
+          - { exp_labels: {severity: ticket, cluster: c}, exp_annotations: {summary: "Every successor in cluster c has been drained for an hour; raftctl state says which machine to undrain."} }
+  # In cluster e, the only successor is drained. In f and g, only a witness is.
+  - name: a witness does not count as a successor
+    interval: 1m
+    input_series:
+      - { series: 'raft_drained{cluster="e",peer="1"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="e",peer="2"}', values: 1x65 }
+      - { series: 'raft_drained{cluster="e",peer="3"}', values: 0x65 }
+      - { series: 'raft_witness{cluster="e",peer="1"}', values: 0x65 }
+      - { series: 'raft_witness{cluster="e",peer="2"}', values: 0x65 }
+      - { series: 'raft_witness{cluster="e",peer="3"}', values: 1x65 }
+      - { series: 'raft_drained{cluster="f",peer="1"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="f",peer="2"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="f",peer="3"}', values: 1x65 }
+      - { series: 'raft_witness{cluster="f",peer="3"}', values: 1x65 }
+      - { series: 'raft_drained{cluster="g",peer="1"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="g",peer="2"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="g",peer="3"}', values: 1x65 }
+      - { series: 'raft_witness{cluster="g",peer="2"}', values: 1x65 }
+      - { series: 'raft_witness{cluster="g",peer="3"}', values: 1x65 }
+    alert_rule_test:
+      - eval_time: 61m
+        alertname: RaftSuccessorsDrained
+        exp_alerts:
+          - { exp_labels: {severity: ticket, cluster: e}, exp_annotations: {summary: "Every successor in cluster e has been drained for an hour; raftctl state says which machine to undrain."} }
   - name: a target label "cluster" does not mix two clusters up
     interval: 1m
     input_series:

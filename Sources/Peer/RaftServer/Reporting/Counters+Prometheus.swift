@@ -24,6 +24,9 @@ extension RaftServer {
             "raft_drained", "Whether the peer is drained, and does not lead.",
             node.isDrained ? "1" : "0")
         text.addGauge(
+            "raft_witness", "Whether the peer has priority 0, and only votes.",
+            settings.membership.priority(of: node.id) == 0 ? "1" : "0")
+        text.addGauge(
             "raft_disk_full", "Whether the disk has no room for the log.",
             diskHealth.isFull ? "1" : "0")
         text.addGauge(
