@@ -43,14 +43,19 @@ extension ClusterView {
 
     /// The message for a cluster in which a majority replies, but no peer is willing to lead.
     var noEligiblePeerSentence: Verdict.Sentence {
+        let drained = ids { $0.isDrained && $0.priority != 0 }
+        let orUndrain = drained.isEmpty ? "" : ", or use \(machines.undrainCommand(for: drained))"
         guard !reports.contains(where: { $0.isUnfit && $0.priority != 0 }) else {
-            return ("no peer that may lead can have the floating address", "check their networks")
+            return (
+                "no peer that may lead can have the floating address",
+                "check their networks" + orUndrain
+            )
         }
         let witnesses = reports.count { $0.priority == 0 }
         let start = "start one of the others"
         guard witnesses < reports.count else { return ("only peers of priority 0 are left", start) }
         let cause = "all peers that answer are drained" + (witnesses > 0 ? " or of priority 0" : "")
-        return (cause, "\(start), or use raftctl undrain")
+        return (cause, start + orUndrain)
     }
 
     /// The message for a cluster in which a majority replies, but does not agree on a leader.

@@ -1,6 +1,7 @@
 internal import RaftCommandLine
 internal import Raft
 internal import RaftClient
+internal import RaftConfiguration
 internal import RaftWire
 
 // Puts each finding into words.
@@ -29,9 +30,10 @@ extension Verdict {
         let dmesg = "see dmesg there"
         let restart = view.script.map { "run \($0) stop, and then \($0)" } ?? "restart raftd there"
         let sameCommand = "give raftd the same command there, or priority 0"
-        let retry =
-            "fix the error in the journal there, and then test the fix with raftctl transfer"
-        let repair = "fix that there; if this finding stays, test the fix with raftctl transfer"
+        // Without --to, a transfer would choose a machine on which the service has not failed.
+        let transfer = "raftctl transfer --to \(ids.first.map(view.machines.operand) ?? "MACHINE")"
+        let retry = "fix the error in the journal there, and then test the fix with \(transfer)"
+        let repair = "fix that there; if this finding stays, test the fix with \(transfer)"
         let spread =
             "after raftctl update, invite every machine; otherwise copy the newer file to every machine, and reload"
         let makeRoom = "make room with raftctl delete --prefix"
@@ -80,7 +82,7 @@ extension Verdict {
         case .gateLost:
             (
                 "\(names) \(have) lost the gate of a unit, or the gate does not work, so the unit may run twice",
-                "run raftctl join there to write the gate's drop-in again"
+                "write the gate's drop-in again with \(invitationCommand(for: ids))"
             )
         case .gateOutdated:
             (
@@ -95,7 +97,7 @@ extension Verdict {
         case .ungatedUnit:
             (
                 "the unit on \(names) only pulls in \(detail), which has no gate and may run twice",
-                "name that unit instead, with raftctl update --unit"
+                "name that unit instead, with raftctl update \(view.cluster.shellQuoted) --unit UNIT"
             )
         case .stillStopping:
             (
@@ -261,7 +263,7 @@ extension Verdict {
                     ?? "find out why \(isLoopback ? "a peer" : "the network or a machine") was silent"
             )
         case .successorsDrained, .drained:
-            ("\(names) \(are) drained", "when the work there is done, run raftctl undrain")
+            ("\(names) \(are) drained", undrainAdvice(for: ids))
         case .noSpare: (view.sparePeersDescription, "do not stop any machine")
         case .storeFilling: ("the store has little room left (\(detail))", makeRoom)
         case .sharedHost:
@@ -309,6 +311,19 @@ extension Verdict {
             "\(service) on \(view.machines.namesJoinedByAnd(ids)) \(failure.description)",
             "to see why, run journalctl -u \(failure.unit) there"
         )
+    }
+
+    private func invitationCommand(for ids: [NodeID]) -> String {
+        let hosts = ids.map { view.address(of: $0)?.host.shellQuoted ?? "MACHINE" }
+        return hosts.map { "raftctl invite \(view.cluster.shellQuoted) | ssh \($0) raftctl join" }
+            .joined(separator: " && ")
+    }
+
+    private func undrainAdvice(for ids: [NodeID]) -> String {
+        let command = view.machines.undrainCommand(for: ids)
+        return leaderServiceStatus == .failing
+            ? "the service is down, so if it can run there, run \(command)"
+            : "when the work there is done, run \(command)"
     }
 
     /// Returns advice on how to raise the election timeout to the given value, or `nil` if no value

@@ -70,7 +70,7 @@ struct HealthTests {
         drained.isDrained = true
         let all = [
             (Rig.settings(peers: [witness, Rig.peer(2), Rig.peer(3)]), "has priority 0", ""),
-            (drained, "is drained", ", or use raftctl undrain"),
+            (drained, "is drained", ", or use raftctl undrain 1"),
         ]
         for (settings, reason, remedy) in all {
             var rig = Rig(settings)

@@ -94,7 +94,7 @@ struct ServiceViewTests {
         #expect(
             view.verdict.description.hasSuffix(
                 "; no other peer can start the service (on peers 2 and 3: not found): "
-                    + "fix that there; if this finding stays, test the fix with raftctl transfer"
+                    + "fix that there; if this finding stays, test the fix with raftctl transfer --to 2"
             ))
         #expect(view.verdict.colour == .doubtful)
     }

@@ -97,7 +97,7 @@ struct StateTests {
                  2  127.0.0.1:7002  follower, drained     4       1     1  -             1
                  3  127.0.0.1:7003  follower              4       1     1  -             0
 
-                ! peer 2 is drained: when the work there is done, run raftctl undrain
+                ! peer 2 is drained: when the work there is done, run raftctl undrain 2
                 peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer, \
                 because no other peer would lead
                 """)

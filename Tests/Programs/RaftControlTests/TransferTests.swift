@@ -24,7 +24,7 @@ struct TransferTests {
         #expect(new.transferFailureMessage(after: old, target: NodeID(2)) == nil)
         #expect(
             new.transferFailureMessage(after: old, target: NodeID(3))
-                == "peer 2 leads term 5, and not peer 3; try raftctl transfer again")
+                == "peer 2 leads term 5, and not peer 3; try again with raftctl transfer --to 3")
     }
 
     @Test("a transfer counts as failed if the old leader is elected again in a later term")

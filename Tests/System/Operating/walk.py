@@ -143,7 +143,7 @@ def five_machines(walk):
 def three_machines(walk):
     walk.lead_on(walk.host("db5"))
     said = walk.roll_out("Remove machines")
-    check("run here: raftctl leave web" in said, said)
+    check("run: ssh db4 raftctl leave web" in said, said)
     walk.manual.compare("Remove machines", said, "Stopped")
     walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():

@@ -7,7 +7,7 @@ extension RaftNode {
     fileprivate var electionBlocker: (reason: String, remedy: String)? {
         if !membership.contains(id) { return ("is not a member", "see raftctl members") }
         if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }
-        return isDrained ? ("is drained", "start the others, or use raftctl undrain") : nil
+        return isDrained ? ("is drained", "start the others, or use raftctl undrain \(id)") : nil
     }
 }
 

@@ -163,10 +163,9 @@ extension ClusterView {
         let name = machines.namesJoinedByAnd([preferred.id])
         let subject = current.report?.command == nil ? "the leadership" : "the service"
         let direction = preferred.id == former ? "back to" : "to"
-        let operand = machines.usesHostNames ? name.shellQuoted : "\(preferred.id)"
         return "\(name) is preferred, so \(subject) will move \(direction) \(name) in about "
             + "\(RaftNode.preemptionDelay.components.seconds) s. To prevent that, run: "
-            + "raftctl drain \(operand)"
+            + "raftctl drain \(machines.operand(for: preferred.id))"
     }
 }
 
@@ -179,6 +178,6 @@ extension LeaderAndTerm {
     func transferFailureMessage(after old: LeaderAndTerm, target: NodeID?) -> String? {
         if leader == old.leader { return "\(self) again: the transfer failed; see raftctl state" }
         guard let target, leader != target else { return nil }
-        return "\(self), and not peer \(target); try raftctl transfer again"
+        return "\(self), and not peer \(target); try again with raftctl transfer --to \(target)"
     }
 }

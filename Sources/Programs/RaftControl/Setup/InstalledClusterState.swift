@@ -97,7 +97,8 @@ struct InstalledClusterState {
         if let own = clusterIDs.last, !invitation.clusterIDs.contains(own) {
             return
                 "the invitation is from another cluster that is also named \(name); to give up "
-                + "this machine's data, run raftctl leave \(name), remove \(paths.dataDirectory), and join again"
+                + "the invited machine's data, log in there, run raftctl leave \(name), "
+                + "remove \(paths.dataDirectory), and join again"
         }
         guard let note, invitation.version < note.version else { return nil }
         let isSameCluster =

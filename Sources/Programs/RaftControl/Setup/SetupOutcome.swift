@@ -11,6 +11,12 @@ struct SetupOutcome {
     /// host names.
     let machineName: String
 
+    /// This machine's host name or address, quoted for a shell.
+    ///
+    /// `join` usually runs through `ssh`, so its advice is read on the inviting machine. A command
+    /// without the host would act on that machine.
+    var host = "MACHINE"
+
     /// Whether the new cluster file lists this machine's peer.
     var isListed = true
 
@@ -105,7 +111,8 @@ struct SetupOutcome {
         let order =
             restartKeys.contains(where: Self.timingKeys.contains)
             ? "in the order that raftctl update has printed; raftctl state names the next machine."
-            : "on one machine at a time, the leader last: systemctl restart raftd@\(paths.name)"
+            : "on one machine at a time, the leader last. Unless you are running the commands that "
+                + "raftctl update has printed, run: ssh \(host) systemctl restart raftd@\(paths.name)"
         return "The change of \(changes.joinedAsList(with: "and")) needs a restart, \(order)"
     }
 
@@ -113,6 +120,6 @@ struct SetupOutcome {
         guard !isListed else { return nil }
         return
             "\(paths.clusterFile) no longer lists this machine. When raftctl members --wait has returned, "
-            + "run here: raftctl leave \(paths.name)"
+            + "run: ssh \(host) raftctl leave \(paths.name)"
     }
 }

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftResources
@@ -18,6 +19,9 @@ extension SetupOutcome {
         self.init(
             paths: facts.paths, id: id, machineName: MachineNames(file).namesJoinedByAnd([id]),
             isListed: file.peer(id) != nil)
+        if let address = file.peer(id)?.address ?? view?.address(of: id) {
+            host = address.host.shellQuoted
+        }
         guard let peer = facts.peer else { return }
         wasPeerRunning = true
         isServiceOutdated = peer.service != facts.configuredService
