@@ -216,3 +216,17 @@ extension ClusterView {
         )
     }
 }
+
+extension Verdict {
+    /// The message with which `raftctl wait --ready` succeeds.
+    ///
+    /// An earlier failure on every follower does not hold up a rolling restart, or nobody could
+    /// roll out the fix. However, such a cluster must not be called ready.
+    package var readinessMessage: String {
+        let lacksSuccessor =
+            view.serviceName != nil && view.sparePeerCount > 0 && view.serviceSuccessors.isEmpty
+        return lacksSuccessor
+            ? "you may restart a follower of \(view.cluster), but not its leader: \(summaryWithCause)"
+            : "\(view.cluster) is ready: \(summaryWithCause)"
+    }
+}

@@ -14,12 +14,12 @@ extension Flag {
     fileprivate static let here = Flag(
         "--here", .optional("ID"), "wait until this machine's peer holds the lease")
     fileprivate static let ready = Flag(
-        "--ready", "wait until the cluster can lose any one peer (default --timeout 60s)")
+        "--ready", "wait until a rolling restart may go on (default --timeout 60s)")
 }
 
 extension Command {
-    /// The `raftctl wait` command, which waits until there is a leader, or with `--ready` until the
-    /// cluster can lose any one peer.
+    /// The `raftctl wait` command, which waits until there is a leader, or with `--ready` until a
+    /// rolling restart may go on.
     static let wait = Command(
         syntax: CommandSyntax(
             "wait", "wait until a majority agrees on a leader",
@@ -33,11 +33,14 @@ extension Command {
                 ID.
 
                 Use --ready between the steps of a rolling restart. It waits until the service runs
-                and the cluster can lose any one peer. This means that every member answers, votes
-                and has caught up with the Raft log, that the members are not changing, and that
-                every standby is ready. If the time runs out, it prints what is missing. Without
-                --timeout, it allows extra time for the longest stop and the longest start of the
-                service, but only for one of each.
+                and every member answers, votes and has caught up with the Raft log. The members
+                must not be changing, and every standby must be ready. If the time runs out, it
+                prints what is missing. Without --timeout, it allows extra time for the longest stop
+                and the longest start of the service, but only for one of each.
+
+                --ready does not prove that the service works on another machine. If the service has
+                failed on the followers earlier, it warns you but exits with 0, so that you can roll
+                out the fix. To test the followers, use raftctl rehearse.
                 """,
             flags: [.termAfter, .excludedLeader, .here, .ready],
             examples: [
@@ -88,8 +91,7 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Runs `wait --ready`, which returns once the service runs and the cluster can lose any one
-    /// peer.
+    /// Runs `wait --ready`, which returns once the service runs and every member has caught up.
     fileprivate func waitUntilReady() throws -> ExitStatus {
         if let other = [Flag.termAfter, .excludedLeader, .here].first(where: arguments.has) {
             throw arguments.usageError(
@@ -123,7 +125,7 @@ extension CommandContext {
         }
         try printLeader(agreedLeader, client)
         if !isJSON {
-            console.printNotice("\(view.cluster) is ready: \(view.verdict.summaryWithCause)")
+            console.printNotice(view.verdict.readinessMessage)
         }
         return .done
     }
