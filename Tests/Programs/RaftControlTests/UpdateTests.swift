@@ -165,89 +165,148 @@ struct UpdateTests {
                 == ["Removed: db3", "Removed: --grace 5", "Added: db4"])
     }
 
-    /// Returns an abbreviated form of the commands that `update` prints on db1.
+    @Test(
+        "the way back that raftctl update prints restores the earlier settings",
+        arguments: [
+            "--unit a; --unit b --unit c", "--unit a; -- sleep 1", "-- sleep 1; --unit a",
+            "; --unit a",
+            "--unit a; --check-command x --grace 5",
+            "--unit a --check-command x; --without check-command",
+            "--floating-ip 10.0.1.9; --check-command x", "--witness db3; --witness db2",
+            "--prefer db1; --prefer db2",
+            "; db1 db2 db4 --prefer db4 --port 7002 --election-timeout 1s",
+        ])
+    func wayBack(_ steps: String) throws {
+        let old = try files(String(steps.prefix { $0 != ";" }))
+        let back = try files(steps).argumentsToRevert(to: old).joined(separator: " ")
+        #expect(try files("\(steps); \(back)").shellArguments == old.shellArguments)
+    }
+
+    /// Returns the instructions that `update` prints on db1, for a cluster with a working service.
     ///
-    /// By default, db2 is the leader.
-    private func commands(
-        _ words: String, outdated: [UInt64] = [],
-        _ responses: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)]
-    ) throws -> String {
+    /// By default, db2 is the leader, and every peer needs a restart.
+    private func rollout(
+        _ words: String = "", outdated: [UInt64] = [1, 2, 3],
+        _ responses: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)],
+        change: (inout StateReport) -> Void = { _ in }
+    ) throws -> RolloutInstructions {
         let old = try file(files("").clusterFileText)
         let peers = zip(old.peers, responses).map {
             PeerView(peer: $0, status: $1.status(of: $0.id))
         }
-        let rollout = try RolloutInstructions(
-            name: "web", ownID: NodeID(1),
-            view: ClusterView(cluster: "web", peers: peers).withModifiedReports {
-                $0.configuration = old.digest
-            },
-            file: file(files("; \(words)").clusterFileText),
-            peersNeedingRestart: outdated.map { NodeID($0) })
-        return ["invite web | ", "--cluster web ", "raftctl ", "ssh ", "systemctl ", " raftd@web"]
-            .reduce(rollout.commands.joined(separator: "; ")) { $0.replacing($1, with: "") }
+        let view = ClusterView(cluster: "web", peers: peers).withModifiedReports {
+            $0.configuration = old.digest
+            $0.command = CommandReport(
+                state: $0.isLeader ? .running : .idle, timeInState: .seconds(60))
+            change(&$0)
+        }
+        let plan = try RolloutPlan(
+            ownID: NodeID(1), view: view, file: file(files("; \(words)").clusterFileText),
+            peersNeedingRestart: outdated.map { NodeID($0) }, hasService: true)
+        return RolloutInstructions(name: "web", plan: plan)
     }
 
-    @Test(
-        "while a member is down, the rollout commands wait only for a leader, not for full readiness"
-    )
-    func oneDown() throws {
-        #expect(
-            try commands("", outdated: [1, 2, 3], [.leads(1), .follows(1, 1), .nothing])
-                == "db2 join; db3 join; db2 restart && wait; restart && wait")
-    }
-
-    @Test("the rollout commands for a changed service restart the leader last")
+    @Test("the leader restarts only after the new service has worked on another machine")
     func newService() throws {
         #expect(
-            try commands("", outdated: [1, 2, 3]) == """
-                db2 join; db3 join; restart && wait --ready; db3 restart && wait --ready; db2 restart && wait --ready
-                """)
+            try rollout().abbreviated == [
+                "db2 join, db3 join, restart, ready, db3 restart, ready, drain db2, undrain db2, ready, db2 restart, ready",
+                "undrain db2",
+            ])
     }
 
-    @Test(
-        "the rollout commands update the leader first, so that a bad health check is rejected before it spreads"
-    )
+    @Test("the leader is invited first, so that a bad health check is refused before it spreads")
     func leaderFirst() throws {
         #expect(
-            try commands("", [.follows(3, 1), .follows(3, 1), .leads(1)])
-                == "db3 join; db2 join; wait --ready")
+            try rollout(outdated: [], [.follows(3, 1), .follows(3, 1), .leads(1)]).abbreviated == [
+                "db3 join, db2 join, ready"
+            ])
     }
 
-    @Test(
-        "the rollout commands drain the followers during the leader's restart only if the leader is the preferred peer",
-        arguments: [
-            ("db2", "drain db1; drain db3; db2 restart && wait; undrain db1; undrain db3; wait"),
-            ("db3", "db2 restart && wait"),
-        ])
-    func preferredLeader(_ preferred: String, _ last: String) throws {
-        let followers = "restart && wait --ready; db3 restart && wait --ready"
+    @Test("a silent machine has a line of its own, and gets no check that the leader refuses")
+    func oneDown() throws {
+        var rollout = try rollout("", [.follows(2, 1), .leads(1), .nothing])
         #expect(
-            try commands("--prefer \(preferred)", outdated: [1, 2, 3])
-                == "db2 join; db3 join; \(followers); \(last) --ready")
+            rollout.abbreviated == [
+                "db2 join, restart, wait, drain db2, undrain db2, wait, db2 restart, wait",
+                "undrain db2", "db3 join, db3 restart",
+            ])
+        rollout.hasCheck = true
+        #expect(rollout.abbreviated.last == "db2 join, db3 join, db3 restart")
     }
 
-    @Test(
-        "the rollout commands for a new election timeout restart the leader as soon as it would complete a majority"
-    )
+    @Test("a preferred leader gets the service back, and only commands are indented")
+    func preferredLeader() throws {
+        var rollout = try rollout("--prefer db2")
+        rollout.revertingArguments = ["--unit a"]
+        #expect(
+            rollout.abbreviated[0].hasSuffix(
+                "undrain db2, ready, db2 restart, ready, transfer --to db2, ready"))
+        let remarks = rollout.lines.filter { !$0.hasPrefix(" ") }
+        #expect(remarks.contains { $0.contains("will start twice") })
+        #expect(remarks.last?.hasSuffix(": raftctl update web --unit a") == true)
+    }
+
+    @Test("a follower that becomes preferred restarts before it can take over")
+    func preferredFollower() throws {
+        #expect(
+            try rollout("--prefer db3").abbreviated == [
+                "drain db3, db2 join, db3 join, undrain db3, db3 restart, ready, restart, ready, "
+                    + "drain db2, undrain db2, ready, db2 restart, ready", "undrain db3",
+                "undrain db2",
+            ])
+    }
+
+    @Test("nothing is drained without a successor, or if the service is broken already")
+    func nothingToMove() throws {
+        #expect(
+            try rollout("--witness db1 --witness db3", outdated: [2]).abbreviated == [
+                "db2 join, db3 join, db2 restart, ready"
+            ])
+        let restarts = "db2 join, db3 join, restart, wait, db3 restart, wait, db2 restart, wait"
+        #expect(try rollout { $0.isDrained = !$0.isLeader }.abbreviated == [restarts])
+        #expect(
+            try rollout { $0.command?.state = .cannotStart }.abbreviated == [restarts + ", ready"])
+    }
+
+    @Test("if the leader leaves, every machine that may have taken over is drained in its turn")
+    func leavingLeader() throws {
+        #expect(try rollout("db1 db3").abbreviated.dropFirst() == ["undrain db1", "undrain db3"])
+    }
+
+    @Test("with a new timing, the leader restarts as soon as it would complete a majority")
     func newTiming() throws {
         #expect(
-            try commands("db1 db2 db3 db4 --election-timeout 1s") == """
-                db2 join; db3 join; db4 join; drain db1; drain db3; restart; db2 restart && wait; db3 restart; \
-                undrain db1; undrain db3; members --wait; wait --ready
-                """)
+            try rollout("db1 db2 db3 db4 --election-timeout 1s", outdated: []).abbreviated == [
+                "db2 join, db3 join, db4 join, drain db1, drain db3, restart, db2 restart, wait, "
+                    + "db3 restart, undrain db1, undrain db3, members --wait, ready", "undrain db1",
+                "undrain db3",
+            ])
     }
 
-    @Test(
-        "the rollout commands remove a machine with raftctl leave, or with raftctl recover if no majority is reachable"
-    )
+    @Test("a machine is removed with leave, or with recover if no majority is reachable")
     func removal() throws {
+        func commands(_ responses: Saying...) throws -> [String] {
+            try rollout("db1", outdated: [], responses).abbreviated
+        }
         #expect(
-            try commands("db1", [.leads(1), .follows(1, 1), .nothing])
-                == "db2 join; members --wait; wait --ready; db2 leave web")
-        #expect(
-            try commands("db1", [.stands(1), .nothing, .refuses])
-                == "recover --gone db2,db3; wait --ready")
-        #expect(
-            try commands("db1", [.leads(1), .refuses, .refuses]) == "members --wait; wait --ready")
+            try commands(.leads(1), .follows(1, 1), .nothing) == [
+                "db2 join, members --wait, ready, db2 leave web"
+            ])
+        #expect(try commands(.stands(1), .nothing, .refuses) == ["recover --gone db2,db3, ready"])
+        #expect(try commands(.leads(1), .refuses, .refuses) == ["members --wait, ready"])
+    }
+}
+
+extension RolloutInstructions {
+    /// The command lines without the words that they all share, and with a comma for each `&&`.
+    fileprivate var abbreviated: [String] {
+        let omitted = [
+            "invite web | ", "--cluster web ", "raftctl ", "ssh ", "systemctl ", " raftd@web",
+            "wait --",
+        ]
+        return commands.map { line in
+            omitted.reduce(line.replacing(" && ", with: ", ")) { $0.replacing($1, with: "") }
+        }
     }
 }

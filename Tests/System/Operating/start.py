@@ -138,7 +138,7 @@ class Start:
         """Types a line; the test takes the part of ssh."""
         if loop := re.fullmatch(r"for m in (.*); do (.*); done", line):
             return "".join(self.type_line(host, loop[2].replace("$m", name)) for name in loop[1].split())
-        if line.startswith("ssh ") and " && " in line:
+        if "ssh " in line and " && " in line:
             return "".join(self.type_line(host, part) for part in line.split(" && "))
         if not (remote := re.fullmatch(r"(?:(.*) \| )?ssh (\S+) (.*)", line)):
             # The default timeouts are too short for a machine that is building beside this test.

@@ -114,7 +114,7 @@ extension CommandContext {
         else { return }
         var remedy =
             "Correct it on the inviting machine with raftctl update \(installation.paths.name) "
-            + "--check-command COMMAND, and invite again"
+            + "--check-command COMMAND, and run the commands that it prints"
         if report == nil {
             remedy += ". If the check works on the leader, repair or stop the service here instead"
         }

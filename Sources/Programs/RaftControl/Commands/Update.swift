@@ -46,8 +46,9 @@ extension Command {
                 units. On a witness, which never runs the service, it also stops them.
 
                 It restarts nothing. Instead, it prints the commands that invite the other machines
-                again and restart the peers that need it. With --json, it prints the fields changed
-                and needsRestart.
+                again and restart the peers that need it, and how to go back. Unless the timing
+                changes, those commands try a new service on another machine before they restart the
+                leader. With --json, it prints the fields changed and needsRestart.
 
                 A new floating address must be unused, and a new health check must pass if the
                 service runs here. If update refuses a change, it leaves the machine as it was.
@@ -154,9 +155,7 @@ extension CommandContext {
         case .skip(let reason):
             lines = ["The new health check is untried, because \(reason)."]
             if !trial.isWaived, !trial.canCheckPassHere {
-                lines.append(
-                    HealthCheckTrial.adviceForDeferredTrial(
-                        cluster: installation.paths.name, oldCheck: oldService.options.check))
+                lines.append(HealthCheckTrial.adviceForDeferredTrial)
             }
         case .run:
             if let failure = try installation.runHealthCheck(
@@ -207,9 +206,15 @@ extension CommandContext {
             || earlierOutcome.isServiceOutdated
         let peersToRestart = setup.peersToRestart(
             replacing: oldConfiguration, isServiceNew: isServiceNew, outcome, view)
+        let rolloutPlan = RolloutPlan(
+            ownID: outcome.id, view: view, file: setup.configuration,
+            peersNeedingRestart: peersToRestart, hasService: !files.service.raftdArguments.isEmpty)
         let rollout = RolloutInstructions(
-            name: installation.paths.name, ownID: outcome.id, view: view, file: setup.configuration,
-            peersNeedingRestart: peersToRestart, isCheckWaived: arguments.has(.untriedCheck))
+            name: installation.paths.name, plan: rolloutPlan,
+            isCheckWaived: arguments.has(.untriedCheck),
+            hasCheck: files.service.options.check != nil,
+            revertingArguments: setup.files.argumentsToRevert(to: old.withRunningService(on: facts))
+        )
 
         // Print what has changed, and what is left to do.
         let differences = outcome.isChanged ? outcome.differences : ["Nothing differs."]
@@ -246,23 +251,10 @@ extension CommandContext {
         if !outcome.wasPeerRunning {
             lines.append("The peer is stopped here; run systemctl start raftd@\(rollout.name)")
         }
-        lines += rollout.silentHosts.map {
-            "\($0) does not answer, so a restart can cost the majority. When it is back, invite it."
-        }
-        let blocked = rollout.view.peersPossiblyBehindFirewall(among: rollout.view.members)
-        if !blocked.isEmpty, !rollout.silentHosts.isEmpty {
-            let names = rollout.view.machines.namesJoinedByAnd(blocked)
-            lines.append("If raftd is running on \(names), check the firewall there.")
-        }
-        if !rollout.lostMembers.isEmpty {
-            lines.append(
-                "There is no majority. Recover only if the silent machines are off. Otherwise "
-                    + "the service runs twice."
-            )
-        }
-        if outcome.isChanged || outcome.needsRestart || rollout.view.membersDifferFromFile {
+        lines += rollout.warnings
+        if outcome.isChanged || outcome.needsRestart || rollout.plan.view.membersDifferFromFile {
             lines += [isDryRun ? "You would then run:" : "Next, run:", ""]
-            lines += rollout.commands.map { "  \($0)" }
+            lines += rollout.lines
         }
         return lines
     }

@@ -87,17 +87,8 @@ struct HealthCheckTrial {
         )
     }
 
-    /// Returns the advice that `raftctl update` prints if it cannot test a new health check on this
-    /// machine.
-    ///
-    /// The check is then tested later, when the operator runs `raftctl join` on the leader. The
-    /// advice explains how to correct the check, or go back to `oldCheck`, if that test fails.
-    static func adviceForDeferredTrial(cluster: String, oldCheck: String?) -> String {
-        let revert =
-            oldCheck.map { "--check-command \($0.shellQuoted)" } ?? "--without check-command"
-        return "When you invite the leader, its join tries the check if it can. If that join "
-            + "refuses it, skip the remaining "
-            + "commands, and correct it here: raftctl update \(cluster) --check-command COMMAND. "
-            + "To go back instead: raftctl update \(cluster) \(revert)"
-    }
+    /// The advice that `raftctl update` prints if it cannot test a new health check on this machine.
+    static let adviceForDeferredTrial =
+        "The leader's join tries the check if it can. If it refuses the check, the commands below "
+        + "stop there. Then restart nothing, and run update here again with a corrected check."
 }
