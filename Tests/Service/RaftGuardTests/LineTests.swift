@@ -31,6 +31,11 @@ struct LineTests {
             .lingers(Term(7), because: "process 8 (é) waits"), .suspended(process: 812),
             .suspended(process: nil),
             .crashed(Term(7), CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")),
+            .ended(
+                Term(7),
+                CommandEnd(
+                    .status(1), because: .itself, cause: "a b",
+                    unit: .init(name: "a.service", event: "has stopped", isPlainExit: true))),
             .checked(.passing),
             .checked(.failing(inARow: 3, .ended(.status(1)))),
             .checked(.failing(inARow: 1, .tookTooLong)),
