@@ -73,6 +73,13 @@ struct SnapshotScheduleTests {
         #expect(rig.server.node.snapshot == Snapshot(last: entries[1].position, data: large + [8]))
         #expect(rig.server.node.log.entries == [entries[2]])
     }
+
+    @Test("the error's text does not decide whether the disk is full", arguments: [true, false])
+    func outOfDescriptors(isOutOfDescriptors: Bool) {
+        var rig = Rig()
+        rig.take(.diskFull("/srv/open files/log", isOutOfDescriptors: isOutOfDescriptors))
+        #expect(rig.messages(of: isOutOfDescriptors ? "outOfDescriptors" : "diskFull").count == 1)
+    }
 }
 
 @Suite("A data directory that is unwritable or was lost")

@@ -74,6 +74,7 @@ struct HealthTests {
         ]
         for (settings, reason, remedy) in all {
             var rig = Rig(settings)
+            #expect(rig.metric("raft_witness") == (settings.isDrained ? "0" : "1"))
             rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
             rig.run(for: .milliseconds(10_900))
             #expect(

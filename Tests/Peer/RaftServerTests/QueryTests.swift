@@ -51,6 +51,7 @@ struct QueryTests {
             let report = transfer(&rig, to: 2, from: client)
             #expect(report?.isAccepted == isTaken)
             #expect((report?.reason == nil) == isTaken)
+            #expect(report?.code == (isTaken ? nil : .notLocal))
             #expect((rig.server.node.lease(at: rig.now) == nil) == isTaken)
         }
     }
