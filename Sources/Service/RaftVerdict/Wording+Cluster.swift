@@ -226,7 +226,7 @@ extension Verdict {
         let lacksSuccessor =
             view.serviceName != nil && view.sparePeerCount > 0 && view.serviceSuccessors.isEmpty
         return lacksSuccessor
-            ? "you may restart a follower of \(view.cluster), but not its leader: \(summaryWithCause)"
+            ? "the peers of \(view.cluster) have caught up: \(summaryWithCause)"
             : "\(view.cluster) is ready: \(summaryWithCause)"
     }
 }
