@@ -255,6 +255,7 @@ extension Probe: WireObject {
         requestsLinkCheck = try fields.flagIfPresent("checkLinks")
         release = try fields.leaseRelease()
         hasCommand = try fields.flagIfPresent("hasCommand")
+        recentRuns = try fields.recentRuns()
         rememberedTerm = try fields.numberIfPresent("remembered")
     }
 
@@ -265,6 +266,7 @@ extension Probe: WireObject {
         fields.writeIfSet(requestsLinkCheck, "checkLinks")
         if let release { try fields.write(release, "release") }
         fields.writeIfSet(hasCommand, "hasCommand")
+        if let recentRuns { try fields.write(recentRuns, "runs") }
         try fields.writeIfPresent(rememberedTerm, "remembered")
     }
 }
@@ -282,6 +284,7 @@ extension Probe.Reply: WireObject {
         hasWholeLog = try fields.contains("wholeLog") ? fields.flag("wholeLog") : nil
         opposesRecovery = try fields.flagIfPresent("opposesRecovery")
         hasCommand = try fields.flagIfPresent("hasCommand")
+        recentRuns = try fields.recentRuns()
         ledTerm = try fields.numberIfPresent("led")
         release = try fields.leaseRelease()
     }
@@ -297,6 +300,7 @@ extension Probe.Reply: WireObject {
         if let hasWholeLog { fields.write(hasWholeLog, "wholeLog") }
         fields.writeIfSet(opposesRecovery, "opposesRecovery")
         fields.writeIfSet(hasCommand, "hasCommand")
+        if let recentRuns { try fields.write(recentRuns, "runs") }
         try fields.writeIfPresent(ledTerm, "led")
         if let release { try fields.write(release, "release") }
     }

@@ -34,10 +34,10 @@ public struct AppendEntries: Hashable, Sendable {
 
     /// Where the service has last worked and failed.
     ///
-    /// Only a heartbeat has room for this value.
+    /// Only an empty request has room for this value.
     package var recentRuns: RecentRuns?
 
-    package var isHeartbeat: Bool { entries.isEmpty && snapshot == nil }
+    package var isEmpty: Bool { entries.isEmpty && snapshot == nil }
 
     /// Creates an AppendEntries request.
     public init(

@@ -29,6 +29,9 @@ public struct Probe: Hashable, Sendable {
     /// Whether the sender is configured to run a service when it is the leader.
     package var hasCommand = false
 
+    /// The failed runs of the service, from a leader that is about to exit.
+    package var recentRuns: RecentRuns?
+
     /// Whether the receiver should test its links to the other peers.
     package var requestsLinkCheck = false
 
@@ -89,6 +92,9 @@ public struct Probe: Hashable, Sendable {
 
         /// Whether the replying peer is configured to run a service when it is the leader.
         package var hasCommand = false
+
+        /// The failed runs of the service, if one of them was on the probing peer.
+        package var recentRuns: RecentRuns?
 
         /// The latest term that the replying peer has led since it last started.
         ///

@@ -187,12 +187,32 @@ struct ServiceMoveTests {
         #expect(!stage.isDrained)
     }
 
-    @Test("a drain that was never confirmed is lifted, because it may have arrived")
+    @Test("a drain goes on although its reply was lost, and its election is slow")
     func lostReplies() throws {
         var stage = try Stage { $0.losesReplies = true }
-        stage.run(for: 20)
-        #expect(stage.outcome?.isSuccess == false)
-        #expect(!stage.isDrained)
+        stage.change(1) { $0.role = .follower }
+        stage.run(for: 6)
+        stage.start(on: 2)
+        stage.prove(on: 2)
+        stage.run(for: 1)
+        #expect(stage.outcome?.ending == .proven)
+    }
+
+    @Test("a run whose check is failing when the time runs out does not count as starting")
+    func failingAtTimeout() throws {
+        var stage = try Stage(timeout: .seconds(2))
+        stage.start(on: 2)
+        stage.change(2) { $0.command?.state = .failingCheck }
+        stage.run(for: 6)
+        #expect(stage.hasAskedForReturn)
+    }
+
+    @Test("the return does not stop an untried run for a standby that is still warming up")
+    func warmingOrigin() throws {
+        var stage = try Stage(.visit(NodeID(2)))
+        stage.change(1) { $0.command?.reportedHealth?.readiness = .warming }
+        stage.failOnFirstSuccessor()
+        #expect(!stage.hasAskedForReturn)
     }
 
     @Test("a visit holds off preemption, returns at the first failure, and never drains")

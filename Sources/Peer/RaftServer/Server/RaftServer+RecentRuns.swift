@@ -5,6 +5,9 @@ package import RaftWire
 //
 // A message without that field means that the service works on its sender. So a healthy cluster
 // sends nothing extra, and a leader of an older release counts as working.
+//
+// Under `--on-exit exit`, a leader may exit without a successor, and be elected again. It leaves the
+// value with its followers in a last probe, and gets it back in the replies to its first one.
 extension RaftServer {
     /// Adds this peer's failed or proven runs to those of the earlier leaders.
     ///
@@ -41,12 +44,16 @@ extension RaftServer {
         guard node.recentRuns != nil || lacksCommand else { return }
         switch message {
         case .appendEntries(let request)
-        where request.term >= node.durable.term && request.isHeartbeat:
+        where request.term >= node.durable.term && request.isEmpty:
             node.recentRuns = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
         // The request of a dead leader was prepared in advance, and knows less than its heartbeats.
         case .timeoutNow(let request)
         where request.term == node.durable.term && !request.isLeaderDead:
             node.recentRuns = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
+        case .probe(let probe) where probe.term == node.durable.term:
+            node.recentRuns = probe.recentRuns ?? node.recentRuns
+        case .probeReply(let reply) where node.recentRuns == RecentRuns():
+            node.recentRuns = reply.recentRuns ?? node.recentRuns
         default: break
         }
     }

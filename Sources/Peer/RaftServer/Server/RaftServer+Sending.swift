@@ -77,12 +77,16 @@ extension RaftServer {
         switch memoryTracker.attachRememberedTerm(to: message, for: peer, at: now) {
         case .probe(var probe):
             probe.hasCommand = settings.hasCommand == true
+            if node.isLeader, isStopping { probe.recentRuns = recentRunsToSend }
             return .probe(probe)
         case .probeReply(var reply):
             membersPolicy.annotateProbeReply(&reply, of: node, at: now)
             reply.hasCommand = settings.hasCommand == true
+            if node.recentRuns?.failedPeers.contains(peer) == true {
+                reply.recentRuns = node.recentRuns
+            }
             return .probeReply(reply)
-        case .appendEntries(var request) where request.isHeartbeat:
+        case .appendEntries(var request) where request.isEmpty:
             request.recentRuns = recentRunsToSend
             return .appendEntries(request)
         case .timeoutNow(var request) where !request.isLeaderDead:

@@ -91,7 +91,8 @@ package struct ServiceHealthTracker: Hashable, Sendable {
     /// Handles a unit that is waiting to be started by systemd.
     ///
     /// With a health check, each start needs its own proof. Without one, the unit may be a periodic
-    /// worker that has exited with 0, so its trial continues. A crash arrives as `.failed`.
+    /// worker that has exited with 0, so its trial continues until its next start. A crash arrives
+    /// as `.failed`.
     private mutating func handleActivation(at now: Instant) {
         guard !hasCheck, let trialStart else { return endRun() }
         let hasEndedAtOnce = isRunning && now < trialStart + Self.shortestPeriodicRun

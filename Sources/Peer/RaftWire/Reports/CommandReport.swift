@@ -44,7 +44,7 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the service works on this peer, and whether the peer could take it over.
     package var health: ServiceHealth { reportedHealth ?? ServiceHealth(derivedFrom: self) }
 
-    /// The health as the peer sent it, or `nil` if the peer runs an earlier release.
+    /// The health as the peer sent it, or `nil` from an earlier release or in a shortened reply.
     package var reportedHealth: ServiceHealth?
 
     /// The name of the service's systemd unit, such as `nginx`.

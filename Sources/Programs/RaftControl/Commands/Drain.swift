@@ -63,7 +63,7 @@ extension Command {
             // The peer may have become leader since it reported its state.
             if reply.leader != id {
                 let machines = MachineNames(client.configuration)
-                return try context.printOutcomeAndLeader(
+                return context.printOutcomeAndLeader(
                     "\(machines.namesJoinedByAnd([id])) is drained", reply, machines)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
@@ -89,7 +89,7 @@ extension Command {
         let id = try context.peerToDrainOrUndrain(client)
         let reply = try context.sendAndThrowIfRefused(.undrain, to: id, client)
         let machines = MachineNames(client.configuration)
-        return try context.printOutcomeAndLeader(
+        return context.printOutcomeAndLeader(
             "\(machines.namesJoinedByAnd([id])) may lead", reply, machines)
     }
 }
@@ -111,13 +111,11 @@ extension CommandContext {
     /// peer's reply.
     fileprivate func printOutcomeAndLeader(
         _ outcome: String, _ reply: ControlReply, _ machines: MachineNames
-    ) throws
-        -> ExitStatus
-    {
+    ) -> ExitStatus {
         let leader =
             reply.leader.map { "; \(machines.describe(.init(leader: $0, term: reply.term)))" }
             ?? ""
-        try console.write(outcome + leader + "\n")
+        try? console.write(outcome + leader + "\n")
         return .done
     }
 }

@@ -33,7 +33,7 @@ struct Drain {
     /// failed, the drain counts as a success.
     func handOver() throws -> String {
         var driver = MoveDriver(.drain(ids), alreadyDrained: drainedByThisCommand, context, client)
-        let outcome = try driver.run()
+        let outcome = driver.run()
         guard outcome.isSuccess, let leader = driver.view.agreement.agreedLeader else {
             throw CommandError(describeFailure(outcome, driver))
         }
@@ -52,7 +52,7 @@ struct Drain {
         }
         var driver = MoveDriver(
             .vacate(ids), context.withDefaultTimeout(context.timeout * 2), client)
-        let outcome = try driver.run()
+        let outcome = driver.run()
         guard outcome.ending == .proven else {
             throw CommandError(describeFailure(outcome, driver))
         }
@@ -100,6 +100,9 @@ extension Drain {
                 "\(subjectAndVerb) still drained, and the service was not moved, because \(cause)"
         case .blocked: return "nothing was drained, because \(cause)"
         case .interrupted where !isDrained: return "nothing was drained, because \(cause)"
+        case .notHandedOver where driver.view.leaderReport?.command?.state == .stopping:
+            return "\(subjectAndVerb) drained, but the service is still stopping there; it moves "
+                + "afterwards, and nothing brings it back if it fails: see raftctl state"
         case .notHandedOver:
             return "\(subjectAndVerb) drained, and leads on until it can hand over: no other peer "
                 + "took over within \(driver.duration.inWords); see raftctl state"

@@ -47,10 +47,11 @@ struct MoveDriver {
         self.client = client
     }
 
-    mutating func run() throws -> MoveOutcome {
+    mutating func run() -> MoveOutcome {
         context.console.signals?.catchInterruptions()
         while true {
-            view = try fetchView()
+            // An error must not end the command before it has tried to undo the move.
+            view = (try? fetchView()) ?? ClusterView(of: [], in: client.configuration)
             recordProgress()
             if context.console.signals?.isInterrupted == true { move.interrupt() }
             let action = move.step(view, at: .now)
@@ -78,7 +79,8 @@ struct MoveDriver {
         return try client.fetchClusterView(until: start + .milliseconds(500)) { next in
             if next.isComplete { return true }
             return move.phase != .checking && .now >= start + ServiceMove.pollInterval
-                && next.leaderReport != nil && expected.allSatisfy { next.report(of: $0) != nil }
+                && next.reports.count >= next.quorum
+                && expected.allSatisfy { next.report(of: $0) != nil }
         }
     }
 

@@ -3,7 +3,7 @@ internal import RaftClient
 internal import RaftVerdict
 internal import RaftWire
 
-/// Puts the steps of a `ServiceMove` into words, each of them once.
+/// Puts the steps of a `ServiceMove` into words.
 struct MoveNarrator {
     private var lastStep: String?
     private var reportedFailures = 0

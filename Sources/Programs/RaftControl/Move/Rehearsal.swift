@@ -70,40 +70,46 @@ struct Rehearsal {
     /// Runs the rehearsal, and returns what has gone wrong, or `nil` if nothing has.
     mutating func run() throws -> String? {
         // A run that has only just begun may still fail, and then there is nothing to return to.
-        let first = try visit(home)
+        let first = visit(home)
         guard first.outcome.ending == .proven else {
             return
                 "nothing was rehearsed, because \(first.driver.explanation(of: first.outcome.ending))"
         }
         for target in targets {
-            let (outcome, driver) = try visit(target)
+            let (outcome, driver) = visit(target)
             let reason = driver.explanation(of: outcome.ending)
             trials[target] =
                 outcome.ending == .proven ? .works(after: driver.duration) : .fails(reason: reason)
             if isInterrupted { return "the rehearsal was interrupted; \(wayHome(driver.view))" }
-            guard let host = driver.view.provenLeader else {
+            guard let host = try driver.view.provenLeader ?? awaitProvenLeader() else {
                 return "the rehearsal has stopped, because \(subject) has not come back to a "
                     + "working machine; \(wayHome(driver.view))"
             }
             restIfDue(on: host)
         }
-        let (outcome, driver) = try visit(home)
+        let (outcome, driver) = visit(home)
         guard outcome.ending == .proven else {
             return "\(subject) is not back on \(name(of: home)), because "
                 + "\(driver.explanation(of: outcome.ending)); \(wayHome(driver.view))"
         }
         let failed = targets.filter { if case .fails = trial(on: $0) { true } else { false } }
-        guard !failed.isEmpty else { return nil }
+        guard !failed.isEmpty else { return isInterrupted ? "the rehearsal was interrupted" : nil }
         return "the rehearsal has failed on \(machines.namesJoinedByAnd(failed)); "
             + "\(subject) is back on \(name(of: home))"
     }
 
     private var isInterrupted: Bool { context.console.signals?.isInterrupted == true }
 
-    private func visit(_ peer: NodeID) throws -> (outcome: MoveOutcome, driver: MoveDriver) {
+    private func visit(_ peer: NodeID) -> (outcome: MoveOutcome, driver: MoveDriver) {
         var driver = MoveDriver(.visit(peer), context, client)
-        let outcome = try driver.run()
+        let outcome = driver.run()
         return (outcome, driver)
+    }
+
+    /// Polls for a moment, because a single view may just lack a reply.
+    private func awaitProvenLeader() throws -> NodeID? {
+        try client.waitForLeader(until: .now + .seconds(2)) { $1.provenLeader != nil }.leadership?
+            .leader
     }
 
     private mutating func restIfDue(on host: NodeID) {

@@ -79,8 +79,7 @@ extension LeaderCommand {
         guard !run.isStandby else { return .stopped }
         // `raftd` kills the service itself if the guard does not stop it in time.
         let wasKilled = end.reason == .itself && end.exit == .signal(9)
-        if wasKilled, run.isStopping { return .stopped }
-        if wasKilled, wasEndedByLeaseExpiry(end, at: now) { return .disqualified(run.term) }
+        if wasKilled, run.isStopping || wasEndedByLeaseExpiry(end, at: now) { return .stopped }
         return switch end.reason {
         case .itself, .check, .address: .failed(.init(.run, in: run.term))
         case .shutdown: .disqualified(run.term)
@@ -89,7 +88,7 @@ extension LeaderCommand {
     }
 
     /// Restores the failure that made the previous `raftd` exit under `--on-exit exit`, if the
-    /// leader still remembers it.
+    /// other peers still remember it.
     ///
     /// Otherwise this peer would look untried after each restart. Peers 1 and 2 could then pass a
     /// broken service back and forth, and peer 3 would never get its turn.

@@ -162,6 +162,8 @@ extension LeaderCommand {
     {
         var report = makeBaseReport(given: peer.node, isWanted: peer.wantsWork, at: now)
         report.reportedHealth = peer.addingRecentRuns(to: health(on: peer, at: now))
+        // For clients, a unit is stuck as soon as its stop has outlasted the lease.
+        if report.failing == .stuck { report.reportedHealth?.blocker = .stuck }
         guard settings.isStandby, !peer.isWitness else { return report }
         guard run?.isLeaseConfirmed != true else {
             report.standby = .answered

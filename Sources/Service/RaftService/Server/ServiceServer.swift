@@ -241,7 +241,11 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         switch reaction {
         case nil, .restart: break
         case .resign: peer.planResignation()
-        case .exit(let status): beginShutdown(status: status, &step)
+        case .exit(let status):
+            beginShutdown(status: status, &step)
+            // The probes tell the followers of the failure, which this process is about to forget.
+            if let health = command?.healthTracker.health { peer.recordRuns(of: health) }
+            peer.probeOtherMembers(&step.peer)
         }
     }
 }

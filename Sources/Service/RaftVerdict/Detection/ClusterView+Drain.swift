@@ -57,6 +57,12 @@ extension ClusterView {
         return verdict.worstFinding(among: problemCodes, about: leader.id)
     }
 
+    /// Returns whether the service is proven on a peer that claims to lead, or shows no problem there.
+    func isServiceWorking(on leader: StateReport) -> Bool {
+        guard let command = leader.command else { return serviceName == nil }
+        return command.health.isProven || serviceProblems(onLeader: leader).isEmpty
+    }
+
     /// The agreed leader, if its run of the service is proven and still works.
     ///
     /// In a cluster without a service, any agreed leader counts.
@@ -74,8 +80,19 @@ extension ClusterView {
     /// The result is `nil` if the service does not work on the leader either.
     package var transferBlocker: Finding? {
         guard let leader = leaderReport, leader.command != nil, leaderServiceProblem == nil,
-            successors.allSatisfy({ $0.lacksCommand || $0.command?.health.blocker != nil })
+            successors.allSatisfy({ $0.lacksCommand || $0.command?.isUnableToStart == true })
         else { return nil }
         return handOverBlocker(from: [leader.id])
+    }
+}
+
+extension CommandReport {
+    /// Whether a follower has a blocker, or a standby that fails instead of warming up.
+    fileprivate var isUnableToStart: Bool {
+        switch health.takeover {
+        case .unable: true
+        case .warming: reason != nil
+        case .ready, .doubtful: false
+        }
     }
 }

@@ -42,7 +42,7 @@ struct FailureTally: Sendable {
             raiseCount(on: report.id, to: countedByPeer[report.id] ?? 0, report.command, at: now)
             latestReports[report.id] = (report, now)
         }
-        // Under `--on-exit exit`, a peer exits with its counter, and only its successor knows.
+        // Under `--on-exit exit`, a peer exits with its counter, and only the next leader knows.
         guard let health = view.leaderReport?.command?.reportedHealth else { return }
         let earlier = earlierFailures ?? health.recentlyFailedPeers
         earlierFailures = earlier

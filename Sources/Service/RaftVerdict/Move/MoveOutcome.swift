@@ -9,9 +9,9 @@ package struct MoveOutcome: Hashable, Sendable {
         case proven
         /// The time ran out while the service was starting there, and no run has failed.
         case starting
-        /// Nothing was changed, because the service could not have started there.
+        /// The move has not begun, because the service could not have started there.
         case blocked(Finding)
-        /// Nothing was changed, because these peers did not report their state.
+        /// The move has not begun, because these peers did not report their state.
         case unreachable([NodeID])
         /// A peer has refused the request or, if the reply is `nil`, has never answered it.
         case refused(by: NodeID, ControlReply?)

@@ -44,10 +44,13 @@ extension ServiceMove {
         guard outcome.restoredOn == nil, !hasFailedAtOrigin, !sparesRun,
             proofDeadline.allowsWaiting(after: view, at: now)
         else { return .enter(.finished(outcome)) }
+        let isOriginWarming = view.report(of: origin)?.command?.health.takeover == .warming
         switch view.leaderReport?.id {
         case nil: return .act(.wait)
         // Whoever has pressed Ctrl-C does not want to wait for the start.
         case origin: return isInterrupted ? .enter(.finished(outcome)) : .act(.wait)
+        // An untried run elsewhere is a better bet than a standby that has yet to warm up.
+        case let leader? where isOriginWarming && tally.count(on: leader) == 0: return .act(.wait)
         // The leader refuses until it has learned of the undrain, so the request is repeated.
         case let leader?: return .act(.send(.transfer(to: origin), to: leader))
         }

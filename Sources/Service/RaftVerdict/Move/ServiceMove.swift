@@ -31,11 +31,18 @@ package struct ServiceMove: Sendable {
         /// The time for a reply, and for the election of the successor.
         let handOver: Duration
 
-        /// Whether the user has given `--timeout`, which applies to each phase and is never extended.
+        /// Whether the user has given `--timeout`, which a slow service does not extend.
         let isExplicit: Bool
 
-        /// The time for a standby to warm up, and for the service to pass its health check.
+        /// The time for the service to pass its health check.
         var service: Duration { isExplicit ? handOver : .seconds(30) }
+
+        /// Returns the time for a standby to warm up.
+        ///
+        /// A rehearsal needs more, because it restarts the standby to which it has to return.
+        func warmUp(for goal: Goal) -> Duration {
+            goal.isDrain || isExplicit ? service : .seconds(300)
+        }
 
         package init(handOver: Duration, isExplicit: Bool) {
             self.handOver = handOver
@@ -69,6 +76,9 @@ package struct ServiceMove: Sendable {
     /// How long a refused transfer is repeated, because a new leader has yet to hear its followers.
     private static let refusalTimeout = Duration.seconds(3)
 
+    /// How long views without an agreed leader are put down to lost replies or an election.
+    private static let agreementTimeout = Duration.seconds(2)
+
     /// How often the visited peer is asked not to hand over to a preferred peer.
     private static let stayInterval = Duration.seconds(2)
 
@@ -92,6 +102,10 @@ package struct ServiceMove: Sendable {
     private var lastRecipient: NodeID?
     private var lastRefusal: ControlReply?
     private var nextStayRequest = Instant.zero
+    private var firstSuccessorTerm: Term?
+
+    /// When a view last had an agreed leader.
+    private var lastAgreement: Instant
 
     /// How often the service had failed on `origin` when the return began.
     var failuresBeforeReturn = 0
@@ -104,6 +118,7 @@ package struct ServiceMove: Sendable {
         self.goal = goal
         self.timeouts = timeouts
         ownDrains = alreadyDrained
+        lastAgreement = now
         phaseStart = now
         handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
         proofDeadline = ProofDeadline(timeouts, from: now)
@@ -128,6 +143,7 @@ package struct ServiceMove: Sendable {
     package mutating func step(_ view: ClusterView, at now: Instant) -> Action {
         if phase == .checking { tally = FailureTally() }
         tally.record(view, at: now)
+        if view.leaderReport != nil { lastAgreement = now }
         while true {
             switch decide(view, at: now) {
             case .enter(let next): enter(next, at: now)
@@ -197,37 +213,43 @@ extension ServiceMove {
         guard !isInterrupted else { return giveUp(.interrupted) }
         let silent = goal.namedPeers.filter { view.report(of: $0) == nil }
         guard silent.isEmpty else {
-            return now < handOverDeadline.end ? .act(.wait) : finish(.unreachable(silent))
+            return now < handOverDeadline.end ? .act(.wait) : giveUp(.unreachable(silent))
         }
-        // Without an agreed leader, the view shows neither the successors nor where to return to.
-        if view.leaderReport == nil, now < handOverDeadline.end { return .act(.wait) }
+        // Without an agreed leader, the view does not show the successors.
+        if view.leaderReport == nil, now < lastAgreement + Self.agreementTimeout {
+            return .act(.wait)
+        }
         if let blocker = goal.blocker(in: view) {
             let isWarming = blocker.code == .standbysWarming || blocker.code == .stateMachineWarming
-            guard isWarming, now < phaseStart + timeouts.service else {
+            guard isWarming, now < phaseStart + timeouts.warmUp(for: goal) else {
                 return giveUp(.blocked(blocker))
             }
             // However long the warm-up has taken, one lost reply must not end the move.
             handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
             return .act(.wait)
         }
-        if let leader = view.leaderReport, !goal.accepts(leader.id) {
-            let works = view.leaderServiceProblem == nil || leader.command?.health.isProven == true
-            origin = works ? leader.id : nil
+        if let leader = view.leaderReport ?? view.reports.first(where: \.holdsLease),
+            !goal.accepts(leader.id), view.isServiceWorking(on: leader)
+        {
+            origin = leader.id
         }
-        let undrained = goal.peersToDrain.filter { view.report(of: $0)?.isDrained == false }
-        ownDrains = (ownDrains + undrained).distinct
+        let newDrains = goal.peersToDrain.filter { view.report(of: $0)?.isDrained == false }
+        ownDrains = (ownDrains + newDrains).distinct
         return .enter(.requesting)
     }
 
     private mutating func request(_ view: ClusterView, at now: Instant) -> Decision {
         guard !isInterrupted else { return giveUp(.interrupted) }
         if case .visit(let target) = goal { return requestTransfer(to: target, view, at: now) }
+        // A request whose reply was lost or late may still have arrived.
+        if let peer = lastRecipient, view.report(of: peer)?.isDrained == true {
+            confirmedPeers.append(peer)
+        }
         guard let next = goal.peersToDrain.first(where: { !confirmedPeers.contains($0) }) else {
             return .enter(.handingOver)
         }
         let hasTimedOut = lastRecipient == next && now >= handOverDeadline.end
         guard lastRefusal != nil || hasTimedOut else { return .act(.send(.drain, to: next)) }
-        // A request without a reply may still have arrived, unless the view shows otherwise.
         ownDrains.removeAll { view.report(of: $0)?.isDrained == false }
         return giveUp(.refused(by: next, lastRefusal))
     }
@@ -257,16 +279,26 @@ extension ServiceMove {
         guard now >= handOverDeadline.end else { return .act(.wait) }
         // A drained leader keeps running the service until a successor appears.
         let leadsOn = goal.peersToDrain.contains { view.report(of: $0)?.isLeader == true }
-        return leadsOn ? finish(.notHandedOver) : giveUp(.timedOut)
+        if leadsOn { return finish(.notHandedOver) }
+        return goal.isDrain ? .enter(.proving) : giveUp(.timedOut)
     }
 
     private mutating func awaitProof(_ view: ClusterView, at now: Instant) -> Decision {
+        firstSuccessorTerm = firstSuccessorTerm ?? view.leaderReport?.term
         if !goal.isDrain, !failedRuns.isEmpty { return giveUp(.failed) }
         if let leader = view.provenLeader, goal.accepts(leader) { return finish(.proven) }
         if hasFailedTooOften(view, at: now) { return giveUp(.failed) }
         guard !isInterrupted else { return giveUp(.interrupted) }
         guard proofDeadline.allowsWaiting(after: view, at: now) else {
-            let mayGoOn = goal.isDrain && failedRuns.isEmpty && isStartingAtDestination(view)
+            if view.leaderReport == nil, now < lastAgreement + Self.agreementTimeout {
+                return .act(.wait)
+            }
+            // An older peer leaves no trace but a new term when it exits under `--on-exit exit`.
+            let hasOlderLeader = view.leaderReport?.command?.reportedHealth == nil
+            let mayHaveFailed = hasOlderLeader && view.leaderReport?.term != firstSuccessorTerm
+            let mayGoOn =
+                goal.isDrain && failedRuns.isEmpty && !mayHaveFailed
+                && isStartingAtDestination(view)
             return mayGoOn ? finish(.starting) : giveUp(.timedOut)
         }
         guard case .visit(let target) = goal, now >= nextStayRequest else { return .act(.wait) }
@@ -285,6 +317,7 @@ extension ServiceMove {
     func isStartingAtDestination(_ view: ClusterView) -> Bool {
         guard let leader = view.leaderReport, goal.accepts(leader.id) else { return false }
         guard let command = leader.command else { return !leader.lacksCommand }
-        return command.state != .backingOff && command.health.blocker == nil
+        return [.idle, .starting, .running].contains(command.state) && command.reason == nil
+            && command.health.blocker == nil
     }
 }

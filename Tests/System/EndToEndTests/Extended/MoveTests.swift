@@ -1,0 +1,45 @@
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import RaftWire
+import Testing
+
+extension RealProcesses {
+    @Suite("Signals during a drain")
+    struct MoveTests {
+        @Test(
+            "SIGINT and SIGTERM lift an unfinished drain, and SIGHUP does not end it", .long,
+            arguments: ["INT", "TERM", "HUP"])
+        func signalDuringDrain(signal: String) throws {
+            var plan = ClusterPlan(raftd, peers: 3)
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
+            // The successor's service sends the signal, which thereby arrives during the trial.
+            plan.arguments = [
+                "--", "/bin/sh", "-c",
+                "[ -e drain ] && kill -\(signal) $(cat drain); pwd >ready; exec sleep 600",
+            ]
+            let cluster = try Cluster(plan)
+            try cluster.startAll()
+            try cluster.waitUntilAllMayVote()
+            let leader = try cluster.waitForLeader().leader
+            let directory = try cluster.waitForCondition("the service", upTo: .seconds(10)) { _ in
+                let text: String? = cluster.directory.read("ready")
+                return text?.split(separator: "\n").first
+            }
+            let options = ["--config", cluster.configurationPath, "--timeout", "20s"]
+            let drain = try CompletedProgram(
+                "/bin/sh",
+                [
+                    "-c", #"echo $$ >"$0"; exec "$@""#, "\(directory)/drain", raftctl, "drain",
+                    "\(leader)",
+                ]
+                    + options)
+            let isIgnored = signal == "HUP"
+            #expect(drain.exit == .status(isIgnored ? 0 : 1), "\(drain.error)")
+            #expect(drain.error.contains("asking peer \(leader) to hand over"))
+            let state = try CompletedProgram(raftctl, ["state"] + options)
+            #expect(state.output.contains("is drained") == isIgnored)
+        }
+    }
+}
