@@ -23,7 +23,7 @@ struct CommandLineTests {
 
     private static let list =
         "the commands are init, invite, join, update, leave, "
-        + "state, leader, wait, transfer, drain, undrain, members, recover, vouch, pause, resume, watch, "
+        + "state, leader, wait, transfer, drain, undrain, rehearse, members, recover, vouch, pause, resume, watch, "
         + "history, metrics, get, put, delete, keys, export, import, lead, check, serve, keygen, completions"
     private static let usage =
         "usage: raftctl [--config FILE] [--cluster NAME] [--key-file FILE]\n"

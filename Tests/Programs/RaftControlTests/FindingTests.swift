@@ -143,12 +143,23 @@ struct FindingTests {
                 state: .backingOff, timeInState: .seconds(seconds), exits: 1, lastStatus: status)
             return try servingView { for index in indices { $0[index].command = failed } }
         }
-        #expect(try view(1, ago: 3_600).codes + view(1, 2, ago: 3_600).codes == [.failedBefore])
+        #expect(try view(1, ago: 3_600).codes == [.failedBefore])
         #expect(try checkAndReadiness(view(1, 2, ago: 9)) == [false, false])
         #expect(try checkAndReadiness(view(1, 2, ago: 10)) == [true, true])
         #expect(
             try view(1, 2, ago: 10).codes == [.failedBefore])
-        #expect(try view(1, ago: 0).codes + view(1, 2, status: 0, ago: 0).codes == [.failedBefore])
+        #expect(try view(1, ago: 0).codes == [.failedBefore])
+        #expect(try view(1, 2, status: 0, ago: 0).codes == [.failedBefore])
+    }
+
+    @Test(
+        "raftctl check passes during a start, unless two runs in a row have failed",
+        arguments: 0...2)
+    func startAfterFailures(count: Int) throws {
+        var health = ServiceHealth()
+        health.recentlyFailedPeers = Array([NodeID(2), NodeID(3)].prefix(count))
+        let view = try servingView { $0[0].command?.reportedHealth = health }
+        #expect(view.verdict.passesCheck == (count < 2))
     }
 
     @Test(

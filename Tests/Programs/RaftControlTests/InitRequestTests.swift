@@ -166,6 +166,7 @@ struct InitRequestTests {
         unchecked.isUnchecked = true
         #expect(start(unchecked) == .pending)
         unchecked.failedCheck = true
+        unchecked.exits = 1
         #expect(start(unchecked) == .failed("failed its check"))
         #expect(start(nil) == .pending)
         #expect(start(.init(state: .starting, timeInState: .seconds(9))) == .pending)

@@ -76,8 +76,8 @@ package struct ServiceMove: Sendable {
     /// How long a refused transfer is repeated, because a new leader has yet to hear its followers.
     private static let refusalTimeout = Duration.seconds(3)
 
-    /// How long views without an agreed leader are put down to lost replies or an election.
-    private static let agreementTimeout = Duration.seconds(2)
+    /// How long a missing report or leader is put down to lost replies or an election.
+    private static let incompleteViewTimeout = Duration.seconds(2)
 
     /// How often the visited peer is asked not to hand over to a preferred peer.
     private static let stayInterval = Duration.seconds(2)
@@ -216,13 +216,15 @@ extension ServiceMove {
             return now < handOverDeadline.end ? .act(.wait) : giveUp(.unreachable(silent))
         }
         // Without an agreed leader, the view does not show the successors.
-        if view.leaderReport == nil, now < lastAgreement + Self.agreementTimeout {
+        if view.leaderReport == nil, now < lastAgreement + Self.incompleteViewTimeout {
             return .act(.wait)
         }
         if let blocker = goal.blocker(in: view) {
             let isWarming = blocker.code == .standbysWarming || blocker.code == .stateMachineWarming
             guard isWarming, now < phaseStart + timeouts.warmUp(for: goal) else {
-                return giveUp(.blocked(blocker))
+                // The reply of the only able successor may just have been lost.
+                let isCertain = view.isComplete || now >= phaseStart + Self.incompleteViewTimeout
+                return isCertain ? giveUp(.blocked(blocker)) : .act(.wait)
             }
             // However long the warm-up has taken, one lost reply must not end the move.
             handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
@@ -290,7 +292,7 @@ extension ServiceMove {
         if hasFailedTooOften(view, at: now) { return giveUp(.failed) }
         guard !isInterrupted else { return giveUp(.interrupted) }
         guard proofDeadline.allowsWaiting(after: view, at: now) else {
-            if view.leaderReport == nil, now < lastAgreement + Self.agreementTimeout {
+            if view.leaderReport == nil, now < lastAgreement + Self.incompleteViewTimeout {
                 return .act(.wait)
             }
             // An older peer leaves no trace but a new term when it exits under `--on-exit exit`.
