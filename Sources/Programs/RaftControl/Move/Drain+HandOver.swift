@@ -121,7 +121,8 @@ extension Drain {
             return "\(undone), and the service runs on \(machines.namesJoinedByAnd([host]))"
         }
         guard let origin = driver.move.origin else { return "\(undone); see raftctl state" }
-        guard driver.view.leaderReport?.id != origin else {
+        // Without a failure, the leader in the last view may be about to hand over.
+        if driver.view.leaderReport?.id == origin, !driver.move.failedRuns.isEmpty {
             return "\(undone), and \(machines.namesJoinedByAnd([origin])) leads; see raftctl state"
         }
         return "\(undone); to move the service back, run: \(transferCommand(to: origin))"

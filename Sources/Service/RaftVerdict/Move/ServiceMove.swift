@@ -107,6 +107,9 @@ package struct ServiceMove: Sendable {
     /// When a view last had an agreed leader.
     private var lastAgreement: Instant
 
+    /// When all peers that the goal names last answered, before the move began.
+    private var lastContact: Instant
+
     /// How often the service had failed on `origin` when the return began.
     var failuresBeforeReturn = 0
 
@@ -119,6 +122,7 @@ package struct ServiceMove: Sendable {
         self.timeouts = timeouts
         ownDrains = alreadyDrained
         lastAgreement = now
+        lastContact = now
         phaseStart = now
         handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
         proofDeadline = ProofDeadline(timeouts, from: now)
@@ -213,8 +217,11 @@ extension ServiceMove {
         guard !isInterrupted else { return giveUp(.interrupted) }
         let silent = goal.namedPeers.filter { view.report(of: $0) == nil }
         guard silent.isEmpty else {
-            return now < handOverDeadline.end ? .act(.wait) : giveUp(.unreachable(silent))
+            // A rehearsal goes on to the next machine, however long `--timeout` is.
+            let limit = goal.isDrain ? timeouts.handOver : Self.incompleteViewTimeout
+            return now < lastContact + limit ? .act(.wait) : giveUp(.unreachable(silent))
         }
+        lastContact = now
         // Without an agreed leader, the view does not show the successors.
         if view.leaderReport == nil, now < lastAgreement + Self.incompleteViewTimeout {
             return .act(.wait)
@@ -226,8 +233,6 @@ extension ServiceMove {
                 let isCertain = view.isComplete || now >= phaseStart + Self.incompleteViewTimeout
                 return isCertain ? giveUp(.blocked(blocker)) : .act(.wait)
             }
-            // However long the warm-up has taken, one lost reply must not end the move.
-            handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
             return .act(.wait)
         }
         if let leader = view.leaderReport ?? view.reports.first(where: \.holdsLease),
