@@ -55,11 +55,12 @@ struct SimulationOptions {
         svgPath = arguments.value(.svg)
         requiredFaults = try arguments.faultKinds(.with)
         disabledFaults = try arguments.faultKinds(.without)
-        let ordinary: [Flag] = [.verdict, .resources, .with, .burst, .pace, .seconds]
+        let ordinary: [Flag] = [.with, .burst, .pace, .seconds]
         let incompatible: KeyValuePairs<Flag, [Flag]> = [
-            .changes: [.fixed, .page, .svg], .hiccups: [.changes, .standby],
+            .changes: [.verdict, .resources, .fixed, .page, .svg],
+            .hiccups: [.verdict, .resources, .changes, .standby],
             .defects: [.changes, .standby, .hiccups],
-            .links: [.changes, .standby, .hiccups, .defects],
+            .links: [.verdict, .resources, .changes, .standby, .hiccups, .defects],
         ]
         for (mode, flags) in incompatible where arguments.has(mode) {
             guard let flag = (ordinary + flags).first(where: arguments.has) else { continue }
@@ -135,7 +136,7 @@ extension SimulationOptions {
         if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in requiredFaults { simulation.settings.requireFault(kind) }
         if hasStandbys { simulation.settings.useStandbys() }
-        if hasResources { simulation.settings.useFloatingAddress() }
+        if hasResources, !hasDefects { simulation.settings.useFloatingAddress() }
         simulation.settings.recordsMembers = !isFixed
         simulation.checksVerdict = checksVerdict
         for kind in disabledFaults { simulation.settings.mix[kind] = 0 }
@@ -145,7 +146,9 @@ extension SimulationOptions {
     /// Returns the basic simulation for a seed, before options such as `--with` adjust it.
     private func baseSimulation(peers: Int, seed: UInt64) -> Simulation {
         if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
-        if hasDefects { return Simulation(defectsAmong: peers, seed: seed) }
+        if hasDefects {
+            return Simulation(defectsAmong: peers, seed: seed, hasResources: hasResources)
+        }
         if hasDamagedLinks { return Simulation(damagedLinksAmong: peers, seed: seed) }
         return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)

@@ -16,10 +16,11 @@ struct DefectTests {
         settings.command = CommandSettings(name: "command", exitPolicy: .resign)
         var run = SimulatedOperator(settings)
         for index in 0..<2 {
-            run.cluster.peers[index].defect = .exits(afterMicroseconds: 12_000_000)
+            run.cluster.peers[index].defect = .exits(
+                status: 1, after: .seconds(12), passesCheck: false)
         }
         run.startWithoutFaults()
-        run.verifyService(staysAt: 2)
+        run.verifyServiceSettlesOnWorkingMachine()
         #expect(run.hasNoViolations == (oldPeers == 0))
     }
 }

@@ -24,6 +24,7 @@ extension SimulatedCluster {
         let lateness = generators.processes.number(in: 0...1_000_000)
         assignAddress(to: index, for: lifetime + lateness)
         if isNew { record(.custom(.command, "adds the floating address"), at: index) }
+        if isNew, guardPlan.service == .nothing { beginServiceRun(at: index) }
         reportViolations(
             checker.commands.checkAddressHeld(of: index, at: localTime(of: index)), by: index)
         return .addressHeld(isNew: isNew)
@@ -61,6 +62,7 @@ extension SimulatedCluster {
 
     mutating func removeAddress(at index: Int) {
         guard peers[index].address.take() != nil else { return }
+        if guardPlan.service == .nothing { endServiceRun(at: index) }
         record(.custom(.command, "no longer has the floating address"), at: index)
         reportViolations(
             checker.commands.checkAddressRelease(of: index, at: localTime(of: index)), by: index)

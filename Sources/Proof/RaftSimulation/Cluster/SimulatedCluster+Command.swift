@@ -19,7 +19,11 @@ extension SimulatedCluster {
     /// peer leads.
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
         if isFaulty, generators.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
-        if peers[index].defect == .lacksProgram { return .spawnFailed(.command, errno: 2) }
+        if term != .zero { beginServiceRun(at: index) }
+        guard peers[index].defect != .lacksProgram else {
+            endServiceRun(at: index, hasFailed: true)
+            return .spawnFailed(.command, errno: 2)
+        }
         lastProcessNumber += 1
         statistics[.commands] += 1
         record(
@@ -33,9 +37,6 @@ extension SimulatedCluster {
             reportViolation("its command starts without the floating address", by: index)
         }
         peers[index].command = makeSimulatedCommand(of: index)
-        if case .exits(let runTime) = peers[index].defect {
-            scheduleCommandEnd(of: index, after: runTime)
-        }
         if isInjecting(.commandEnd), generators.processes.oneIn(4) {
             scheduleCommandEnd(
                 of: index, after: generators.processes.longTailedNumber(from: 1_000, doublings: 11))
@@ -163,6 +164,7 @@ extension SimulatedCluster {
     mutating func removeCommand(of index: Int) {
         guard peers[index].command != nil else { return }
         peers[index].command = nil
+        endServiceRun(at: index)
         record(.commandEnded, at: index)
         checkCommandEnd(of: index)
     }

@@ -91,6 +91,7 @@ extension SimulatedCluster {
     }
 
     private mutating func perform(_ action: GuardAction, byGuardOf index: Int) -> [GuardInput] {
+        endServiceRun(ifStoppedBy: action, at: index)
         switch action {
         case .spawn(let task, let term): return [spawn(task, in: term, at: index)]
         case .spawnStandby(let number):

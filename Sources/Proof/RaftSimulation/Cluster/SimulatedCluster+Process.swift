@@ -188,6 +188,8 @@ extension SimulatedCluster {
         peers[index].guardEvents = EventQueue()
         removeAddressAndStopUnit(at: index)
         startGuard(of: index)
+        peers[index].knowsProgramIsMissing = false
+        if peers[index].defect == .lacksProgram { scheduleInspection(of: index, within: 5_000) }
         let problem = runStartupCleanup(of: index)
         peers[index].loop.add(.started(StartupInfo(at: network.addresses[index])))
         if peers[index].disk.id != nil {

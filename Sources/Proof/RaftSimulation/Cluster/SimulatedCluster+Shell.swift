@@ -8,10 +8,9 @@ extension SimulatedCluster {
     mutating func startHealthCheck(at index: Int) -> GuardInput {
         let failuresInEight = isFaulty ? peers[index].command?.failingChecks ?? 0 : 0
         let fault: ShellFault? =
-            switch peers[index].defect {
-            case .failsCheck: .failure
-            case .hangsCheck: .hanging
-            case nil, .lacksProgram, .exits:
+            if defectFailsCheck(at: index) {
+                peers[index].defect == .hangsCheck ? .hanging : .failure
+            } else {
                 randomFault(
                     if: failuresInEight > 0
                         && generators.processes.number(below: 8) < failuresInEight)
@@ -125,6 +124,9 @@ extension SimulatedCluster {
         peers[index].guardProcess?.shellProcess = nil
         if shellProcess.task == .cleanup, shellProcess.end == .status(0) {
             checker.commands.notCleanedUp.remove(index)
+        }
+        if shellProcess.task == .check, shellProcess.end == .status(0) {
+            serviceHistory.recordPassedCheck(on: index)
         }
         send(.taskEnded(shellProcess.task, shellProcess.end), toGuardOf: index)
         notifyGuardIfDescendantsGone(index)

@@ -156,6 +156,7 @@ extension SimulatedCluster {
     mutating func promoteStandby(of index: Int, in term: Term) {
         guard term != .zero, peers[index].command?.isStandingBy == true else { return }
         peers[index].command?.standby?.leasedTerm = term
+        beginServiceRun(at: index)
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
             reportViolation(

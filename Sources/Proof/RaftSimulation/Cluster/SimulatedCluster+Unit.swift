@@ -1,33 +1,6 @@
 internal import Raft
 internal import RaftGuard
 
-/// A systemd unit with `Restart=always` on one machine, as systemd and the kernel see it.
-struct SimulatedUnit: Sendable {
-    var state = UnitStatus.UnitRunState.inactive
-
-    /// The term in which systemd may start the unit, or `nil` if it may not start the unit now.
-    ///
-    /// This permission is called the gate. The gate is open only while this machine holds the
-    /// lease.
-    var gate: Term?
-
-    var hasProcesses = false
-    var restarts: UInt32 = 0
-
-    /// Whether the unit's processes ignore SIGTERM, even in a run without faults.
-    var ignoresStop = false
-
-    /// The number of systemd's current job for the unit.
-    ///
-    /// Scheduled steps that belong to an earlier job are dropped.
-    var job = 0
-
-    /// The numbers of the current connections to systemd, for the guard process and for the daemon.
-    ///
-    /// A request that was sent on an earlier connection is dropped.
-    var connections = (ofGuard: 0, ofPeer: 0)
-}
-
 // The simulated systemd starts a unit only while its gate is open, and answers requests after a
 // delay. Killing the unit goes through the kernel, and takes effect at once.
 extension SimulatedCluster {
@@ -102,22 +75,23 @@ extension SimulatedCluster {
             (.queryStopProgress, _):
             break
         }
-        var status = UnitStatus("unit", peers[index].unit.state)
-        status.restarts = peers[index].unit.restarts
-        return .replied([status])
+        return .replied([peers[index].unit.status(settings.unitRestart)])
     }
 
     /// Changes the unit's state, notifies the guard process and the daemon, and schedules systemd's
     /// next step.
     private mutating func setUnitState(
-        _ state: UnitStatus.UnitRunState, at index: Int, then step: Action? = nil
+        _ state: UnitStatus.UnitRunState, at index: Int, for duration: Duration = .zero,
+        then step: Action? = nil
     ) {
         peers[index].unit.state = state
         peers[index].unit.job += 1
         for toGuard in [true, false] { sendUnitEvent(.changed, at: index, toGuard: toGuard) }
         guard let step else { return }
         let job = peers[index].unit.job
-        schedule(after: randomSystemdDelay()) { if $0.peers[index].unit.job == job { step(&$0) } }
+        schedule(after: duration.microseconds + randomSystemdDelay()) {
+            if $0.peers[index].unit.job == job { step(&$0) }
+        }
     }
 
     /// Polls every 5 ms until the unit has no processes left, and then makes the unit inactive.
@@ -138,6 +112,9 @@ extension SimulatedCluster {
         // The simulator counts the unit as having a process from the moment that it passes the
         // gate.
         peers[index].unit.hasProcesses = true
+        peers[index].unit.process += 1
+        peers[index].unit.exit = .status(0)
+        beginServiceRun(at: index)
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
@@ -145,7 +122,9 @@ extension SimulatedCluster {
         }
         reportViolations(
             checker.commands.checkUnitStart(of: index, at: localTime(of: index)), by: index)
-        setUnitState(.changing, at: index) { cluster in
+        var startTime = Duration.zero
+        if case .activatesSlowly(let duration) = peers[index].defect { startTime = duration }
+        setUnitState(.changing, at: index, for: startTime) { cluster in
             cluster.setUnitState(.active, at: index)
             guard cluster.peers[index].unit.hasProcesses else {
                 return cluster.crashUnit(at: index)
@@ -163,14 +142,26 @@ extension SimulatedCluster {
     }
 
     private mutating func crashUnit(at index: Int) {
+        endServiceRun(at: index)
+        endUnit(with: .signal(9), at: index)
+    }
+
+    /// Ends the unit's main process, and restarts the unit if `Restart=` says so.
+    mutating func endUnit(with exit: ProcessEnd, at index: Int) {
         endUnitProcesses(at: index)
-        setUnitState(.awaitingRestart, at: index) { cluster in
+        peers[index].unit.exit = exit
+        let restart = settings.unitRestart
+        guard restart.restarts(after: exit) else { return setUnitState(.inactive, at: index) }
+        // A long delay that began amid the faults would outlast the time allowed for healing.
+        setUnitState(.awaitingRestart, at: index, for: isFaulty ? .zero : restart.delay) {
+            cluster in
             cluster.peers[index].unit.restarts += 1
             cluster.startUnit(at: index)
         }
     }
 
     private mutating func killUnit(at index: Int) {
+        endServiceRun(at: index)
         peers[index].unit.gate = nil
         if peers[index].unit.state == .active {
             crashUnit(at: index)
@@ -191,6 +182,7 @@ extension SimulatedCluster {
     /// a machine loses power.
     mutating func removeAddressAndStopUnit(at index: Int) {
         removeAddress(at: index)
+        if guardPlan.service == .units { endServiceRun(at: index) }
         endUnitProcesses(at: index)
         peers[index].unit.gate = nil
         peers[index].unit.state = .inactive

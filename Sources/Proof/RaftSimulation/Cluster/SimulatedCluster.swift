@@ -105,6 +105,8 @@ package struct SimulatedCluster: Sendable {
 
     var checker: SimulationChecker
 
+    var serviceHistory: ServiceHistory
+
     /// The violations that have been found, the first of which ends the run.
     package private(set) var violations: [Violation] = []
 
@@ -147,6 +149,7 @@ package struct SimulatedCluster: Sendable {
             clients: SeededGenerator(seed: settings.seed ^ 0x434C_4945_4E54_0000))
         keyFiles = SimulatedKeyFiles(peers: settings.peers)
         checker = SimulationChecker(settings)
+        serviceHistory = ServiceHistory(hasCheck: settings.command?.plan.check != nil)
         trace = Trace(settings)
         for _ in 0..<settings.peers { addInitialMachine() }
         for index in peers.indices where peers[index].isUp { runStartup(of: index) }

@@ -234,7 +234,7 @@ extension SimulatedOperator {
     }
 
     /// The cluster file as `raftctl` would have parsed it.
-    private var clientFile: ClusterConfiguration {
+    var clientFile: ClusterConfiguration {
         let peers = cluster.file.peers.map { #"{"id": \#($0.id), "address": "\#($0.address)"}"# }
         let json =
             #"{"cluster": "\#(SimulationCodec.clusterName)", "peers": [\#(peers.joined(separator: ","))]}"#

@@ -122,9 +122,11 @@ struct SimulatedPeer: Sendable {
     /// such socket is open.
     var standbySocket: (run: UInt64, service: StoreHTTPHandler)?
 
-    /// The way in which the service fails on this machine even after the cluster is healed, or
-    /// `nil` if the service works.
+    /// The way in which the service misbehaves on this machine even after the cluster is healed.
     var defect: ServiceDefect?
+
+    /// Whether the daemon's last inspection has found that the service's program is missing.
+    var knowsProgramIsMissing = false
 
     /// Whether this machine's standby keeps warming up after the cluster is healed, and so never
     /// requests the leadership.

@@ -82,10 +82,10 @@ extension Settings {
     /// Returns the settings for a run that tests whether a failing service moves to another
     /// machine.
     ///
-    /// The settings add random faults to `typicalInstallation(peers:seed:)`. The leader resigns
-    /// when its service fails. If the service is only a floating address, the health check runs on
-    /// every machine.
-    static func withFailingService(peers: Int, seed: UInt64) -> Settings {
+    /// The settings add random faults to `typicalInstallation(peers:seed:)`. The service is a
+    /// command or, if `hasResources` is true, a floating address that usually comes with a unit. For
+    /// an address alone, the health check runs on every machine.
+    static func withFailingService(peers: Int, seed: UInt64, hasResources: Bool) -> Settings {
         var settings = typicalInstallation(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
         settings.mix.randomize(using: &generator)
@@ -94,16 +94,26 @@ extension Settings {
         settings.storeClients = 0
         settings.proposalsPerSecond = generator.number(below: 3)
         if generator.oneIn(2) { settings.timing = Timing(isProbing: !generator.oneIn(4)) }
-        let service = generator.pick([GuardPlan.ServiceKind.command, .command, .units, .nothing])
-        let check = HealthCheckPlan(startupGrace: .seconds(generator.number(below: 20)))
-        let plan = GuardPlan(
-            check: service == .command && generator.oneIn(2) ? nil : check, service: service,
-            holdsAddress: service == .nothing)
-        let isStandby = service == .command && plan.check != nil && generator.oneIn(2)
-        settings.command = .init(
-            name: "command", exitPolicy: .resign, plan: plan, isStandby: isStandby)
-        if service == .nothing { settings.command?.checkScope = .all }
+        let resource: GuardPlan.ServiceKind = generator.oneIn(8) ? .nothing : .units
+        settings.randomizeSupervision(of: hasResources ? resource : .command, &generator)
         return settings
+    }
+
+    /// Chooses the health check, `--on-exit`, `--standby` and the unit's restart settings.
+    private mutating func randomizeSupervision(
+        of service: GuardPlan.ServiceKind, _ generator: inout SeededGenerator
+    ) {
+        let check = HealthCheckPlan(startupGrace: .seconds(generator.pick([0, 3, 10, 10, 40])))
+        let plan = GuardPlan(
+            check: service != .nothing && generator.oneIn(2) ? nil : check, service: service,
+            holdsAddress: service != .command)
+        let policy = generator.pick([ExitPolicy.resign, .resign, .resign, .restart, .exit])
+        command = CommandSettings(
+            name: "command", exitPolicy: service == .nothing ? .resign : policy, plan: plan,
+            isStandby: service == .command && generator.oneIn(4))
+        if service == .nothing { command?.checkScope = .all }
+        unitRestart.policy = generator.pick([.no, .onFailure, .always, .always])
+        unitRestart.delay = .milliseconds(generator.pick([0, 100, 2_000, 10_000, 40_000]))
     }
 
     /// Returns the settings for a run in which links suffer lasting damage.

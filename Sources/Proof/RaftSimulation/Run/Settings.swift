@@ -123,6 +123,8 @@ package struct Settings: Hashable, Sendable {
     /// A command requires `hasGuards`.
     var command: CommandSettings?
 
+    var unitRestart = UnitRestartSettings()
+
     /// The number of peers that run the command without `--standby` while the other peers use that
     /// option.
     ///

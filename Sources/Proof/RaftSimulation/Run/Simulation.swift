@@ -32,7 +32,7 @@ package struct Simulation: Hashable, Sendable {
     /// survive.
     private var hasHiccups = false
 
-    /// Whether the run makes the service fail on all machines except one.
+    /// Whether the run gives the service lasting defects on some machines.
     ///
     /// This replaces most of the usual tests that follow the period of faults.
     private var hasDefects = false
@@ -47,10 +47,11 @@ package struct Simulation: Hashable, Sendable {
         hasDamagedLinks = true
     }
 
-    /// Creates a run with five seconds of faults, after which the service fails on all machines
-    /// except one.
-    package init(defectsAmong peers: Int, seed: UInt64) {
-        settings = .withFailingService(peers: peers, seed: seed)
+    /// Creates a run with five seconds of faults, after which the service gets lasting defects.
+    ///
+    /// If `hasResources` is true, the service is a unit or a floating address instead of a command.
+    package init(defectsAmong peers: Int, seed: UInt64, hasResources: Bool) {
+        settings = .withFailingService(peers: peers, seed: seed, hasResources: hasResources)
         faultyMilliseconds = 5_000
         hasDefects = true
     }
@@ -95,6 +96,7 @@ package struct Simulation: Hashable, Sendable {
         if let changes { return testMembershipChanges(changes) }
         if hasHiccups { return testBriefDisturbances() }
         if hasDamagedLinks { return testDamagedLinks() }
+        if hasDefects { return testDefects() }
         return checksVerdict ? testHealthVerdict() : injectFaultsAndHeal()
     }
 
@@ -104,14 +106,23 @@ package struct Simulation: Hashable, Sendable {
         run.healMajorityAndVerifyLiveness()
         run.healAllPeers()
         run.verifyOneReadyStandbySuffices()
-        guard !hasDefects else {
-            for _ in 0..<2 { run.verifyServiceMovesToWorkingMachine() }
-            return run.cluster
-        }
         run.verifyHighestPriorityPeerLeads()
         run.runAndVerifyTrial()
         run.verifyStaleFileOrDiskIsDetected()
         run.verifyStore()
+        return run.cluster
+    }
+
+    private func testDefects() -> SimulatedCluster {
+        var run = SimulatedOperator(settings)
+        run.cluster.run(for: .milliseconds(faultyMilliseconds))
+        run.healMajorityAndVerifyLiveness()
+        run.healAllPeers()
+        run.verifyOneReadyStandbySuffices()
+        run.cluster.record(.custom(.trial, settings.serviceDescription))
+        if checksVerdict { run.monitorVerdict(of: run.clientFile) }
+        for _ in 0..<2 { run.verifyServiceDespiteDefects() }
+        if checksVerdict { run.verifyVerdictRecovers() }
         return run.cluster
     }
 

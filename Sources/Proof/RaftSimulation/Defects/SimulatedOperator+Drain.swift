@@ -1,0 +1,77 @@
+internal import Raft
+internal import RaftVerdict
+
+/// The circumstances under which the operator runs `raftctl drain`.
+struct DrainScenario {
+    /// The value of `--timeout`, if it is given.
+    let timeout: Duration?
+
+    /// How long after its start the command gets SIGINT, if at all.
+    let signalDelay: Duration?
+
+    /// Whether some of the command's requests and replies are lost.
+    let isLossy: Bool
+
+    init(using generator: inout SeededGenerator) {
+        timeout = generator.oneIn(3) ? .milliseconds(generator.pick([300, 2_000, 8_000])) : nil
+        signalDelay =
+            generator.oneIn(3)
+            ? .microseconds(generator.longTailedNumber(from: 50_000, doublings: 9)) : nil
+        isLossy = generator.oneIn(2)
+    }
+}
+
+// A drain of a working leader ends well, or says that it has not.
+extension SimulatedOperator {
+    /// Gives the followers defects, drains the machine that runs the service, and checks the state
+    /// in which the drain leaves the service.
+    mutating func verifyDrain(of host: Int) {
+        let workingInFour = generator.pick([0, 0, 2, 4])
+        for index in peers.indices where index != host {
+            assignRandomDefect(to: index, works: generator.number(below: 4) < workingInFour)
+        }
+        cluster.run(for: .milliseconds(generator.number(below: 2_000)))
+        // A peer of higher priority may have taken over in the meantime.
+        guard cluster.hostsService(host), cluster.hasProvenService else { return }
+        let scenario = DrainScenario(using: &generator)
+        let start = now
+        cluster.record(.custom(.trial, "is drained: \(scenario)"), at: host)
+        guard let outcome = runDrain(of: host, scenario) else { return }
+        cluster.record(.custom(.trial, "'s drain ends as \(outcome.ending)"), at: host)
+        verifyServiceAfterDrain(of: host, since: start, hasSucceeded: outcome.isSuccess)
+        if outcome.ending == .interrupted, peers[host].node.isDrained {
+            cluster.reportViolation("its drain stays in force after a signal", by: host)
+        }
+        if !outcome.isSuccess, mustSucceed(scenario) {
+            cluster.reportViolation("its drain fails, although all machines work", by: host)
+        }
+    }
+
+    /// Returns whether nothing could justify a failed drain.
+    ///
+    /// Without this test, a drain that always gives up would keep every promise.
+    private func mustSucceed(_ scenario: DrainScenario) -> Bool {
+        scenario.timeout == nil && scenario.signalDelay == nil && eligibleMachines.count > 1
+            && cluster.serviceHistory.failureTimes.isEmpty
+            && peers.allSatisfy { settings.serviceWorks(despite: $0.defect) }
+    }
+
+    /// Checks that the service is proven, is starting without any failure so far, or is free to
+    /// return, and that only the first two count as a success.
+    private mutating func verifyServiceAfterDrain(
+        of host: Int, since start: TrueTime, hasSucceeded: Bool
+    ) {
+        let isDrained = peers[host].node.isDrained
+        if hasSucceeded, !isDrained || cluster.hostsService(host) {
+            return cluster.reportViolation("its drain succeeds without vacating it", by: host)
+        }
+        let failures = cluster.serviceHistory.failures(since: start, at: now)
+        guard failures > 0, !cluster.serviceHistory.appearsProven(at: now), isDrained else {
+            return
+        }
+        let outcome = hasSucceeded ? "succeeds" : "stays in force"
+        cluster.reportViolation(
+            "its drain \(outcome), although \(failures) runs have failed and none is proven",
+            by: host)
+    }
+}

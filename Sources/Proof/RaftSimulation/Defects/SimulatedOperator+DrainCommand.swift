@@ -1,0 +1,46 @@
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftVerdict
+internal import RaftWire
+
+// The counterpart of `MoveDriver` in `raftctl`, which sends the requests of a `ServiceMove`.
+extension SimulatedOperator {
+    /// Drains a leader as `raftctl drain` does, and returns the outcome, or `nil` after a violation.
+    mutating func runDrain(of host: Int, _ scenario: DrainScenario) -> MoveOutcome? {
+        let file = clientFile
+        let signalTime = scenario.signalDelay.map { now + $0.microseconds } ?? .never
+        // One attempt may be under way at the deadline, and another brings the service back.
+        let limit = now + 3 * longestServiceAttempt
+        var move = ServiceMove(.drain([peers[host].id]), timeouts(of: scenario), at: clientTime)
+        while hasNoViolations, now < limit {
+            let view = fetchView(of: file, isLossy: scenario.isLossy)
+            if now >= signalTime { move.interrupt() }
+            switch move.step(view, at: clientTime) {
+            case .send(let query, let peer): send(query, to: peer, for: &move, scenario)
+            case .wait: cluster.run(for: ServiceMove.pollInterval)
+            case .finish(let outcome): return outcome
+            }
+        }
+        if hasNoViolations { cluster.reportViolation("its drain never ends", by: host) }
+        return nil
+    }
+
+    private var clientTime: Instant { Instant(microseconds: UInt64(now.microseconds)) }
+
+    private func timeouts(of scenario: DrainScenario) -> ServiceMove.Timeouts {
+        let usual = Duration.seconds(2) + settings.timing.electionTimeout.upperBound
+        return ServiceMove.Timeouts(
+            handOver: scenario.timeout ?? usual, isExplicit: scenario.timeout != nil)
+    }
+
+    private mutating func send(
+        _ query: Query, to peer: NodeID, for move: inout ServiceMove, _ scenario: DrainScenario
+    ) {
+        if let reply = request(query, from: peer.index, isLossy: scenario.isLossy)?.controlReply {
+            move.handleReply(reply)
+            if reply.isAccepted, move.phase == .requesting { return }
+        }
+        cluster.run(for: ServiceMove.pollInterval / 2)
+    }
+}
