@@ -31,6 +31,10 @@ extension Guard {
     mutating func handleUnitEvent(
         _ event: UnitEvent, at now: Instant, _ actions: inout [GuardAction]
     ) {
+        // With `--check-on all`, a run has no schedule, because the check tests the machine.
+        if case .running(_, let schedule) = phase, schedule?.hasPassed ?? true {
+            units.recordPassedCheck()
+        }
         let stateChange = units.handle(event, at: now)
         for crash in units.takeUnreportedCrashes() {
             if let run { actions.append(.report(.crashed(run.term, crash))) }
@@ -41,6 +45,13 @@ extension Guard {
             restartHealthChecks(at: now)
         case (.activating?, .running(let run, _)):
             actions.append(.report(.activating(run.term)))
+            restartHealthChecks(at: now)
+        case (.restarted(let process)?, .running(let run, var schedule)):
+            actions.append(.report(.activating(run.term)))
+            actions.append(.report(.started(run.term, process: process)))
+            // `raftd` now forgets the last pass, so the schedule must report the next one.
+            schedule?.restart(isDisabled: true, at: now)
+            phase = .running(run, schedule)
             restartHealthChecks(at: now)
         case (.ended(let end)?, .running(var run, let schedule)):
             // The other units get their full time to stop, because each one is a service in its own
@@ -58,7 +69,7 @@ extension Guard {
         case (.gone?, _):
             updateRun { $0.exit = $0.exit ?? .signal(9) }
             actions.append(.killAll)
-        case (nil, _), (.active?, _), (.activating?, _), (.ended?, _): break
+        case (nil, _), (.active?, _), (.activating?, _), (.restarted?, _), (.ended?, _): break
         }
     }
 }

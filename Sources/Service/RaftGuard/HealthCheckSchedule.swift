@@ -50,7 +50,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private var isPassing = false
 
     /// Whether a check has passed since the grace period began, which normally ends that period.
-    private var hasPassed = false
+    private(set) var hasPassed = false
 
     /// Whether the grace period lasts its full length, even if a check passes.
     private var keepsFullGracePeriod = false

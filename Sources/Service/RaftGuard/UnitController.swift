@@ -42,6 +42,10 @@ package struct UnitController: Hashable, Sendable {
         /// The units were all active, but at least one of them no longer is, for example because
         /// systemd is restarting it.
         case activating
+        /// All units are active, but systemd has restarted one of them since the previous status.
+        ///
+        /// This is reported only if the service has a health check, which must then pass again.
+        case restarted(process: UInt32)
         /// A unit has ended by itself, or cannot be started.
         case ended(CommandEnd)
         /// All processes of the units have exited, and systemd cannot start the units again because
@@ -66,7 +70,8 @@ package struct UnitController: Hashable, Sendable {
     private var deadDaemonDetectors: [DeadDaemonDetector] = []
     /// Whether the service has a health check.
     ///
-    /// If it has, `DeadDaemonDetector` is more reluctant to declare a unit's daemon dead.
+    /// If it has, `DeadDaemonDetector` is more reluctant to declare a unit's daemon dead, and each
+    /// run of a unit has to pass the check.
     var hasHealthCheck = false
     /// The crashes that `takeUnreportedCrashes()` has not returned yet.
     ///
@@ -158,6 +163,11 @@ package struct UnitController: Hashable, Sendable {
     mutating func takeUnreportedCrashes() -> [CommandEnd] {
         defer { crashes = [] }
         return crashes
+    }
+
+    /// Records that the units' current runs have passed the health check.
+    mutating func recordPassedCheck() {
+        for index in restartTrackers.indices { restartTrackers[index].recordPassedCheck() }
     }
 
     /// Begins or ends a pause (`raftctl pause`).
@@ -315,7 +325,7 @@ extension UnitController {
     ) -> StateChange? {
         if case .starting = phase {
             phase = .running
-            restartTrackers = units.map { _ in UnitRestartTracker() }
+            restartTrackers = units.map { _ in UnitRestartTracker(hasHealthCheck: hasHealthCheck) }
         }
         guard phase == .running else { return nil }
         if deadDaemonDetectors.count != units.count {
@@ -347,6 +357,14 @@ extension UnitController {
         nextPollTime = isSettled ? nil : now + Self.pollInterval
         inspectionInterval = Self.inspectionIntervals.lowerBound
         nextInspection = units.contains(where: \.needsInspection) ? now + inspectionInterval : nil
+        return activityChange(since: previousProcess)
+    }
+
+    private func activityChange(since previousProcess: UInt32?) -> StateChange? {
+        let hasRestarted = !isPaused && restartTrackers.contains(where: \.hasJustRestarted)
+        if hasHealthCheck, hasRestarted, previousProcess != nil, let mainProcess {
+            return .restarted(process: mainProcess)
+        }
         guard mainProcess != previousProcess else { return nil }
         return mainProcess.map { .active(process: $0) } ?? .activating
     }

@@ -4,6 +4,10 @@ internal import Raft
 ///
 /// The guard cannot rely on systemd's own start limit, which misses a crash loop whose restarts are
 /// a few seconds apart.
+///
+/// With a health check, a run that ends before it has passed the check counts as a crash. Suppose
+/// that a broken server on peer 1 exits with 0 at once, and has `Restart=always` and
+/// `RestartSec=40`. It would otherwise look like a periodic worker, and never move to peer 2.
 struct UnitRestartTracker: Hashable, Sendable {
     /// The restart count (`NRestarts`) that systemd last reported.
     private var reportedRestarts: UInt32 = 0
@@ -16,6 +20,11 @@ struct UnitRestartTracker: Hashable, Sendable {
     private var activeSince: Instant?
     private var wasAwaitingRestart = false
     private var hasLongDelay = false
+    private let hasHealthCheck: Bool
+    /// Whether the health check has passed during the unit's latest run.
+    private var hasPassedCheck = false
+    /// Whether the latest status has revealed a restart.
+    private(set) var hasJustRestarted = false
 
     /// How many crashes in a row, or restarts within `window`, make the guard give up on the unit.
     static let limit = 3
@@ -31,6 +40,10 @@ struct UnitRestartTracker: Hashable, Sendable {
     /// If a unit has such a delay, the guard gives up on it after its second crash in a row,
     /// instead of waiting for another restart.
     static let longDelay = Duration.seconds(5)
+
+    init(hasHealthCheck: Bool) { self.hasHealthCheck = hasHealthCheck }
+
+    mutating func recordPassedCheck() { hasPassedCheck = true }
 
     /// The number of the unit's crashes or restarts if it has reached the limit, and `nil`
     /// otherwise.
@@ -50,19 +63,32 @@ struct UnitRestartTracker: Hashable, Sendable {
             // would notice a start that times out again and again, so such restarts count however
             // far apart they are.
             restartTimes.removeAll { $0 + Self.window < now }
-            if now >= activeSince + Self.stableRunDuration { crashesInARow = 0 }
+            let hasWorked = hasPassedCheck || !hasHealthCheck
+            if hasWorked, now >= activeSince + Self.stableRunDuration { crashesInARow = 0 }
         }
         let restarts = countNewRestarts(in: status)
+        let uncheckedRuns = countRunsWithoutPass(among: restarts)
+        let hasBecomeActive = status.state == .active && activeSince == nil
+        hasJustRestarted = restarts > 0
+        if hasJustRestarted || hasBecomeActive { hasPassedCheck = false }
         if restarts > 0 || status.state != .active { activeSince = nil }
         if status.state == .active { activeSince = activeSince ?? now }
         guard restarts > 0 else { return 0 }
 
         restartTimes += repeatElement(now, count: restarts)
         hasLongDelay = status.restartDelay >= Self.longDelay
-        let crashes = Self.countCrashes(among: restarts, status)
+        let crashes = max(Self.countCrashes(among: restarts, status), uncheckedRuns)
         let isCleanExit = crashes == 0 && status.state == .awaitingRestart
         crashesInARow = isCleanExit ? 0 : crashesInARow + crashes
         return crashes
+    }
+
+    /// Returns how many of the runs that have just ended never passed the health check.
+    ///
+    /// Only the first of them can have passed, because the guard has not seen the others.
+    private func countRunsWithoutPass(among endedRuns: Int) -> Int {
+        guard hasHealthCheck, endedRuns > 0 else { return 0 }
+        return hasPassedCheck ? endedRuns - 1 : endedRuns
     }
 
     private static func countCrashes(among restarts: Int, _ status: UnitStatus) -> Int {
