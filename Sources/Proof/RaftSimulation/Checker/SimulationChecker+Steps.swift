@@ -65,9 +65,10 @@ extension SimulationChecker {
         let node = peers[index].node
         var violations: [String] = []
         let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
-        // The server updates the node's fitness to lead without a node step, so that change is
-        // ignored.
+        // The server updates the node's fitness and its recent runs without a node step, so those
+        // changes are ignored.
         nodes[index]?.fitness = node.fitness
+        nodes[index]?.recentRuns = node.recentRuns
         if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
             !isRepaired
         {
