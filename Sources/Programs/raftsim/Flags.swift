@@ -45,7 +45,9 @@ extension Flag {
     static let hiccups = Flag(
         "--hiccups", .none, "inject only stalls and other hiccups, which must not end the service")
     static let defects = Flag(
-        "--defects", .none, "break the service on all machines except one, where it must end up")
+        "--defects", .none,
+        "break the service on some machines, and test failovers and drains; add --resources "
+            + "for units, and --verdict to test raftctl check")
     static let links = Flag(
         "--links", .none,
         "damage links around a healthy majority, where the service must settle; --peers all "
