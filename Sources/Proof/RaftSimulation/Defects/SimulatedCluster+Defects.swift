@@ -87,7 +87,7 @@ extension SimulatedCluster {
     /// Makes the current run exit, unless it is stopped or its machine is repaired first.
     private mutating func scheduleExit(_ status: UInt32, after delay: Duration, at index: Int) {
         guard let run = serviceHistory.current, run.machine == index,
-            peers[index].unit.state != .awaitingRestart
+            guardPlan.service != .units || peers[index].unit.hasProcesses
         else { return }
         let defect = peers[index].defect
         schedule(after: delay.microseconds) { cluster in

@@ -29,7 +29,9 @@ extension SimulatedOperator {
     private var clientTime: Instant { Instant(microseconds: UInt64(now.microseconds)) }
 
     private func timeouts(of scenario: DrainScenario) -> ServiceMove.Timeouts {
-        let usual = Duration.seconds(2) + settings.timing.electionTimeout.upperBound
+        let excess =
+            settings.timing.electionTimeout.upperBound - Timing().electionTimeout.upperBound
+        let usual = Duration.milliseconds(500) + max(.zero, excess)
         return ServiceMove.Timeouts(
             handOver: scenario.timeout ?? usual, isExplicit: scenario.timeout != nil)
     }
