@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("A service that fails slowly on two of three machines")
+@Suite("A service with lasting defects on some machines")
 struct DefectTests {
     @Test(
         "peers find the one machine where the service works, provided that they report their failures",
@@ -22,5 +22,33 @@ struct DefectTests {
         run.startWithoutFaults()
         run.verifyServiceSettlesOnWorkingMachine()
         #expect(run.hasNoViolations == (oldPeers == 0))
+    }
+
+    @Test(
+        "a unit that exits with 0 every 40 s moves only if it has a check that it never passes",
+        arguments: [false, true])
+    func cleanExits(hasCheck: Bool) throws {
+        var settings = Settings(peers: 3, seed: 1)
+        let plan = GuardPlan(check: hasCheck ? HealthCheckPlan() : nil, service: .units)
+        settings.hasGuards = true
+        settings.command = CommandSettings(name: "unit", exitPolicy: .resign, plan: plan)
+        settings.unitRestart.delay = .seconds(40)
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        let host = try #require(run.serviceHost)
+        run.cluster.setDefect(.exits(status: 0, after: .seconds(1), passesCheck: false), at: host)
+        run.cluster.run(for: .seconds(90))
+        #expect(run.cluster.violations == [])
+        #expect(run.cluster.hostsService(host) == !hasCheck)
+    }
+
+    @Test(
+        "the verdict, the failover and the drain keep their promises",
+        arguments: [(2, false), (17, false), (67, false), (7, true), (31, true)] as [(UInt64, Bool)]
+    )
+    func promises(seed: UInt64, hasResources: Bool) {
+        var simulation = Simulation(defectsAmong: 3, seed: seed, hasResources: hasResources)
+        simulation.checksVerdict = true
+        #expect(simulation.run().violations == [])
     }
 }
