@@ -19,7 +19,9 @@ extension SetupOutcome {
         self.init(
             paths: facts.paths, id: id, machineName: MachineNames(file).namesJoinedByAnd([id]),
             isListed: file.peer(id) != nil)
-        if let address = file.peer(id)?.address ?? view?.address(of: id) {
+        // The membership record still has the address of a machine that the file no longer lists.
+        let recorded = facts.installedState.record?[id].flatMap { try? PeerAddress($0.address) }
+        if let address = file.peer(id)?.address ?? recorded {
             host = address.host.shellQuoted
         }
         guard let peer = facts.peer else { return }
