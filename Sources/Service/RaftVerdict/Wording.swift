@@ -28,7 +28,6 @@ extension Verdict {
         let s = ids.count == 1 ? "s" : ""
         let log = view.script.map { "see \($0) logs" } ?? "see the journal there"
         let dmesg = "see dmesg there"
-        let restart = view.script.map { "run \($0) stop, and then \($0)" } ?? "restart raftd there"
         let sameCommand = "give raftd the same command there, or priority 0"
         // Without --to, a transfer would choose a machine on which the service has not failed.
         let transfer = "raftctl transfer --to \(ids.first.map(view.machines.operand) ?? "MACHINE")"
@@ -241,7 +240,7 @@ extension Verdict {
         case .membersChanging:
             ("the members are changing\(view.blockedChangeRemark)", "see raftctl members")
         case .needsRestart:
-            ("\(names) need\(s) a restart to use the reloaded \(detail)", restart)
+            ("\(names) need\(s) a restart to use the reloaded \(detail)", restartAdvice(for: ids))
         case .otherLayout:
             (
                 "\(names) \(have) a different \(file), but the same ids and timing",
@@ -311,6 +310,20 @@ extension Verdict {
             "\(service) on \(view.machines.namesJoinedByAnd(ids)) \(failure.description)",
             "to see why, run journalctl -u \(failure.unit) there"
         )
+    }
+
+    /// Returns the advice for peers that need a restart to use their new settings.
+    ///
+    /// After a rollout that has failed on the followers, the leader's running peer has the last
+    /// settings that work.
+    private func restartAdvice(for ids: [NodeID]) -> String {
+        if let script = view.script { return "run \(script) stop, and then \(script)" }
+        guard let leader = view.leaderReport?.id, ids.contains(leader),
+            leaderServiceStatus == .running, view.serviceSuccessors.isEmpty,
+            worstFinding(among: [.noSuccessor, .failedBefore]) != nil
+        else { return "restart raftd there" }
+        return
+            "do not restart \(view.machines.namesJoinedByAnd([leader])) until the service works on another machine"
     }
 
     private func invitationCommand(for ids: [NodeID]) -> String {

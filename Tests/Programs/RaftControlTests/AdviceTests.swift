@@ -45,4 +45,13 @@ struct AdviceTests {
         #expect(!verdict.readinessMessage.contains("ready"))
         #expect(try servingView().verdict.readinessMessage.hasPrefix("demo is ready: "))
     }
+
+    @Test("after a failed rollout, nobody is told to restart the last machine that works")
+    func restart() throws {
+        let view = try servingView {
+            $0[0].restartKeys = "service"
+            for index in 1...2 { $0[index].command = failed }
+        }
+        #expect(remedy(.needsRestart, view)?.hasPrefix("do not restart peer 1 until") == true)
+    }
 }
