@@ -398,8 +398,12 @@ extension UnitController {
         // here.
         let handled = end == nil ? count : count - 1
         if handled > 0 {
-            let event = "failed\(unit.failure.map { " (\($0))" } ?? ""), and systemd restarts it"
-            let crash = unit.makeCommandEnd(event, hasFailed: true, isAlone: isAlone)
+            let isCleanExit =
+                hasHealthCheck && unit.state == .awaitingRestart && unit.failure == nil
+            let failed = "failed\(unit.failure.map { " (\($0))" } ?? "")"
+            let event = isCleanExit ? "ended before it passed its check" : failed
+            let crash = unit.makeCommandEnd(
+                "\(event), and systemd restarts it", hasFailed: !isCleanExit, isAlone: isAlone)
             crashes += repeatElement(crash, count: handled)
         }
         return end

@@ -58,6 +58,9 @@ import Testing
         }
         #expect(hasEnded)
         #expect(reportedCrashes == runs - 1)
+        for case .report(.crashed(_, let end)) in rig.timeline.map(\.action) {
+            #expect(end.exit == .status(0))
+        }
     }
 
     @Test(
