@@ -53,6 +53,12 @@ package struct ServiceOptions: Hashable, Sendable {
     /// The flags that may be given several times, with each occurrence adding a value.
     package static let repeatableFlags: [Flag] = [.unit, .floatingAddress]
 
+    /// The most units, and the most floating addresses, that a service may have.
+    ///
+    /// This is far more than a real service needs. Several checks compare each value with all
+    /// others, so a list without a limit could keep `raftctl join` busy for minutes.
+    static let maximumValuesPerFlag = 1_024
+
     /// Returns the path of the marker file that tells a running `raftd` that it needs a restart.
     ///
     /// `raftctl` creates the file when it changes the service options. `invocation` is systemd's
@@ -136,6 +142,11 @@ extension ParsedArguments {
     fileprivate func parseDistinctFlagValues<Value: Equatable>(
         _ flag: Flag, _ expected: String, _ parse: (String) -> Value?
     ) throws(UsageError) -> [Value] {
+        let count = values(flag).count
+        let limit = ServiceOptions.maximumValuesPerFlag
+        guard count <= limit else {
+            throw usageError("\(flag.name) is given \(count) times, but the limit is \(limit)")
+        }
         var found: [Value] = []
         for text in values(flag) {
             guard let value = parse(text) else {
