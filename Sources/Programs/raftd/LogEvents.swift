@@ -114,7 +114,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         heartbeatsDelayed (warning)
           Heartbeats were sent late, because raftd got no CPU time. Fields: delayMicroseconds.
         hookFailed (error)
-          The command of --on-change cannot be started. Fields: detail.
+          The command of --on-change did not start, failed or took too long. Fields: detail.
         keysRead (info)
           The peer has read the key file, and signs with this key. Fields: key, keys.
         keysRefused (error)

@@ -160,6 +160,8 @@ package struct Finding: Hashable, Sendable {
         case cannotStart
         /// The service failed on a follower when it last ran there.
         case failedBefore
+        /// A peer's `--on-change` hook has failed, and has not succeeded since.
+        case hookFailed
         /// The service runs on the leader, but has not passed its health check yet.
         case unchecked
         /// The service was stopped within the last hour because the leader lease expired.
@@ -282,7 +284,7 @@ extension Finding.Code {
             .stateMachineWarming:
             (.warning, true)
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
-            .otherLayout, .checkFails,
+            .otherLayout, .checkFails, .hookFailed,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
             .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot:
             (.warning, false)

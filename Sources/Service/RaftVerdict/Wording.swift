@@ -254,6 +254,11 @@ extension Verdict {
         case .cannotStart: ("\(names) cannot start the service (\(detail))", repair)
         case .failedBefore: ("\(names) \(have) not run the service since it failed there", retry)
         case .unchecked: ("the service has not passed its health check yet", "wait")
+        case .hookFailed:
+            (
+                "the command of --on-change has failed on \(names)",
+                "\(log); after a fix, raftctl transfer runs it again"
+            )
         case .interrupted:
             (
                 "an expired lease has stopped the service on \(names) \(detail) within an hour",

@@ -22,7 +22,7 @@ struct LeaderChangeHookTests {
                 "echo $RAFT_TERM $RAFT_LEADER $RAFT_LEADER_ADDRESS $RAFT_REASON >\(directory.file("told"))",
             environment: .inherited)
         #expect(hook.run(notice) == nil)
-        try wait { hook.reap() }
+        try wait { hook.reap() == .hookEnded }
         #expect(directory.read("told") == "7 2 10.0.0.2:7001 elected\n")
         #expect(hook.process == nil)
     }
@@ -32,7 +32,7 @@ struct LeaderChangeHookTests {
     func withoutCommand() {
         var hook = LeaderChangeHook(command: nil, environment: .inherited)
         let input = hook.run(notice)
-        let hasEnded = hook.reap()
+        let hasEnded = hook.reap() != nil
         #expect(input == .hookEnded)
         #expect(!hasEnded)
     }
@@ -48,13 +48,13 @@ struct LeaderChangeHookTests {
         let number = CInt(directory.read("child").dropLast())
         let child = try #require(number.flatMap(ProcessID.init))
         let watch = try ProcessExitMonitor(child)
-        let hasEnded = hook.reap()
+        let hasEnded = hook.reap() != nil
         #expect(!hasEnded)
         hook.kill()
         let limit = Instant.now + .seconds(20)
         #expect(try Poll.wait(for: [watch.descriptor], until: limit) == [.readable])
         try? child.send(.kill)
-        try wait { hook.reap() }
+        try wait { hook.reap() != nil }
     }
 
     private func wait(until isTrue: () throws -> Bool) throws {

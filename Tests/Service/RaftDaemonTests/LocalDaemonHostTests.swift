@@ -152,7 +152,8 @@ struct LocalDaemonHostTests {
             #expect(host.perform(actions) == [])
             let snapshot = ServiceInput.peer(.event(.snapshotTaken(source.snapshot())))
             let inputs = try Self.wait(for: snapshot, on: &host)
-            if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &host) }
+            let hookEnd = ServiceInput.hookEndedWithError(.status(3))
+            if !inputs.contains(hookEnd) { _ = try Self.wait(for: hookEnd, on: &host) }
 
             var lookup = ServiceActions()
             lookup.peer.lookups = [NodeID(1)]
@@ -201,7 +202,7 @@ struct LocalDaemonHostTests {
                 term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice), .kill]
             #expect(host.perform(actions) == [])
-            _ = try Self.wait(for: .hookEnded, on: &host)
+            _ = try Self.wait(for: .hookEndedWithError(.signal(9)), on: &host)
         }
     }
 

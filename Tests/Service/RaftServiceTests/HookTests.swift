@@ -1,4 +1,6 @@
 import Raft
+import RaftGuard
+import RaftWire
 import Testing
 
 @testable import RaftServer
@@ -49,6 +51,31 @@ struct HookTests {
                 == ["cannot run the command of --on-change: too many processes"])
         rig.heartbeat(from: 3, term: 6)
         #expect(rig.notices.count == 2)
+    }
+
+    @Test("a failed hook is not repeated, and is reported until a later hook succeeds")
+    func errorStatus() {
+        var rig = rig()
+        rig.heartbeat(from: 2)
+        rig.take(.hookEndedWithError(.status(22)))
+        #expect(rig.messages(of: "hookFailed").count == 1)
+        #expect(rig.notices.count == 1)
+        rig.heartbeat(from: 3, term: 6)
+        #expect(rig.state()?.hasFailedHook == true)
+        rig.take(.hookEnded)
+        #expect(rig.state()?.hasFailedHook == false)
+        #expect(rig.metric("raft_hook_failures_total") == "1")
+    }
+
+    @Test("a hook that takes too long counts as one failure, even before its process has ended")
+    func overdue() {
+        var rig = rig()
+        rig.heartbeat(from: 2)
+        rig.pass(LeaderChangeNotifier.timeout)
+        rig.heartbeat(from: 2)
+        #expect(rig.state()?.hasFailedHook == true)
+        rig.take(.hookEndedWithError(.signal(9)))
+        #expect(rig.metric("raft_hook_failures_total") == "1")
     }
 
     @Test("a leader change runs no command if no hook is configured")

@@ -341,6 +341,7 @@ extension StateReport {
         {
             $0.reloadError = $0.reloadError.map { _ in "" }
             $0.restartKeys = nil
+            $0.hasFailedHook = false
         },
         // A long list of members would crowd out everything else.
         { if $0.members.count > 9 { $0.members = [] } },

@@ -214,6 +214,9 @@ package struct StateReport: Hashable, Sendable {
     /// It is `nil` if the peer has no service.
     package var command: CommandReport?
 
+    /// Whether the peer's `--on-change` hook failed the last time that it ran.
+    package var hasFailedHook = false
+
     /// Statistics about the peer's key-value store.
     ///
     /// They are `nil` while the log is empty.
@@ -303,6 +306,7 @@ extension StateReport: ReplyBody {
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
         catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
+        hasFailedHook = try fields.flagIfPresent("hookFailed")
         isShortened = try fields.flagIfPresent("shortened")
         let isLeader = try fields.flag("isLeader")
         guard isLeader == self.isLeader else { throw fields.malformedError("isLeader") }
@@ -351,6 +355,7 @@ extension StateReport: ReplyBody {
         if let command { try fields.write(command, "command") }
         if let store { try fields.write(store, "store") }
         if let catchUp { try fields.write(catchUp, "catchUp") }
+        fields.writeIfSet(hasFailedHook, "hookFailed")
         fields.writeIfSet(isShortened, "shortened")
     }
 }

@@ -62,6 +62,8 @@ extension Raftctl {
               False if the peer's cluster file says so, and otherwise missing.
             drained, paused, diskFull, diskHung
               True if the condition applies, and otherwise missing.
+            hookFailed
+              True if the command of --on-change failed the last time that it ran.
             diskFault
               One of readOnly, unwritable, rewritten and damaged, or missing.
             stateMachine

@@ -82,6 +82,7 @@ extension StateReport {
         if !mayBootstrap { json.write(false, "bootstrap") }
         if isDrained { json.write(true, "drained") }
         if isPaused { json.write(true, "paused") }
+        if hasFailedHook { json.write(true, "hookFailed") }
         if isDiskFull { json.write(true, "diskFull") }
         if isDiskHung { json.write(true, "diskHung") }
         if let stateMachineFault { json.write(stateMachineFault.rawValue, "stateMachine") }

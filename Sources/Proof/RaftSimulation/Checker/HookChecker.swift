@@ -68,7 +68,7 @@ struct HookChecker: Sendable {
         for input in inputs {
             switch input {
             case .signal(.terminate), .signal(.interrupt): stopCount += 1
-            case .hookEnded, .hookFailed: isHookPending = false
+            case .hookEnded, .hookEndedWithError, .hookFailed: isHookPending = false
             case _: break
             }
         }

@@ -1,3 +1,4 @@
+internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftServer
 internal import RaftService
@@ -38,15 +39,18 @@ struct LeaderChangeHook: ~Copyable {
     /// Kills the hook's process group, if the hook is running.
     func kill() { _ = running?.sendToGroup(.kill) }
 
-    /// Reaps the hook's process, and returns whether it has ended.
+    /// Reaps the hook's process, and returns how it has ended, or `nil` if it has not.
     ///
-    /// The result is also `true` if other code in `raftd` has already reaped the process.
-    mutating func reap() -> Bool {
-        guard process != nil else { return false }
+    /// If other code in `raftd` has already reaped the process, its status is lost, and the hook
+    /// counts as successful.
+    mutating func reap() -> ServiceInput? {
+        guard process != nil else { return nil }
+        var input = ServiceInput.hookEnded
         do throws(SystemError) {
-            guard try running?.reap() != nil else { return false }
+            guard let exit = try running?.reap() else { return nil }
+            if exit != .status(0) { input = .hookEndedWithError(ProcessEnd(exit)) }
         } catch {}
         running = nil
-        return true
+        return input
     }
 }

@@ -153,7 +153,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         var inputs: [ServiceInput] = []
         while let signal = signals.next() {
             if signal == .childChanged {
-                if hook.reap() { inputs.append(.hookEnded) }
+                if let end = hook.reap() { inputs.append(end) }
                 guardDriver.reapOrphans(sparing: hook.process)
             } else if let known = ServerSignal(signal) {
                 inputs.append(.signal(known))
@@ -216,7 +216,9 @@ extension ServiceInput {
     /// a line of the log unfinished.
     fileprivate var isEndOfChildProcess: Bool {
         switch self {
-        case .guardReport(.ended), .guardReport(.cleanupFailed), .guardGone, .hookEnded: true
+        case .guardReport(.ended), .guardReport(.cleanupFailed), .guardGone, .hookEnded,
+            .hookEndedWithError:
+            true
         case _: false
         }
     }

@@ -20,6 +20,10 @@ extension LeaderChangeEvent {
 ///
 /// A hook that takes too long is killed. A hook never delays the peer, even if the kernel cannot
 /// end its process.
+///
+/// A failed hook is reported, but not repeated. Suppose that the hook on peer 2 fails to send the
+/// clients there, and that peer 3 leads a moment later. A second attempt could undo the work of the
+/// hook on peer 3.
 struct LeaderChangeNotifier: Hashable, Sendable {
     /// How long the hook may run before it is killed.
     static let timeout = Duration.seconds(10)
@@ -29,6 +33,10 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     private var phase = Phase.idle
     private var pendingEvents: [LeaderChangeEvent] = []
     private var isCancelled = false
+
+    /// Whether a hook has failed, and no later one has succeeded.
+    private(set) var hasFailed = false
+    private var failureCount: UInt64 = 0
 
     /// The state of the hook's process.
     private enum Phase: Hashable, Sendable {
@@ -78,31 +86,48 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     }
 
     /// Records that the hook has exited or could not be started, so that the next hook may run.
-    mutating func markHookEnded() { phase = .idle }
-
-    /// Starts the next hook or kills an overdue one, and returns the action that the host must
-    /// carry out.
     ///
-    /// Returns `nil` if the host has nothing to do.
-    mutating func advance(at now: Instant) -> HookAction? {
+    /// `failure` says what went wrong, and is `nil` if the hook has succeeded.
+    mutating func markHookEnded(failure: LogLine?, _ step: inout ServiceStep) {
+        defer { phase = .idle }
+        // An overdue hook was already counted when it was killed.
+        guard case .running = phase else { return }
+        if let failure { recordFailure(failure, &step) } else { hasFailed = false }
+    }
+
+    /// Orders the host to start the next hook, or to kill an overdue one.
+    mutating func advance(_ step: inout ServiceStep) {
+        let now = step.now
         switch phase {
         case .idle where !pendingEvents.isEmpty:
             phase = .running(killAt: now + Self.timeout)
-            return .run(pendingEvents.removeFirst())
+            step.actions.hook.append(.run(pendingEvents.removeFirst()))
         case .running(let killAt) where now >= killAt:
             phase = .killed(giveUpAt: now + Self.exitTimeout)
-            return .kill
+            step.actions.hook.append(.kill)
+            if !isCancelled { recordFailure(.hookEndedWithError("took too long"), &step) }
         case .killed(let giveUpAt) where now >= giveUpAt: phase = .stuck
         case .idle, .running, .killed, .stuck: break
         }
-        return nil
+    }
+
+    private mutating func recordFailure(_ line: LogLine, _ step: inout ServiceStep) {
+        hasFailed = true
+        failureCount += 1
+        step.log(line)
+    }
+
+    func addMetrics(to text: inout PrometheusText) {
+        text.addCounter(
+            "raft_hook_failures_total", "How often the command of --on-change has failed.",
+            failureCount)
     }
 }
 
 /// An instruction for `raftd` to start or kill the hook, which is the command given with
 /// `--on-change`.
 package enum HookAction: Hashable, Sendable {
-    /// Run the hook for this change of leader, and report its exit with ``ServiceInput/hookEnded``.
+    /// Run the hook for this change of leader, and report its exit in a ``ServiceInput``.
     case run(LeaderChangeEvent)
 
     /// Kill the running hook and its process group.

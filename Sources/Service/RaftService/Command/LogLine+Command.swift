@@ -168,6 +168,12 @@ extension LogLine {
             "cannot run the command of --on-change: \(reason)")
     }
 
+    static func hookEndedWithError(_ failure: String) -> LogLine {
+        LogLine(
+            .error, "hookFailed", [.detail(failure)],
+            "the command of --on-change \(failure); it will not run again until the leader changes")
+    }
+
     static var cleanupSucceeded: LogLine {
         LogLine(.info, "cleanupSucceeded", [], "the cleanup was retried, and has succeeded")
     }

@@ -80,8 +80,11 @@ package enum ServiceInput: Hashable, Sendable {
     /// A shutdown is reported before the signal that it causes.
     case systemStateChanged(SystemState)
 
-    /// The `--on-change` hook has exited, whether or not it succeeded.
+    /// The `--on-change` hook has succeeded.
     case hookEnded
+
+    /// The `--on-change` hook has exited with an error, or was killed.
+    case hookEndedWithError(ProcessEnd)
 
     /// The `--on-change` hook could not be started, for the given reason.
     case hookFailed(String)

@@ -138,7 +138,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         syncPeerAndService(&step)
         advanceShutdown(&step)
         storeHandler.deliverResults(from: &peer, &step)
-        if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
+        notifier?.advance(&step)
         lastWillWriter.updateLastWill(for: &peer, &step)
         return step.peer.makeOutput(adding: step.actions)
     }
@@ -188,10 +188,10 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             command?.addressPresentSince = isPresent ? step.now : nil
         case .inspected(let inspection): command?.updateInspection(inspection, &step)
         case .systemStateChanged(let state): systemState = state
-        case .hookEnded: notifier?.markHookEnded()
-        case .hookFailed(let reason):
-            notifier?.markHookEnded()
-            step.log(.hookFailed(reason))
+        case .hookEnded: notifier?.markHookEnded(failure: nil, &step)
+        case .hookEndedWithError(let end):
+            notifier?.markHookEnded(failure: .hookEndedWithError("\(end)"), &step)
+        case .hookFailed(let reason): notifier?.markHookEnded(failure: .hookFailed(reason), &step)
         }
     }
 
@@ -301,6 +301,7 @@ extension ServiceServer {
     func makeStateReport(at now: Instant) -> StateReport {
         var report = peer.stateReport(at: now)
         report.command = command?.makeCommandReport(on: peer, at: now)
+        report.hasFailedHook = notifier?.hasFailed == true
         report.store = peer.stateMachine?.store?.makeStoreReport(for: peer.node)
         return report
     }
@@ -315,6 +316,7 @@ extension ServiceServer {
             command.addStandbyMetrics(report, to: &text)
             command.addAddressMetrics(to: &text)
         }
+        notifier?.addMetrics(to: &text)
         return text
     }
 }

@@ -86,7 +86,7 @@ extension ServiceServer {
             }
         }
         if shutdown?.stage == .finalTasks {
-            if let action = notifier?.advance(at: step.now) { step.actions.hook.append(action) }
+            notifier?.advance(&step)
             if var delay = shutdown?.followerDelay {
                 let keepsWaiting = delay.shouldKeepWaiting(on: &peer, &step)
                 shutdown?.followerDelay = keepsWaiting ? delay : nil

@@ -22,6 +22,7 @@ extension ClusterView {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
             },
             makeFindings(.cleanupFailed, groupedBy: \.command?.cleanupFailure),
+            makeFindings(.hookFailed, where: \.hasFailedHook),
             makeFindings(.checkFails) { $0.id != leader && $0.failsHealthCheck },
             makeFindings(.cannotStart) { peer -> String? in
                 guard peer.id != leader, !peer.isUnfit, !peer.failsHealthCheck else { return nil }
