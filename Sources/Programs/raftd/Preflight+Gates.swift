@@ -1,5 +1,7 @@
 import RaftCommandLine
 import RaftConfiguration
+import RaftDaemon
+import RaftPOSIX
 import RaftResources
 
 extension Preflight {
@@ -18,15 +20,11 @@ extension Preflight {
             return report.add(.bad, "\(error)")
         }
         for warning in units.compactMap(\.rootWarning) { report.add(.doubtful, warning) }
+        checkStart(of: units)
 
         // `raftctl init`, `join` and `update` are about to write new gates, so the old ones do not
         // matter.
         guard !runOptions.isBeforeSetup else { return }
-        if runOptions.installedService != nil {
-            for reason in units.compactMap({ $0.reasonStartWouldFail(isAlone: units.count == 1) }) {
-                report.add(.bad, "the service cannot start: \(reason)")
-            }
-        }
         for unit in units where unit.hasOutdatedGate {
             report.add(
                 .doubtful,
@@ -38,5 +36,25 @@ extension Preflight {
         if !missing.isEmpty { report.add(.bad, "\(MissingGateDropInsError(units: missing))") }
         let toWrite = units.filter { $0.hasOutdatedGate || missing.contains($0) }
         if !toWrite.isEmpty { appendix = MissingGateDropInsError(units: toWrite).dropIns }
+    }
+
+    /// Reports what the units lack on this machine.
+    ///
+    /// Before a setup, that is only a warning, because the cluster may need this machine's vote.
+    private mutating func checkStart(of units: [GatedUnit]) {
+        let isBeforeSetup = runOptions.isBeforeSetup
+        guard isBeforeSetup || runOptions.installedService != nil,
+            let peer = runOptions.configuration.peer(runOptions.id), peer.priority != 0
+        else { return }
+        let prediction = StartPrediction(units, ignoringRefusals: isBeforeSetup)
+        let location = isBeforeSetup ? " on \(peer.address.host)" : ""
+        for blocker in prediction.blockers {
+            report.add(
+                isBeforeSetup ? .doubtful : .bad, "the service cannot start\(location): \(blocker)")
+        }
+        let disproved = DisprovedDoubtsFile(in: runOptions.daemonOptions.directory).doubts
+        for doubt in prediction.doubts where !disproved.contains(doubt) {
+            report.add(.doubtful, "the service may be unable to start\(location): \(doubt)")
+        }
     }
 }

@@ -148,7 +148,7 @@ package struct Daemon: ~Copyable {
         host.serviceWatch = ServiceStartabilityWatch(
             program: options.guardOptions.command.first,
             units: options.guardOptions.units.map(\.name),
-            cluster: configuration.cluster)
+            cluster: configuration.cluster, directory: options.directory)
         if options.watchesConfiguration {
             host.settingsReader = SettingsReader(
                 watching: SettingsFiles.Contents(

@@ -160,6 +160,8 @@ package struct Finding: Hashable, Sendable {
         case cannotStart
         /// The service failed on a follower when it last ran there.
         case failedBefore
+        /// A follower lacks something that a unit needs, but the start might still provide it.
+        case mayNotStart
         /// A peer's `--on-change` hook has failed, and has not succeeded since.
         case hookFailed
         /// The service runs on the leader, but has not passed its health check yet.
@@ -284,7 +286,7 @@ extension Finding.Code {
             .stateMachineWarming:
             (.warning, true)
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
-            .otherLayout, .checkFails, .hookFailed,
+            .otherLayout, .checkFails, .mayNotStart, .hookFailed,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
             .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot:
             (.warning, false)

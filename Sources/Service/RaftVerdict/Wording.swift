@@ -189,7 +189,7 @@ extension Verdict {
         case .cleanupFailed: ("the cleanup on \(names) \(detail), and is being retried", log)
         case .noSuccessor where !detail.isEmpty:
             (
-                "no other peer can start the service (on \(names): \(detail))",
+                "no other peer can start the service (\(detail))",
                 repair
             )
         case .noSuccessor:
@@ -254,6 +254,11 @@ extension Verdict {
         case .cannotStart: ("\(names) cannot start the service (\(detail))", repair)
         case .failedBefore: ("\(names) \(have) not run the service since it failed there", retry)
         case .unchecked: ("the service has not passed its health check yet", "wait")
+        case .mayNotStart:
+            (
+                "\(names) may be unable to start the service (\(detail))",
+                "fix that there, or show that the service works anyway with raftctl rehearse"
+            )
         case .hookFailed:
             (
                 "the command of --on-change has failed on \(names)",

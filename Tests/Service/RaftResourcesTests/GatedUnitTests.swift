@@ -1,3 +1,4 @@
+import RaftPOSIX
 import Testing
 
 @testable import RaftResources
@@ -132,58 +133,92 @@ struct GatedUnitTests {
         }
     }
 
-    @Test(
-        "the reason why a unit would fail to start is reported, such as a masked unit or a missing program"
-    )
-    func startBlockers() throws {
-        let gone = "/opt/no-such-app/server"
+}
+
+struct StartPredictionTests {
+    private static let gone = "/opt/no-such-app/server"
+    private let program: Settings = ["ExecStart": commands(gone)]
+    private let directory: Settings = ["WorkingDirectory": .text("/opt/no-such-app")]
+
+    /// Predicts the start on a machine that has every account but `gone`, and cannot look up `ldap`.
+    private func predict(_ units: GatedUnit..., mounts: String = "") -> StartPrediction {
+        let accounts = AccountCache { account in
+            if account == .user("ldap") { return .unknown }
+            return [.user("gone"), .group("gone")].contains(account)
+                ? .missing : .found(home: "/no-home")
+        }
+        return StartPrediction(units, mounts: MountTable(mounts), accounts: accounts)
+    }
+
+    @Test("what is certain to fail a unit's start is a blocker")
+    func blockers() throws {
+        let gone = Self.gone
         let cases: [(Settings, String)] = [
             (["LoadState": .text("masked")], "app.service is masked"),
             (["LoadState": .text("not-found")], "app.service is not installed"),
-            (["ExecStart": commands(gone)], "\(gone) does not exist"),
+            (program, "\(gone) does not exist"),
             (["ExecStartPre": commands(gone)], "\(gone) does not exist"),
+            (["ExecStart": commands("no-such-app")], "no-such-app does not exist"),
+            (["ExecStart": commands("/etc/passwd")], "/etc/passwd is not executable"),
             (["EnvironmentFiles": environmentFile(gone)], "\(gone) does not exist"),
             (
                 ["ExecStart": commands("/usr/bin/no-such-app"), "Wants": texts("db.service")],
                 "/usr/bin/no-such-app does not exist"
             ),
+            (["User": .text("gone")], "the user gone does not exist"),
+            (["Group": .text("gone")], "the group gone does not exist"),
+            (["SupplementaryGroups": texts("adm", "gone")], "the group gone does not exist"),
+            (directory, "the directory /opt/no-such-app does not exist"),
+            (["WorkingDirectory": .text("~")], "the directory /no-home does not exist"),
             (sandbox, "NoExecPaths= keeps its gate shut"),
         ]
         for (settings, reason) in cases {
-            let unit = try unit(loadedGate(asRoot: false), settings)
-            #expect(unit.reasonStartWouldFail(isAlone: true) == reason)
+            #expect(try predict(unit(loadedGate(asRoot: false), settings)).blockers == [reason])
         }
         var dependent = try unit()
         dependent.brokenRequirement = GatedUnit.RequiredUnit(
             name: "db.service", loadState: "masked")
-        #expect(
-            dependent.reasonStartWouldFail(isAlone: true) == "the required db.service is masked")
+        #expect(predict(dependent).blockers == ["the required db.service is masked"])
+
+        let onDisk = try unit(directory, ["Requires": texts("opt.mount")])
+        #expect(predict(onDisk, mounts: "/dev/sdb /opt ext4 rw 0 0\n").blockers.count == 1)
     }
 
-    @Test("a missing program is not reported if it might exist by the time that the unit starts")
-    func noFalseAlarm() throws {
-        let gone: Settings = ["ExecStart": commands("/opt/no-such-app/server")]
-        let uncertainCases: [Settings] = [
-            ["ExecStart": commands("/bin/sh"), "AppArmorProfile": texts("", "app")].merging(
-                loadedGate(asRoot: false)
-            ) { $1 },
-            ["RootDirectory": .text("/srv/root")],
-            ["BindPaths": .list([texts("/srv/app", "/opt/no-such-app")])],
-            ["Requires": texts("opt-no-such-app.mount")],
-            ["Wants": texts("download.service")],
-            ["ExecStartPre": commands("/bin/sh")],
-            ["ExecStart": commands("no-such-app")],
-            ["ExecStart": commands("/tmp/no-such-app/server")],
-            ["ExecStart": commands("/opt/no-such-app/server", ignoringFailure: true)],
+    @Test("what an earlier command or another unit might provide is only a doubt")
+    func doubts() throws {
+        let wants: Settings = ["Wants": texts("deploy.service")]
+        let predictions = try [
+            predict(unit(program, wants)), predict(unit(directory, wants)),
+            predict(unit(["User": .text("gone")], wants)), predict(unit(), unit(program)),
+            predict(unit(program, ["ExecStartPre": commands("/bin/sh")])),
+            predict(unit(program, ["Requires": texts("mnt.mount")])),
+            predict(unit(["ExecStart": commands("sh"), "ExecStartPost": commands(Self.gone)])),
         ]
-        for settings in uncertainCases {
-            #expect(
-                try unit(gone, settings).reasonStartWouldFail(isAlone: true) == nil, "\(settings)")
+        for prediction in predictions {
+            #expect(prediction.blockers.isEmpty && prediction.doubts.count == 1, "\(prediction)")
         }
-        #expect(try unit(gone).reasonStartWouldFail(isAlone: false) == nil)
+    }
 
-        var automounted = try unit(gone)
-        automounted.automounts = Automounts(table: "systemd-1 /opt/no-such-app autofs rw 0 0\n")
-        #expect(automounted.reasonStartWouldFail(isAlone: true) == nil)
+    @Test("nothing is reported about what is optional, comes from systemd, or cannot be seen")
+    func noFalseAlarm() throws {
+        let units = try [
+            unit(loadedGate(asRoot: false), ["AppArmorProfile": texts("", "app")]),
+            unit(program, directory, ["RootDirectory": .text("/srv/root")]),
+            unit(program, directory, ["BindPaths": .list([texts("/srv/app", "/opt/no-such-app")])]),
+            unit(program, directory, ["Requires": texts(#"opt-no\x2dsuch\x2dapp.mount"#)]),
+            unit(["ExecStart": commands("/tmp/no-such-app/server")]),
+            unit(["ExecStart": commands(Self.gone, ignoringFailure: true)]),
+            unit(["EnvironmentFiles": environmentFile(Self.gone, isOptional: true)]),
+            unit(["User": .text("gone"), "Group": .text("gone"), "DynamicUser": .number(1)]),
+            unit(["User": .text("ldap")]),
+            unit(["WorkingDirectory": .text("!/opt/no-such-app")]),
+            unit(["WorkingDirectory": .text("/run/no-such-app")]),
+            unit(["WorkingDirectory": .text("/var/lib/gone"), "StateDirectory": texts("gone/db")]),
+        ]
+        let automounted = try predict(
+            unit(program, directory), mounts: "systemd-1 /opt/no-such-app autofs rw 0 0\n")
+        for prediction in units.map({ predict($0) }) + [automounted] {
+            #expect(prediction.blockers + prediction.doubts == [])
+        }
     }
 }

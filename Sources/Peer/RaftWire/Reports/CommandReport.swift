@@ -85,6 +85,11 @@ package struct CommandReport: Hashable, Sendable {
     /// The parts of ``reason``, if it is about a systemd unit that has ended.
     package var unitFailure: UnitFailure?
 
+    /// Something that a unit lacks on this peer, but that its start might still provide.
+    ///
+    /// It is `nil` once the service has worked on this peer anyway.
+    package var startDoubt: String?
+
     /// How many times in a row the service failed before its current run.
     ///
     /// It is `nil` unless the service is in a crash loop.
@@ -209,6 +214,7 @@ extension CommandReport: WireObject {
             timeUntilRestart: try fields.millisecondsIfPresent("nextTry"),
             reason: try fields.textIfPresent("reason"))
         failures = try fields.numberIfPresent("failures")
+        startDoubt = try fields.textIfPresent("doubt")
         failedCheck = try fields.flagIfPresent("failedCheck")
         interruptions = try fields.numberIfPresent("interruptions")
         suggestedElectionTimeout = try fields.millisecondsIfPresent("sparingTimeout")
@@ -240,6 +246,7 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(timeUntilRestart, "nextTry")
         fields.writeIfPresent(reason, "reason")
         try fields.writeIfPresent(failures, "failures")
+        fields.writeIfPresent(startDoubt, "doubt")
         fields.writeIfSet(failedCheck, "failedCheck")
         try fields.writeIfPresent(interruptions, "interruptions")
         try fields.writeIfPresent(suggestedElectionTimeout, "sparingTimeout")

@@ -95,6 +95,9 @@ extension Raftctl {
             failing
               In command: why other peers are preferred as the leader. One of run, start, check,
               stuck and network.
+            doubt
+              In command: something that a unit lacks on this machine, although an earlier command
+              or another unit might still provide it.
             strayFloatingIP
               In command: true if another program has given this machine a floating address.
             lacksGate

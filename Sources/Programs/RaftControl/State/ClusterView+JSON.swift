@@ -126,6 +126,7 @@ extension CommandReport {
         json.write(reason, "reason")
         if reportedHealth?.isProven == true { json.write(true, "proven") }
         if let failures { json.write(failures, "failures") }
+        if let startDoubt { json.write(startDoubt, "doubt") }
         if failedCheck { json.write(true, "failedCheck") }
         if let interruptions { json.write(interruptions, "interruptions") }
         if let suggestedElectionTimeout {

@@ -102,7 +102,8 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
 
     mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [ServiceInput]
     {
-        try collectLocalInputs()
+        serviceWatch.disprovedDoubts = server.disprovedStartDoubts
+        return try collectLocalInputs()
     }
 
     mutating func collectLocalInputs() throws(HostFailure) -> [ServiceInput] {

@@ -13,6 +13,9 @@ internal import RaftService
 /// starting without the leader's lease. The checks run on a separate thread, because systemd may
 /// take seconds to answer and a network disk may hang.
 struct ServiceStartabilityWatch {
+    /// The doubts that the server has seen disproved, which the next inspection saves.
+    var disprovedDoubts: [String] = []
+
     private var inspector: ServiceInspector?
     private var isInspecting = false
     private var nextInspection = Instant.zero
@@ -25,11 +28,12 @@ struct ServiceStartabilityWatch {
 
     /// Creates a watch that checks the executable `program`, or the systemd `units` if there is no
     /// program.
-    init(program: String?, units: [UnitName], cluster: String) {
+    init(program: String?, units: [UnitName], cluster: String, directory: String) {
         // Checking a path under an automount would mount a disk that the leader may be using.
-        if let program, Automounts.ofThisMachine.contains(program) { return }
+        if let program, MountTable.ofThisMachine.isAutomounted(program) { return }
         guard program != nil || !units.isEmpty else { return }
-        inspector = ServiceInspector(program: program, units: units, cluster: cluster)
+        inspector = ServiceInspector(
+            program: program, units: units, cluster: cluster, directory: directory)
     }
 
     /// Periodically checks in the background whether the service could start, and returns the
@@ -38,12 +42,13 @@ struct ServiceStartabilityWatch {
     /// The watch needs no deadline, because heartbeats and clients wake the event loop often
     /// enough.
     mutating func advance(at now: Instant) -> ServiceInput? {
-        guard let previous = inspector else { return nil }
+        guard var previous = inspector else { return nil }
         var finished: ServiceInspector?
         if isInspecting {
             finished = jobs.nextResult()
         } else if now >= nextInspection {
             isInspecting = true
+            previous.doubtsToSave = disprovedDoubts
             finished = jobs.start(previous)
         }
         guard let finished else { return nil }
@@ -69,6 +74,9 @@ private struct ServiceInspector: Sendable {
     private let dropIns: [String]
 
     private var units: [GatedUnit] = []
+    private let accounts = AccountCache()
+    private var disproved: DisprovedDoubtsFile
+    var doubtsToSave: [String] = []
 
     /// The modification times of the unit directories and drop-ins, as of the last query to
     /// systemd.
@@ -89,10 +97,11 @@ private struct ServiceInspector: Sendable {
         "/usr/local/lib/systemd/system",
     ]
 
-    init(program: String?, units: [UnitName], cluster: String) {
+    init(program: String?, units: [UnitName], cluster: String, directory: String) {
         self.program = program
         self.cluster = cluster
         unitNames = units
+        disproved = DisprovedDoubtsFile(in: directory)
         dropIns = units.map { UnitGate($0, cluster: cluster).dropInPath }.filter(
             FileUtilities.exists)
     }
@@ -104,6 +113,7 @@ private struct ServiceInspector: Sendable {
             next.result = ServiceInspection(
                 startBlocker: LaunchConfiguration.launchProblem(ofProgram: program))
         } else {
+            next.disproved.add(doubtsToSave)
             next.rereadUnitsIfChanged()
             next.result = next.inspectionOfUnits
         }
@@ -122,10 +132,9 @@ private struct ServiceInspector: Sendable {
     }
 
     private var inspectionOfUnits: ServiceInspection {
-        let startProblems = units.compactMap {
-            $0.reasonStartWouldFail(isAlone: unitNames.count == 1)
-        }
-        var inspection = ServiceInspection(startBlocker: startProblems.first)
+        let prediction = StartPrediction(units, accounts: accounts)
+        var inspection = ServiceInspection(startBlocker: prediction.blockers.first)
+        inspection.startDoubts = prediction.doubts.filter { !disproved.doubts.contains($0) }
         // A unit that systemd cannot load cannot start, with or without a gate.
         let loaded = units.filter(\.isLoaded)
         let isDropInRemoved = !dropIns.allSatisfy(FileUtilities.exists)

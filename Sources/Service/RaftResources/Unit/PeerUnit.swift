@@ -18,10 +18,6 @@ package struct PeerUnit: Sendable {
     /// The arguments that contain a variable, whose value is known only when the unit starts.
     package let argumentsWithVariables: [String]
 
-    /// The `PATH` that systemd gives to a unit that does not set its own.
-    private static let defaultSearchPath =
-        "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
     /// Reads the unit `raftd@INSTANCE` from systemd, which answers only root.
     ///
     /// The result is `nil` if systemd does not answer, or if the unit does not start `raftd`
@@ -54,9 +50,10 @@ package struct PeerUnit: Sendable {
         paths = paths.map { $0.resolved(in: settings.workingDirectory) }
 
         // Looking below an automount would mount a disk that the leader may be using.
-        let automounts = Automounts.ofThisMachine
+        let mounts = MountTable.ofThisMachine
         let areVisible = paths.allSatisfy {
-            $0.hasPrefix("/") && !settings.hasPrivateMount(covering: $0) && !automounts.contains($0)
+            $0.hasPrefix("/") && !settings.hasPrivateMount(covering: $0)
+                && !mounts.isAutomounted($0)
         }
         return areVisible ? paths : nil
     }
@@ -66,6 +63,7 @@ package struct PeerUnit: Sendable {
         guard settings["EnvironmentFiles"].list.isEmpty, settings["ExecSearchPath"].list.isEmpty
         else { return nil }
         let assignment = settings["Environment"].texts.last { $0.hasPrefix("PATH=") }
-        return assignment.map { String($0.dropFirst("PATH=".count)) } ?? Self.defaultSearchPath
+        return assignment.map { String($0.dropFirst("PATH=".count)) }
+            ?? UnitSettings.defaultSearchPath
     }
 }

@@ -89,6 +89,7 @@ struct LeaderCommand: Hashable, Sendable {
     var silentPeers: [NodeID] = []
     /// The latest findings about the service's program and systemd units on this machine.
     var inspection = ServiceInspection()
+    var startDoubts = StartDoubtTracker()
     /// Whether the operator has paused this peer's management of the service with `raftctl pause`.
     var isPaused = false
     /// Whether the current guard process has been ordered to pause.

@@ -13,6 +13,11 @@ package struct ServiceInspection: Hashable, Sendable {
     /// It is `nil` if the inspection found no such reason.
     package var startBlocker: String?
 
+    /// What the units lack, although an earlier command or another unit might still provide it.
+    ///
+    /// A doubt is only shown to the operator, and never affects the choice of a leader.
+    package var startDoubts: [String] = []
+
     /// Whether one of the service's systemd units lacks its gate, the drop-in that keeps it from
     /// starting without the lease.
     package var lacksGate = false
@@ -56,6 +61,7 @@ extension LeaderCommand {
     mutating func updateInspection(_ new: ServiceInspection, _ step: inout ServiceStep) {
         let hasChanged = new.startBlocker != inspection.startBlocker
         inspection = new
+        startDoubts.update(new.startDoubts)
         guard hasChanged else { return }
         if let blocker = new.startBlocker {
             return step.log(.commandStartBlocked(settings.name, blocker))
@@ -69,12 +75,19 @@ extension LeaderCommand {
         }
     }
 
+    mutating func advanceStartDoubts() {
+        startDoubts.advance(hasRun: run != nil, isProven: healthTracker.health.isProven)
+    }
+
     /// Adds the findings of the last inspection to a report for clients.
     func addInspectionFindings(to report: inout CommandReport) {
         report.lacksGate = inspection.lacksGate
         report.ungatedUnit = inspection.ungatedUnit?.truncated(toBytes: 64)
         report.hasOutdatedGate = inspection.hasOutdatedGate
         report.pathThatExposesRoot = inspection.pathThatExposesRoot?.truncated(toBytes: 64)
+        if run == nil, startBlocker == nil {
+            report.startDoubt = startDoubts.openDoubt?.truncated(toBytes: 120)
+        }
         // If a start has already failed, the report has a more precise reason.
         guard let startBlocker, report.state != .cannotStart else { return }
         report.state = .cannotStart

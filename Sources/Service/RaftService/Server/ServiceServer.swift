@@ -207,6 +207,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             command?.stopService(&step)
         }
         command?.setPaused(peer.isPaused, &step)
+        command?.advanceStartDoubts()
         peer.workState = command?.work ?? .ended
         peer.hasFailedCleanup = command?.failedCleanup != nil
         peer.fitness = fitness(at: step.now)

@@ -26,8 +26,10 @@ extension ClusterView {
             makeFindings(.checkFails) { $0.id != leader && $0.failsHealthCheck },
             makeFindings(.cannotStart) { peer -> String? in
                 guard peer.id != leader, !peer.isUnfit, !peer.failsHealthCheck else { return nil }
+                guard peer.priority != 0 else { return nil }
                 return peer.command?.startError
             },
+            makeFindings(.mayNotStart, groupedBy: { mayLead($0) ? $0.command?.startDoubt : nil }),
             earlierFailureFindings, stateMachineFindings,
             makeFindings(
                 .interrupted,
@@ -169,11 +171,10 @@ extension ClusterView {
         guard !commands.isEmpty else { return [Finding(.commandMissing, ids)] }
         let warming = commands.filter { $0.waitingStandby == .warming }
         guard !warming.isEmpty else {
-            // List each reason once, in the order of the peers.
-            var reasons: [String] = []
-            for reason in commands.compactMap(\.startError) where !reasons.contains(reason) {
-                reasons.append(reason)
+            let groups = makeFindings(.cannotStart) { peer -> String? in
+                ids.contains(peer.id) ? peer.command?.startError : nil
             }
+            let reasons = groups.map { "on \(machines.namesJoinedByAnd($0.peers)): \($0.detail)" }
             return [Finding(.noSuccessor, ids, detail: reasons.joined(separator: "; "))]
         }
         return [

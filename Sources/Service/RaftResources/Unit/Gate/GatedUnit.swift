@@ -4,8 +4,7 @@ internal import RaftPOSIX
 /// A snapshot of a unit's systemd settings, together with the gate that keeps the unit from
 /// starting without the lease.
 ///
-/// This type decides whether the gate's `ExecCondition=` commands run as root, and predicts whether
-/// the unit could start on this machine.
+/// This type decides whether the gate's `ExecCondition=` commands run as root.
 ///
 /// systemd runs those commands with the unit's environment. If they run as root, the service's
 /// account can exploit that environment. For example, the user `app` adds
@@ -27,8 +26,6 @@ package struct GatedUnit: Hashable, Sendable {
 
     /// A service that this unit requires but that is masked or not installed, if there is one.
     var brokenRequirement: RequiredUnit?
-
-    var automounts = Automounts()
 
     struct RequiredUnit: Hashable, Sendable {
         let name: String
@@ -130,7 +127,6 @@ extension GatedUnit {
         }
         let settings = UnitSettings(gate.unit, try result(of: .getProperties(of: gate.unit)))
         var unit = GatedUnit(gate: gate, settings: settings)
-        unit.automounts = .ofThisMachine
 
         // systemd leaves this deprecated setting out of the list of all properties.
         let startOnly = try result(of: .getProperty("PermissionsStartOnly", of: gate.unit))

@@ -1,3 +1,5 @@
+internal import RaftJSON
+
 // The other units, the mounts and the working directory that are involved when a unit starts.
 extension UnitSettings {
     /// The mount units that systemd adds as dependencies by itself, for example for `PrivateTmp=`
@@ -5,6 +7,10 @@ extension UnitSettings {
     static let implicitMounts = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map {
         "\($0).mount"
     }
+
+    /// The `PATH` that systemd gives to a unit that does not set its own, and in which it looks for
+    /// the unit's programs.
+    static let defaultSearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
     /// The working directory of the unit's commands, in which `~` stands for the home directory of
     /// the unit's user.
@@ -20,16 +26,37 @@ extension UnitSettings {
             .filter { $0.hasSuffix(".service") }.compactMap(UnitName.init)
     }
 
-    /// Whether starting this unit also starts another unit that could mount a disk or write files.
-    var startsUnitsThatMayProvideFiles: Bool {
-        let harmless =
-            Self.implicitMounts
-            + ["sysinit", "basic", "network", "network-online", "nss-lookup", "time-sync"].map {
-                "\($0).target"
-            }
+    /// Whether starting this unit also starts another unit that could run any program, and so could
+    /// create files or accounts.
+    var startsOtherPrograms: Bool {
+        let harmless = [
+            "sysinit", "basic", "network", "network-online", "nss-lookup", "time-sync",
+        ].map { "\($0).target" }
         return ["Wants", "Requires", "BindsTo"].flatMap { self[$0].texts }.contains { name in
-            !harmless.contains(name) && !name.hasSuffix(".slice") && !name.hasSuffix(".socket")
+            !harmless.contains(name)
+                && ![".slice", ".socket", ".mount"].contains(where: name.hasSuffix)
         }
+    }
+
+    /// The directories at which systemd mounts a disk for this unit, such as `/srv/my-app` for
+    /// `srv-my\x2dapp.mount`.
+    var mountPoints: [String] {
+        dependencies(ofType: "mount").filter { !Self.implicitMounts.contains($0) }.map { name in
+            let path = name.dropLast(".mount".count).split(separator: "-").joined(separator: "/")
+            return "/" + path.replacing(text: #"\x2d"#, with: "-")
+        }
+    }
+
+    /// The directories that systemd creates before it runs the unit's commands.
+    var createdDirectories: [String] {
+        let settings = [
+            ("StateDirectory", "/var/lib"), ("CacheDirectory", "/var/cache"),
+            ("LogsDirectory", "/var/log"), ("ConfigurationDirectory", "/etc"),
+        ]
+        return settings.flatMap { key, parent -> [String] in
+            let names = self[key].texts + self["\(key)Symlink"].list.map { $0[1].text }
+            return names.flatMap { ["\(parent)/\($0)", "\(parent)/private/\($0)"] }
+        } + self["TemporaryFileSystem"].list.map { $0[0].text }
     }
 
     /// Returns whether one of the unit's private mounts may cover this path.
