@@ -76,6 +76,11 @@ struct RunOptions {
         options.exitPolicy = service.exitPolicy
         options.checkScope = service.checkScope
         options.onChange = service.onChange
+        // Peers that were set up by hand may differ on purpose, for example in an interface's name.
+        let instances = Self.unitInstances(forConfiguration: configurationPath)
+        if instances.contains(where: { PeerUnit.isSetUpByRaftctl(instance: $0) }) {
+            options.serviceDigest = arguments.serviceDigest
+        }
         let chosenDirectory =
             arguments.value(.directory)
             ?? (arguments.has(.check)

@@ -116,6 +116,7 @@ package struct Daemon: ~Copyable {
         var loop = EventLoop(
             ServiceServer(
                 settings, command: options.commandSettings, hasHook: options.onChange != nil,
+                serviceDigest: options.serviceDigest,
                 restoring: files.storage.state, log: files.storage.log,
                 snapshot: files.storage.snapshot, machine: Store(),
                 reaching: binding.listenAddresses.family,

@@ -44,6 +44,9 @@ package struct DaemonOptions: Sendable {
     /// A shell command to run on every change of leader.
     package var onChange: String?
 
+    /// The digest of the service's options, or `nil` if the peer was set up by hand.
+    package var serviceDigest: String?
+
     /// Warnings about settings that are valid but probably unintended, which the peer logs when it
     /// starts.
     package var warnings: [String] = []

@@ -148,6 +148,8 @@ package struct Finding: Hashable, Sendable {
         /// A peer's cluster file has the same ids and timing as the client's, but differs in
         /// settings such as addresses or priorities.
         case otherLayout
+        /// A peer runs with other options for the service than the leader does.
+        case serviceDiffers
         /// A member must not vote yet, for example because its disk was replaced.
         case noVote
         /// A follower is far behind the leader, and is receiving log entries or a snapshot.
@@ -286,7 +288,7 @@ extension Finding.Code {
             .stateMachineWarming:
             (.warning, true)
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
-            .otherLayout, .checkFails, .mayNotStart, .hookFailed,
+            .otherLayout, .checkFails, .serviceDiffers, .mayNotStart, .hookFailed,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
             .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot:
             (.warning, false)

@@ -16,6 +16,7 @@ extension Finding.Code {
         .membersChanging: [.awaitsReload, .otherMembers],
         .evenNumber: [.awaitsReload],
         .singlePeer: [.noMajority],
+        .serviceDiffers: [.leaderLacksCommand, .commandMissing, .addressesDiffer],
         .slowRoundTrip: [.tooFar],
         .noSpare: diskFaults + [
             .otherTiming, .unreachable, .outdated, .tooFar, .pathCut, .noVote, .catchingUp,
@@ -39,6 +40,7 @@ extension Finding.Code {
         .otherTiming: [.reloadRefused],
         .awaitsReload: [.reloadRefused],
         .otherLayout: [.reloadRefused, .needsRestart],
+        .serviceDiffers: [.needsRestart],
         .needsRestart: [.otherTiming],
         .noVote: [.diskReadOnly, .diskUnwritable, .nothingToJoin, .clusterExists, .waitsToJoin],
         .noSuccessor: [.checkFails, .stillStopping],

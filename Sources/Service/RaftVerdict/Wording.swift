@@ -241,6 +241,11 @@ extension Verdict {
             ("the members are changing\(view.blockedChangeRemark)", "see raftctl members")
         case .needsRestart:
             ("\(names) need\(s) a restart to use the reloaded \(detail)", restartAdvice(for: ids))
+        case .serviceDiffers:
+            (
+                "\(names) \(have) different options for the service than \(detail)",
+                "repeat the last raftctl update where you ran it, and run the commands that it prints"
+            )
         case .otherLayout:
             (
                 "\(names) \(have) a different \(file), but the same ids and timing",

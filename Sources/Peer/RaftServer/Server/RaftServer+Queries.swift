@@ -330,6 +330,7 @@ extension StateReport {
             $0.isShortened = true
             $0.moved = []
             $0.electionTimer = nil
+            $0.serviceDigest = nil
             $0.command?.startDoubt = nil
         },
         { $0.command?.reportedHealth = nil },

@@ -214,6 +214,11 @@ package struct StateReport: Hashable, Sendable {
     /// It is `nil` if the peer has no service.
     package var command: CommandReport?
 
+    /// A digest of the service's options, as the peer was started with them.
+    ///
+    /// It is `nil` if the peer is a witness, was set up by hand, or runs an earlier release.
+    package var serviceDigest: String?
+
     /// Whether the peer's `--on-change` hook failed the last time that it ran.
     package var hasFailedHook = false
 
@@ -306,6 +311,7 @@ extension StateReport: ReplyBody {
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
         catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
+        serviceDigest = try fields.textIfPresent("svc")
         hasFailedHook = try fields.flagIfPresent("hookFailed")
         isShortened = try fields.flagIfPresent("shortened")
         let isLeader = try fields.flag("isLeader")
@@ -355,6 +361,7 @@ extension StateReport: ReplyBody {
         if let command { try fields.write(command, "command") }
         if let store { try fields.write(store, "store") }
         if let catchUp { try fields.write(catchUp, "catchUp") }
+        fields.writeIfPresent(serviceDigest, "svc")
         fields.writeIfSet(hasFailedHook, "hookFailed")
         fields.writeIfSet(isShortened, "shortened")
     }

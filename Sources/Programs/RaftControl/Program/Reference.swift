@@ -76,6 +76,9 @@ extension Raftctl {
               The peer's priority. Missing if every peer has priority 1.
             configuration
               A digest of the peer's cluster.json, in two parts.
+            serviceDigest
+              A digest of the service's options, as the peer was started with them. Missing for a
+              witness, and for a peer that was set up by hand.
             version
               The version of its raftd.
             differsFromMost, differsFromHere

@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftResources
 internal import RaftWire
 
 /// The file paths and the systemd unit name that belong to one cluster on a machine.
@@ -23,7 +24,7 @@ struct SetupPaths {
     ///
     /// Its name sorts before `override.conf`, so that changes made with `systemctl edit` take
     /// precedence.
-    var dropIn: String { "/etc/systemd/system/\(peerUnit).d/50-raftctl.conf" }
+    var dropIn: String { "/etc/systemd/system/\(peerUnit).d/\(PeerUnit.setupDropInName)" }
 
     /// The path of a temporary systemd drop-in that keeps the peer's `User=` unchanged until the
     /// peer restarts.

@@ -92,6 +92,7 @@ extension StateReport {
         if let configuration {
             json.write("\(configuration.safety)-\(configuration.layout)", "configuration")
         }
+        if let serviceDigest { json.write(serviceDigest, "serviceDigest") }
         if let version { json.write(version, "version") }
         if let command { json.writeObject("command") { command.write(to: &$0) } }
         store?.write(to: &json)

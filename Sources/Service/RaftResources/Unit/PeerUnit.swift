@@ -36,6 +36,25 @@ package struct PeerUnit: Sendable {
         }
     }
 
+    /// The name of the drop-in in which `raftctl` sets the service.
+    package static let setupDropInName = "50-raftctl.conf"
+
+    /// Returns whether `raftd@INSTANCE` gets its service from `raftctl`, and not from a drop-in that
+    /// an administrator has written.
+    ///
+    /// This reads the files, because systemd answers only root.
+    package static func isSetUpByRaftctl(
+        instance: String, in directory: String = "/etc/systemd/system"
+    ) -> Bool {
+        let dropIns = FileUtilities.paths(
+            matching: "\(directory)/raftd@\(instance).service.d/*.conf")
+        let deciding = dropIns.sorted().last { path in
+            let text = String(systemBytes: (try? FileUtilities.read(path, atMost: .max)) ?? [])
+            return text.split(whereSeparator: \.isNewline).contains { $0.hasPrefix("ExecStart=") }
+        }
+        return deciding?.lastPathComponent == setupDropInName
+    }
+
     /// Returns the paths at which the unit would look for a program, in order.
     ///
     /// They can differ from those of the operator's shell, which has its own `PATH` and working

@@ -42,16 +42,21 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// While the machine boots, the peer does not take over leadership from a working leader.
     private let bootDeadline: Instant
 
+    /// The digest of the service's options, which clients compare between the peers.
+    private let serviceDigest: String?
+
     /// Creates the server from the state that the peer saved before its last exit.
     ///
     /// `command` describes the user's service, and `hasHook` says whether `--on-change` is set. The
     /// other arguments are passed on to `RaftServer`.
     package init(
         _ settings: ServerSettings, command: CommandSettings? = nil, hasHook: Bool = false,
+        serviceDigest: String? = nil,
         restoring durable: DurableState, log: Log = Log(), snapshot: Snapshot? = nil,
         machine: Machine? = nil, reaching family: SocketAddress.Family = .ipv4, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
+        self.serviceDigest = serviceDigest
         bootDeadline = now + SystemState.longestBoot
         var settings = settings
         settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
@@ -303,6 +308,7 @@ extension ServiceServer {
         var report = peer.stateReport(at: now)
         report.command = command?.makeCommandReport(on: peer, at: now)
         report.hasFailedHook = notifier?.hasFailed == true
+        report.serviceDigest = peer.isWitness ? nil : serviceDigest
         report.store = peer.stateMachine?.store?.makeStoreReport(for: peer.node)
         return report
     }

@@ -3,13 +3,26 @@ internal import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
 
-// Checks whether the peers and the client's own machine use the same cluster file (`cluster.json`).
+// Checks whether the peers and the client's own machine use the same cluster file (`cluster.json`),
+// and whether the peers have the same options for the service.
 extension ClusterView {
     /// The findings about the cluster files, such as a rejected reload or files that differ.
     var clusterFileFindings: [Finding] {
         makeFindings(.reloadRefused, groupedBy: \.reloadError)
             + makeFindings(.needsRestart, groupedBy: \.restartKeys) + fileMismatchFindings
-            + mixedBootstrapFindings + sharedHostFindings
+            + mixedBootstrapFindings + sharedHostFindings + serviceMismatchFindings
+    }
+
+    /// The finding about peers that would run a different service than the leader.
+    ///
+    /// A digest cannot say which side is newer, so the detail names the machines on the other side.
+    private var serviceMismatchFindings: [Finding] {
+        func digest(of peer: StateReport) -> String? { mayLead(peer) ? peer.serviceDigest : nil }
+        let reference = leaderReport.flatMap(digest) ?? reports.compactMap(digest).first
+        let differing = ids { digest(of: $0) != nil && digest(of: $0) != reference }
+        guard !differing.isEmpty else { return [] }
+        let others = machines.namesJoinedByAnd(ids { digest(of: $0) == reference })
+        return [Finding(.serviceDiffers, differing, detail: others)]
     }
 
     /// The findings about peers whose cluster file differs from the client's.
