@@ -215,6 +215,22 @@ struct UpdateTests {
             ])
     }
 
+    @Test("a repeated update has steps left while a peer is outdated or silent")
+    func repeated() throws {
+        #expect(try !rollout(outdated: []).plan.hasStepsLeft)
+        #expect(try rollout("--prefer db2", outdated: []).plan.hasStepsLeft)
+        let late = try rollout(outdated: [3]) {
+            $0.serviceDigest = $0.id == NodeID(3) ? "old" : "new"
+        }
+        #expect(late.plan.hasStepsLeft)
+        #expect(late.abbreviated == ["db2 join, db3 join, db3 restart, ready"])
+        let needs = (1...4).map { (id: UInt64) in
+            RolloutPlan.needsService(
+                "new", late.plan.view.report(of: NodeID(id)), isServiceNew: false, isRepeated: true)
+        }
+        #expect(needs == [false, false, true, true])
+    }
+
     @Test("the leader is invited first, so that a bad health check is refused before it spreads")
     func leaderFirst() throws {
         #expect(

@@ -48,7 +48,8 @@ extension Command {
                 It restarts nothing. Instead, it prints the commands that invite the other machines
                 again and restart the peers that need it, and how to go back. Unless the timing
                 changes, those commands try a new service on another machine before they restart the
-                leader. With --json, it prints the fields changed and needsRestart.
+                leader. If you repeat an update, it prints the steps that are left. With --json, it
+                prints the fields changed and needsRestart.
 
                 A new floating address must be unused, and a new health check must pass if the
                 service runs here. If update refuses a change, it leaves the machine as it was.
@@ -217,7 +218,10 @@ extension CommandContext {
         )
 
         // Print what has changed, and what is left to do.
-        let differences = outcome.isChanged ? outcome.differences : ["Nothing differs."]
+        let hasStepsLeft = outcome.needsRestart || rolloutPlan.hasStepsLeft
+        let unchanged =
+            hasStepsLeft ? "This machine has these settings already." : "Nothing differs."
+        let differences = outcome.isChanged ? outcome.differences : [unchanged]
         let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
         var lines = (differences + healthCheckLines + warnings).map(\.printable)
         if isDryRun { lines += plan.dryRunLines(installation.paths) }
@@ -252,7 +256,7 @@ extension CommandContext {
             lines.append("The peer is stopped here; run systemctl start raftd@\(rollout.name)")
         }
         lines += rollout.warnings
-        if outcome.isChanged || outcome.needsRestart || rollout.plan.view.membersDifferFromFile {
+        if outcome.isChanged || outcome.needsRestart || rollout.plan.hasStepsLeft {
             lines += [isDryRun ? "You would then run:" : "Next, run:", ""]
             lines += rollout.lines
         }
@@ -297,7 +301,11 @@ extension ValidatedSetup {
             let report = view.report(of: peer.id)
             let willBeWitness = peer.priority == 0
             let isWitnessNow = report?.priority == 0
-            let getsNewService = !willBeWitness && isServiceNew
+            let getsNewService =
+                !willBeWitness
+                && RolloutPlan.needsService(
+                    files.service.digest, report, isServiceNew: isServiceNew,
+                    isRepeated: !outcome.isChanged)
             let changesWitnessRole = willBeWitness != isWitnessNow
             let awaitsRestart = report?.restartKeys != nil
             let changesAddress = oldConfiguration.peer(peer.id)?.address != peer.address

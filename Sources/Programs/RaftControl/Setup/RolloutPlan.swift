@@ -75,6 +75,26 @@ struct RolloutPlan {
         }
     }
 
+    /// Whether any machine may still lack the settings, even if this update has changed no file.
+    var hasStepsLeft: Bool {
+        let hasOtherFile = view.reports.compactMap(\.configuration).contains {
+            $0.firstDifferingPart(from: (file.digest.safety, file.digest.layout)) != nil
+        }
+        return hasOtherFile || view.membersDifferFromFile || !silentMembers.isEmpty
+            || stayingPeers.contains(where: peersNeedingRestart.contains)
+    }
+
+    /// Returns whether the peer that sent `report` needs a restart to run the service with `digest`.
+    ///
+    /// `isServiceNew` says whether the service changes on this machine, which is the best guess for
+    /// a peer without a digest. If the update is repeated, a silent peer may have missed the first.
+    static func needsService(
+        _ digest: String, _ report: StateReport?, isServiceNew: Bool, isRepeated: Bool
+    ) -> Bool {
+        guard let report else { return isServiceNew || isRepeated }
+        return report.serviceDigest.map { $0 != digest } ?? isServiceNew
+    }
+
     /// The steps in their order, each of which may run only if all earlier ones have succeeded.
     var steps: [Step] {
         let changes = changesTiming ? stepsForNewTiming : stepsForSameTiming

@@ -18,6 +18,9 @@ struct ServiceDefinition: Equatable {
     let options: ServiceOptions
     private let arguments: ParsedArguments
 
+    /// The digest that a peer reports if it runs with this service.
+    var digest: String { arguments.serviceDigest }
+
     private static let syntax = ProgramSyntax(
         "raftd", "", explanation: "", flags: ServiceOptions.flags,
         trailingArguments: .init("COMMAND ARG...", ""), sections: [], examples: [])
