@@ -141,6 +141,8 @@ package struct Finding: Hashable, Sendable {
         case memberHeard
         /// A new peer is waiting to be added to a cluster, because it may not bootstrap one.
         case waitsToJoin
+        /// The client's cluster file still lists a machine that the cluster has removed or replaced.
+        case removed
         /// A membership change is in progress, or is waiting to begin.
         case membersChanging
         /// A peer has reloaded settings that take effect only after a restart.
@@ -288,7 +290,7 @@ extension Finding.Code {
             .stateMachineWarming:
             (.warning, true)
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
-            .otherLayout, .checkFails, .serviceDiffers, .mayNotStart, .hookFailed,
+            .otherLayout, .checkFails, .removed, .serviceDiffers, .mayNotStart, .hookFailed,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
             .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot:
             (.warning, false)

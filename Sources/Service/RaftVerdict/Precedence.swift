@@ -9,6 +9,8 @@ extension Finding.Code {
     /// For example, any unreachable peer explains why the cluster has no peer to spare.
     static let clusterWideCauses: [Self: [Self]] = [
         .secondCluster: [.twoHistories],
+        .awaitsReload: [.removed],
+        .otherLayout: [.removed],
         .otherMembers: [.awaitsReload],
         .clusterExists: [.otherTiming, .awaitsReload],
         .memberHeard: [.otherTiming],
@@ -42,7 +44,9 @@ extension Finding.Code {
         .otherLayout: [.reloadRefused, .needsRestart],
         .serviceDiffers: [.needsRestart],
         .needsRestart: [.otherTiming],
-        .noVote: [.diskReadOnly, .diskUnwritable, .nothingToJoin, .clusterExists, .waitsToJoin],
+        .noVote: [
+            .diskReadOnly, .diskUnwritable, .nothingToJoin, .clusterExists, .waitsToJoin, .removed,
+        ],
         .noSuccessor: [.checkFails, .stillStopping],
         .failedBefore: [.noSuccessor],
         .cannotStart: [.noSuccessor, .standbysFail],
@@ -64,6 +68,10 @@ extension Finding {
         if code == .otherTiming, other.code == .pathCut {
             let sides = other.peers.map(peers.contains)
             return sides.dropFirst().allSatisfy { $0 != sides[0] }
+        }
+        // The members no longer talk to a removed machine.
+        if code == .removed, other.code == .pathCut {
+            return other.peers.contains(where: peers.contains)
         }
         if Code.clusterWideCauses[other.code, default: []].contains(code) { return true }
         return Code.samePeerCauses[other.code, default: []].contains(code)

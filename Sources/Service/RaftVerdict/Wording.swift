@@ -136,6 +136,8 @@ extension Verdict {
                 "the members are \(names), not those of this machine's \(file)\(view.blockedChangeRemark)",
                 "see raftctl members"
             )
+        case .unreachable where ids.allSatisfy(view.needsInvitation):
+            (view.unreachableSentence(for: ids).cause, adviceToInvite(ids))
         case .unreachable: view.unreachableSentence(for: ids)
         case .otherAddress:
             ("\(names) answers only at \(detail)", "restart it with this file, or correct the file")
@@ -235,6 +237,13 @@ extension Verdict {
             (
                 "\(names) hear\(s) the missing member \(detail), so no recovery begins",
                 view.substitutingClusterFileName(in: ForeignPeer.Kind.member.remedy)
+            )
+        case .removed:
+            (
+                "\(names) \(have) been removed from the cluster, or replaced",
+                view.isInstalled
+                    ? "run raftctl leave \(view.cluster.shellQuoted) there; to rejoin instead, run raftctl update on a member"
+                    : "stop raftd there, and use the cluster file of a member"
             )
         case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
         case .membersChanging:
@@ -339,6 +348,14 @@ extension Verdict {
         else { return "restart raftd there" }
         return
             "do not restart \(view.machines.namesJoinedByAnd([leader])) until the service works on another machine"
+    }
+
+    /// Returns the next step for machines that are not members yet, and do not answer.
+    ///
+    /// A machine that has joined looks the same if a firewall blocks it.
+    private func adviceToInvite(_ ids: [NodeID]) -> String {
+        "\(ids.count == 1 ? "it has" : "they have") not joined yet, so run \(invitationCommand(for: ids)); "
+            + "if you have done that, check the firewall there"
     }
 
     private func invitationCommand(for ids: [NodeID]) -> String {

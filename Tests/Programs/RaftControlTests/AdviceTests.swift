@@ -1,5 +1,6 @@
 import Raft
 import RaftClient
+import RaftConfiguration
 import RaftWire
 import Testing
 
@@ -35,6 +36,50 @@ struct AdviceTests {
         #expect(
             machines.undrainCommand(for: [NodeID(2), NodeID(3)])
                 == "raftctl undrain db2 && raftctl undrain db3")
+    }
+
+    /// Returns the view from a machine that `raftctl` has set up, whose file lists `count` machines.
+    private func installedView(of count: Int, _ reports: [StateReport]) throws -> ClusterView {
+        var file = try cluster(of: count) { "db\($0)" }
+        file.fileName = "/etc/raft/demo.json"
+        var view = ClusterView(of: reports, in: file)
+        view.configuration = reports.last?.configuration
+        return view
+    }
+
+    @Test("only a silent machine that is not a member yet needs an invitation")
+    func invitation() throws {
+        let verdict = try installedView(of: 4, servingView().reports.dropLast()).verdict
+        let findings = verdict.findings.filter { $0.code == .unreachable }
+        #expect(findings.map(\.peers) == [[NodeID(3)], [NodeID(4)]])
+        #expect(
+            findings.map { verdict.text(of: $0).contains("raftctl invite demo | ssh") } == [
+                false, true,
+            ])
+    }
+
+    @Test("a removed machine is told to leave, unless a member's file lists it again")
+    func removal() throws {
+        var reports = try servingView().reports
+        for index in 0...2 { reports[index].members.removeLast() }
+        reports[2].isRemoved = true
+        reports[0].configuration = try cluster(of: 2).digest
+        #expect(try remedy(.removed, installedView(of: 3, reports)) == nil)
+
+        reports[1].configuration = reports[0].configuration
+        let view = try installedView(of: 3, reports)
+        #expect(view.codes == [.removed] && !view.verdict.passesCheck)
+        #expect(remedy(.removed, view)?.hasPrefix("run raftctl leave demo there") == true)
+    }
+
+    @Test("a member's old machine counts as removed, but a new disk or a moved machine does not")
+    func replacement() {
+        var member = MembershipRecord.Member(NodeID(3), disk: 9, address: "db4:7001", priority: 1)
+        member.formerAddress = "db3:7001"
+        let record = MembershipRecord(clusterID: 7, version: .init(Term(1), 2), members: [member])
+        #expect(record.hasRemoved(NodeID(3), disk: 8, at: "db3:7001"))
+        #expect(!record.hasRemoved(NodeID(3), disk: 8, at: "db4:7001"))
+        #expect(!record.hasRemoved(NodeID(3), disk: 9, at: "db3:7001"))
     }
 
     @Test("wait --ready does not call a cluster ready whose service has failed on every follower")

@@ -291,6 +291,9 @@ extension RaftServer {
         report.restartKeys =
             reloadState.restartKeys.isEmpty ? nil : reloadState.restartKeys.joined(separator: ", ")
         report.members = node.record?.ids ?? []
+        report.isRemoved =
+            node.record?.hasRemoved(node.id, disk: node.disk, at: settings.file[node.id]?.address)
+            == true
         report.moved = movedPeers(at: now)
         report.peersWithOtherClusterID = membersPolicy.peersOfOtherClusters(node, at: now)
         report.foreignPeer = membersPolicy.foreignPeers(node, at: now).first
@@ -344,6 +347,7 @@ extension StateReport {
             $0.reloadError = $0.reloadError.map { _ in "" }
             $0.restartKeys = nil
             $0.hasFailedHook = false
+            $0.isRemoved = false
         },
         // A long list of members would crowd out everything else.
         { if $0.members.count > 9 { $0.members = [] } },

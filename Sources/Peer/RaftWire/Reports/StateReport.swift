@@ -174,6 +174,9 @@ package struct StateReport: Hashable, Sendable {
     /// It is `nil` if the cluster has no keys.
     package var key: String?
 
+    /// Whether the cluster has removed this peer, or has given its id to another machine.
+    package var isRemoved = false
+
     package var isDrained = false
     package var isPaused = false
 
@@ -286,6 +289,7 @@ extension StateReport: ReplyBody {
         electionTimer = try fields.millisecondsIfPresent("electionTimer")
         hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
         isDrained = try fields.flagIfPresent("drained")
+        isRemoved = try fields.flagIfPresent("removed")
         isPaused = try fields.flagIfPresent("paused")
         isDiskFull = try fields.flagIfPresent("diskFull")
         isDiskHung = try fields.flagIfPresent("diskHung")
@@ -351,6 +355,7 @@ extension StateReport: ReplyBody {
         try fields.writeIfPresent(configuration)
         fields.writeIfPresent(key, "key")
         fields.writeIfSet(isDrained, "drained")
+        fields.writeIfSet(isRemoved, "removed")
         fields.writeIfSet(isPaused, "paused")
         fields.writeIfSet(isDiskFull, "diskFull")
         fields.writeIfSet(isDiskHung, "diskHung")

@@ -39,6 +39,8 @@ extension Raftctl {
               that it is waiting for.
             members
               The ids of the members that the peer knows. Missing if the cluster is fixed.
+            removed
+              True if the cluster has removed the peer, or has given its id to another machine.
             otherHistory
               The ids of any peers that have another cluster id.
             unheard

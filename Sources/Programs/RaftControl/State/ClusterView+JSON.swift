@@ -80,6 +80,7 @@ extension StateReport {
             }
         }
         if !mayBootstrap { json.write(false, "bootstrap") }
+        if isRemoved { json.write(true, "removed") }
         if isDrained { json.write(true, "drained") }
         if isPaused { json.write(true, "paused") }
         if hasFailedHook { json.write(true, "hookFailed") }

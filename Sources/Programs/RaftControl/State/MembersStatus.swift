@@ -131,6 +131,7 @@ struct MembersStatus {
             record.ids == desiredMembers && record.phase == .settled && newDisks.isEmpty
             && isCommitted
         guard !isComplete else { return [] }
+        if let removalNotice { return [ChangeBlocker(removalNotice)] }
         let absent = desiredMembers.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
         var observed = absent.filter { !uninvited.contains($0) }.map {
             "\(machineName($0)) does not answer"
@@ -159,6 +160,41 @@ struct MembersStatus {
         return newDisks.map {
             ChangeBlocker("the new disk of \(machineName($0.id)) has no vote yet")
         }
+    }
+
+    /// The message that this machine's cluster file is that of a removed machine, so that no change
+    /// is to be expected.
+    ///
+    /// It is `nil` if a member has the same file, because the machine is then being added again.
+    private var removalNotice: String? {
+        let sameFile = reports.filter {
+            $0.digest.firstDifferingPart(from: (file.digest.safety, file.digest.layout)) == nil
+        }
+        guard hasMajority, !sameFile.isEmpty, sameFile.allSatisfy(isRemovedButListed) else {
+            return nil
+        }
+        return ClusterView(of: [], in: file).verdict.text(of: Finding(.removed, sameFile.map(\.id)))
+    }
+
+    private func isRemovedButListed(_ report: MembersReport) -> Bool {
+        guard let record, let peer = file.listedPeers.first(where: { $0.id == report.id }) else {
+            return false
+        }
+        return record.hasRemoved(
+            peer.id, disk: report.digest.membershipHeader?.disk, at: "\(peer.address)")
+    }
+
+    /// The next steps for the machines that do not answer, beginning with any invitations.
+    private var adviceForSilentMachines: [String] {
+        guard let checks = checksForSilentMachines() else { return [] }
+        let new = desiredMembers.filter { !members.contains($0) && report(of: $0) == nil }
+        guard record != nil, !new.isEmpty, ClusterView(of: [], in: file).isInstalled else {
+            return ["check \(checks)"]
+        }
+        return new.map { id in
+            "\(machineName(id)) has not joined yet, so run: raftctl invite \(file.cluster.shellQuoted) | "
+                + "ssh \(machines.name(of: id).shellQuoted) raftctl join"
+        } + ["if that does not help, check \(checks)"]
     }
 
     private var reasonsRecordIsMissing: [String] {
@@ -309,8 +345,9 @@ struct MembersStatus {
         let remarks = reportedBlockers.filter { !$0.isNormalStep }.map {
             paint($0.sentence.printable, .doubtful)
         }
-        let advice = checksForSilentMachines().map { [paint("check \($0)", .doubtful)] } ?? []
-        let summary = waits.isEmpty ? remarks + advice + [done] : present + waits + advice
+        let advice = adviceForSilentMachines.map { paint($0, .doubtful) }
+        let reasons = removalNotice.map { [paint($0, .doubtful)] } ?? waits + advice
+        let summary = waits.isEmpty ? remarks + advice + [done] : present + reasons
         return table.lines(paint, width: width) + [""] + summary.wrapped(to: width)
     }
 

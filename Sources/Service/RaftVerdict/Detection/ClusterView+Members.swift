@@ -56,12 +56,28 @@ extension ClusterView {
             ForeignPeer.foreignPeerFindings(observations) + splitClusterFindings
             + makeFindings(.waitsToJoin, where: \.isWaitingToJoin)
         if membersDifferFromFile { found.append(Finding(.otherMembers, members)) }
+        found += removedMachineFindings
         if leaderReport?.isChangingMembers == true { found.append(Finding(.membersChanging)) }
         let earlier = ids(where: \.predatesMembershipRecords)
         if earlier.count == 1, outdatedPeers.isEmpty, reports.count == peers.count {
             found.append(Finding(.lastUpgrade, earlier))
         }
         return found
+    }
+
+    /// The finding that the client's cluster file dates from before the removal of a machine, which
+    /// is usually the client's own.
+    ///
+    /// If a member has the same file, the operator is adding the machine again instead.
+    private var removedMachineFindings: [Finding] {
+        guard leaderReport != nil, let file = configuration else { return [] }
+        func hasSameFile(_ peer: StateReport) -> Bool {
+            peer.configuration?.safety == file.safety && peer.configuration?.layout == file.layout
+        }
+        guard reports.filter(hasSameFile).allSatisfy(\.isRemoved) else { return [] }
+        return makeFindings(.removed) {
+            $0.isRemoved && hasSameFile($0) && listedIDs.contains($0.id)
+        }
     }
 
     /// The finding that the peers have split into two clusters with different cluster ids, or an

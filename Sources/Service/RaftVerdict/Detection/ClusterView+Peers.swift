@@ -10,9 +10,7 @@ extension ClusterView {
     /// is still catching up.
     var peerFindings: [Finding] {
         let parts: [[Finding]] = [
-            peers.compactMap(\.unreachableReason).distinct.map {
-                Finding(.unreachable, ids(unreachableBecause: $0))
-            },
+            unreachableFindings,
             makeFindings(.outdated) { outdatedPeers.contains($0.id) },
             makeFindings(.logDamaged) { $0.diskFault == .damaged },
             makeFindings(.diskReadOnly) { $0.diskFault == .readOnly },

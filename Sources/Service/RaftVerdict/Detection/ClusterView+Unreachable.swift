@@ -1,8 +1,10 @@
 package import Raft
 package import RaftClient
+internal import RaftConfiguration
 internal import RaftWire
 
-// Tells apart peers that are down from peers that only the client cannot reach.
+// Tells apart peers that are down from peers that only the client cannot reach, or that have not
+// joined yet.
 extension ClusterView {
     /// A leader that holds its lease, or that one of the answering peers still hears.
     ///
@@ -17,6 +19,27 @@ extension ClusterView {
             return self.report(of: leader) == nil && !report.silentMembers.contains(leader)
         }
         return follower?.leader
+    }
+
+    /// Whether the client's cluster file is one that `raftctl invite` and `leave` work with.
+    package var isInstalled: Bool {
+        fileName == "\(ClusterConfiguration.systemDirectory)/\(cluster).json"
+            && !machines.hasSharedHosts
+    }
+
+    /// Returns whether a silent peer is not a member yet, so that its machine probably has no
+    /// `raftd` to start.
+    func needsInvitation(_ id: NodeID) -> Bool {
+        isInstalled && !members.contains(id) && !peersPossiblyBehindFirewall(among: [id]).isEmpty
+    }
+
+    /// One finding for each group of unreachable peers that need the same advice.
+    var unreachableFindings: [Finding] {
+        peers.compactMap(\.unreachableReason).distinct.flatMap { reason -> [Finding] in
+            let ids = ids(unreachableBecause: reason)
+            let groups = [ids.filter { !needsInvitation($0) }, ids.filter(needsInvitation)]
+            return groups.filter { !$0.isEmpty }.map { Finding(.unreachable, $0) }
+        }
     }
 
     /// Returns those of the given peers whose refusal or silence a firewall could explain.
