@@ -28,18 +28,20 @@ extension Command {
                 service runs twice until the two sides hear from each other again. Changes that only
                 the lost machines had are gone.
 
-                Exits with 0 once there is a leader. It changes nothing and exits with 1 if there
-                still is a leader or a majority, if a peer named in --gone answers, or if a
-                remaining peer does not answer. The default --timeout is at least 15s, and grows
-                with the election timeout. With the default timing of init, it is 30.6s.
+                Exits with 0 once there is a leader, also if you repeat the command. It changes
+                nothing and exits with 1 if the old members still have a leader or a majority, if a
+                peer named in --gone answers, or if a remaining peer does not answer. The default
+                --timeout is at least 15s, and grows with the election timeout. With the default
+                timing of init, it is 30.6s.
 
                 This command needs the key file. If the cluster has no keys, run it on the machine
                 of a remaining peer.
                 """,
             flags: [.gone], examples: ["raftctl recover --gone db2,db3"])
     ) { baseContext in
-        let gone = try baseContext.lostMemberIDs()
         let client = try baseContext.makeClient()
+        let record = try baseContext.fetchNewestRecord(client)
+        let gone = try baseContext.lostMemberIDs(consulting: record)
         // Allow three election timeouts for the recovery to begin, and one for the election that
         // follows.
         let context = baseContext.withDefaultTimeout(.seconds(15))
@@ -54,7 +56,13 @@ extension Command {
         // majority is gone.
         let limit = min(
             context.deadline, .now + client.configuration.timing.electionTimeout.upperBound * 3)
+        let isRepeated = record?.showsRecovery(of: remaining, without: gone) == true
         while let blocker = try context.tryToStartRecovery(remaining, without: gone, client) {
+            if isRepeated,
+                try client.waitForLeader(until: .now + .milliseconds(400)).view.leaderReport != nil
+            {
+                break
+            }
             guard .now < limit else { throw CommandError("nothing was changed: \(blocker)") }
             Poll.sleep(for: .milliseconds(50))
         }
@@ -73,12 +81,36 @@ extension Command {
     }
 }
 
+extension MembershipRecord {
+    /// Returns the id of the former member on a host, or `nil` unless it is the only peer there.
+    func formerMember(on host: String) -> NodeID? {
+        let matches = members.filter {
+            (try? PeerAddress($0.address))?.host.lowercased() == host.lowercased()
+        }
+        return matches.count == 1 && !matches[0].isVoting ? matches[0].id : nil
+    }
+
+    /// Returns whether the `remaining` peers have already continued without the members in `gone`.
+    func showsRecovery(of remaining: [NodeID], without gone: [NodeID]) -> Bool {
+        !gone.isEmpty && gone.allSatisfy { self[$0]?.status == .lost } && ids == remaining.sorted()
+    }
+}
+
 extension CommandContext {
+    fileprivate func fetchNewestRecord(_ client: ClusterClient) throws -> MembershipRecord? {
+        let reports = try client.fetchMembersReports(
+            until: .now + min(timeout / 4, .milliseconds(400)))
+        return MembersStatus(client.configuration, reports).record
+    }
+
     /// Returns the ids of the members that `--gone` lists by id or by host.
-    fileprivate func lostMemberIDs() throws -> [NodeID] {
+    ///
+    /// Once a recovery has begun, only the membership record still knows their hosts.
+    fileprivate func lostMemberIDs(consulting record: MembershipRecord?) throws -> [NodeID] {
         let words = arguments.value(.gone)?.split(separator: ",", omittingEmptySubsequences: false)
         return try (words ?? []).map { word in
             if let number = UInt64(word), number <= Term.last.number { return NodeID(number) }
+            if let id = record?.formerMember(on: String(word)) { return id }
             // Use a separate client, because looking up a host adds the lost members to the
             // client's list of peers.
             return try withFreshDeadline.peerID(named: String(word), makeClient())
