@@ -62,6 +62,7 @@ def a_follower_notices_a_broken_unit_and_its_repair():
         ("systemctl mask spare", "systemctl unmask spare", "spare.service is masked"),
         (f"mv {path} /srv", f"mv /srv/spare.service {path}", "spare.service is not installed"),
         ("mv /srv/server /srv/gone", "mv /srv/gone /srv/server", "/srv/server does not exist"),
+        ("chmod -x /srv/server", "chmod +x /srv/server", "/srv/server is not executable"),
     ]:
         call("sh", "-c", damage)
         wait(lambda reason=reason: command().get("reason") == reason, reason)
