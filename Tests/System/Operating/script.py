@@ -27,7 +27,7 @@ from cluster import check, free_ports, wait  # noqa: E402, RUF100
 # The findings of `raftctl check` that a wrong file causes. A busy machine may cause others.
 CONFIGURATION_FAULTS = {
     "awaitsReload", "badFile", "membersChanging", "needsRestart", "noLeader", "noMajority", "otherAddress",
-    "otherLayout", "otherMembers", "otherTiming", "reloadRefused", "unreachable"}
+    "otherLayout", "otherMembers", "otherTiming", "reloadRefused", "removed", "unreachable"}
 
 
 def five_free_ports():
