@@ -5,8 +5,8 @@ extension ParsedArguments {
     /// A short digest of the service's flags and command, which reveals a machine that has missed a
     /// `raftctl update`.
     ///
-    /// Peers of different releases are compared, so the digest must not depend on any default, or on
-    /// the order in which a release lists its flags.
+    /// Peers of different releases are compared, so the digest must not depend on any default, or
+    /// on the order in which a release lists its flags.
     package var serviceDigest: String {
         let flags = ServiceOptions.flags.sorted { $0.name < $1.name }.flatMap { flag in
             values(flag).map { value -> String in

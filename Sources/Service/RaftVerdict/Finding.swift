@@ -141,7 +141,8 @@ package struct Finding: Hashable, Sendable {
         case memberHeard
         /// A new peer is waiting to be added to a cluster, because it may not bootstrap one.
         case waitsToJoin
-        /// The client's cluster file still lists a machine that the cluster has removed or replaced.
+        /// The client's cluster file still lists a machine that the cluster has removed or
+        /// replaced.
         case removed
         /// A membership change is in progress, or is waiting to begin.
         case membersChanging

@@ -39,7 +39,8 @@ struct AdviceTests {
                 == "raftctl undrain db2 && raftctl undrain db3")
     }
 
-    /// Returns the view from a machine that `raftctl` has set up, whose file lists `count` machines.
+    /// Returns the view from a machine that `raftctl` has set up, whose file lists `count`
+    /// machines.
     private func installedView(of count: Int, _ reports: [StateReport]) throws -> ClusterView {
         var file = try cluster(of: count) { "db\($0)" }
         file.fileName = "/etc/raft/demo.json"

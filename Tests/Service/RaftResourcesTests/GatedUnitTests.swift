@@ -140,7 +140,8 @@ struct StartPredictionTests {
     private let program: Settings = ["ExecStart": commands(gone)]
     private let directory: Settings = ["WorkingDirectory": .text("/opt/no-such-app")]
 
-    /// Predicts the start on a machine that has every account but `gone`, and cannot look up `ldap`.
+    /// Predicts the start on a machine that has every account but `gone`, and cannot look up
+    /// `ldap`.
     private func predict(_ units: GatedUnit..., mounts: String = "") -> StartPrediction {
         let accounts = AccountCache { account in
             if account == .user("ldap") { return .unknown }

@@ -84,7 +84,8 @@ struct RolloutPlan {
             || stayingPeers.contains(where: peersNeedingRestart.contains)
     }
 
-    /// Returns whether the peer that sent `report` needs a restart to run the service with `digest`.
+    /// Returns whether the peer that sent `report` needs a restart to run the service with
+    /// `digest`.
     ///
     /// `isServiceNew` says whether the service changes on this machine, which is the best guess for
     /// a peer without a digest. If the update is repeated, a silent peer may have missed the first.

@@ -39,8 +39,8 @@ package struct PeerUnit: Sendable {
     /// The name of the drop-in in which `raftctl` sets the service.
     package static let setupDropInName = "50-raftctl.conf"
 
-    /// Returns whether `raftd@INSTANCE` gets its service from `raftctl`, and not from a drop-in that
-    /// an administrator has written.
+    /// Returns whether `raftd@INSTANCE` gets its service from `raftctl`, and not from a drop-in
+    /// that an administrator has written.
     ///
     /// This reads the files, because systemd answers only root.
     package static func isSetUpByRaftctl(

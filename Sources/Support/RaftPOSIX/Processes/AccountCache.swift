@@ -41,7 +41,8 @@ package enum Account: Hashable, Sendable {
     }
 }
 
-/// Looks up users and groups on separate threads, so that an LDAP server that hangs holds up nobody.
+/// Looks up users and groups on separate threads, so that an LDAP server that hangs holds up
+/// nobody.
 package final class AccountCache: Sendable {
     private struct Entry {
         var status = Account.Status.unknown

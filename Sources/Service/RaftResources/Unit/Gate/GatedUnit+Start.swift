@@ -1,7 +1,7 @@
 // Finds what would keep systemd from even trying the unit's own commands.
 extension GatedUnit {
-    /// A short reason why systemd or the gate would refuse to start the unit on the leader, or `nil`
-    /// if no reason is known.
+    /// A short reason why systemd or the gate would refuse to start the unit on the leader, or
+    /// `nil` if no reason is known.
     var reasonStartIsRefused: String? {
         if let problem = Self.description(ofLoadState: settings["LoadState"].text) {
             return "\(gate.unit) \(problem)"

@@ -18,8 +18,8 @@ package struct StartPrediction: Hashable, Sendable {
 
     /// Examines this machine, which can block if a network disk hangs.
     ///
-    /// `ignoringRefusals` limits the prediction to files and accounts, for a caller that is about to
-    /// replace the units' gates.
+    /// `ignoringRefusals` limits the prediction to files and accounts, for a caller that is about
+    /// to replace the units' gates.
     package init(
         _ units: [GatedUnit], mounts: MountTable = .ofThisMachine,
         accounts: AccountCache = AccountCache(), ignoringRefusals: Bool = false
