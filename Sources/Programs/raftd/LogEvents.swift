@@ -44,6 +44,9 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         commandLingers (error)
           The service or its cleanup has survived a kill. Nothing starts here until it is gone.
           Fields: command, detail.
+        commandMayRemain (warning)
+          A killed unit may have left work running outside its control group, so the lease is not
+          released early. Fields: command.
         commandMissing (warning)
           The peer will not be able to start the service if it becomes the leader.
           Fields: command, detail.

@@ -39,6 +39,10 @@ extension Guard {
         for crash in units.takeUnreportedCrashes() {
             if let run { actions.append(.report(.crashed(run.term, crash))) }
         }
+        if stateChange == .gone, units.mayHaveLeftWork {
+            keepLeaseInUse()
+            actions.append(.report(.workMayRemain))
+        }
         switch (stateChange, phase) {
         case (.active(let process)?, .running(let run, _)):
             actions.append(.report(.started(run.term, process: process)))
@@ -66,10 +70,27 @@ extension Guard {
         case (.gone?, .terminating(var run, let reason, _)):
             run.exit = run.exit ?? .status(0)
             beginKillingService(run, because: reason, at: now, &actions)
+        case (.gone?, .killing(let run, let reason, _, _))
+        where units.hasCutStopShort && !run.endCause.isEmpty:
+            updateRun { $0.addKillToCause(of: reason) }
+            actions.append(.killAll)
         case (.gone?, _):
             updateRun { $0.exit = $0.exit ?? .signal(9) }
             actions.append(.killAll)
         case (nil, _), (.active?, _), (.activating?, _), (.restarted?, _), (.ended?, _): break
+        }
+    }
+}
+
+extension Guard.ServiceRun {
+    /// Corrects the cause that was recorded when the stop began, because the stop ended in a kill.
+    fileprivate mutating func addKillToCause(of reason: CommandEnd.RunEndReason) {
+        if reason == .shutdown {
+            exit = .signal(9)
+            endCause = "was killed before it had finished stopping, while the machine shuts down"
+        } else {
+            exit = exit ?? .signal(9)
+            endCause += "; what was still stopping was killed"
         }
     }
 }

@@ -63,6 +63,8 @@ package struct Guard: Hashable, Sendable {
     /// The guard stops waiting for that when the lease expires or when it has to exit. The value is
     /// `nil` if no repeat is pending.
     private var resendWillUntil: Instant?
+    /// The end of the latest lease under which a part of the service may have survived its kill.
+    private var leaseInUseUntil = Instant.zero
     /// Whether the guard has made its last attempt at a failed cleanup.
     ///
     /// After `raftd` has died or quit, the guard retries the cleanup only once.
@@ -207,6 +209,7 @@ package struct Guard: Hashable, Sendable {
             handleTaskEnd(task, endedWith: end, at: now, &actions)
         case .descendantsGone: handleAllDescendantsExited(at: now, &actions)
         case .killRefused(let process, let errno):
+            keepLeaseInUse()
             actions.append(.report(.cannotEnd(process: process, errno: errno)))
         case .suspensionChecked(let stopped): reportSuspendedProcess(stopped, &actions)
         case .addressHeld(let isNew): handleAddressConfirmation(isNew: isNew, at: now, &actions)
@@ -223,6 +226,12 @@ package struct Guard: Hashable, Sendable {
         makeFinalCleanupAttempt(at: now, &actions)
         sendLastWillAndExit(at: now, &actions)
         return actions
+    }
+
+    /// Keeps the last will from releasing the current run's lease.
+    mutating func keepLeaseInUse() {
+        guard let run, !hasCommandEnded else { return }
+        leaseInUseUntil = run.leaseUntil
     }
 
     /// Retries a failed cleanup once before the guard exits, because `raftd` is gone and cannot
@@ -352,8 +361,9 @@ package struct Guard: Hashable, Sendable {
         let elapsed = now - startedAt
         if !wasDone {
             let due = lastWill.dueMessages(after: sentUpTo, upTo: elapsed)
+            let hasServiceEnded = hasCommandEnded && now >= leaseInUseUntil
             for message in due {
-                guard let bytes = message.datagram(at: now, hasServiceEnded: hasCommandEnded) else {
+                guard let bytes = message.datagram(at: now, hasServiceEnded: hasServiceEnded) else {
                     continue
                 }
                 actions.append(.send(bytes, to: message.address))

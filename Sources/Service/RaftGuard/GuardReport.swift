@@ -19,6 +19,11 @@ package enum GuardReport: Hashable, Sendable {
     /// ended or a floating address was lost.
     case deactivating
 
+    /// The units were killed, and their work outside the control groups is not known to have ended.
+    ///
+    /// This report precedes `ended`.
+    case workMayRemain
+
     /// This machine has gained, renewed or released the floating addresses.
     ///
     /// The guard sends this report after every renewal.
@@ -73,6 +78,7 @@ extension GuardReport: GuardMessage {
         switch self {
         case .ready: "ready"
         case .deactivating: "deactivating"
+        case .workMayRemain: "work-may-remain"
         case .activating(let term): "activating \(term)"
         case .address(let isHeld): isHeld ? "address-held" : "address-released"
         case .started(let term, let process): "started \(term) \(process)"
@@ -105,6 +111,7 @@ extension GuardReport: GuardMessage {
         switch words.next() {
         case "ready": return .ready
         case "deactivating": return .deactivating
+        case "work-may-remain": return .workMayRemain
         case "activating": return words.readUInt64().map { .activating(Term($0)) }
         case "address-held": return .address(isHeld: true)
         case "address-released": return .address(isHeld: false)

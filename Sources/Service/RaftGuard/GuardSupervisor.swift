@@ -109,6 +109,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         /// Report to the rest of `raftd` that a systemd unit of the failed guard is still running
         /// its `ExecStop=`.
         case reportDeactivating
+        /// Report ``GuardReport/workMayRemain`` to the rest of `raftd`, in the guard's place.
+        case reportWorkMayRemain
         /// Report to the rest of `raftd` that the guard and the service are both gone.
         case reportGone
         /// Report to the rest of `raftd` that no guard can be started, for the given reason.
@@ -166,7 +168,9 @@ package struct GuardSupervisor: Hashable, Sendable {
         switch input {
         case .unit(let event):
             let wasSparing = units.areOnlySparedUnitsLeft
-            if units.handle(event, at: now) == .gone { return [.killLeftovers] }
+            if units.handle(event, at: now) == .gone {
+                return (units.mayHaveLeftWork ? [.reportWorkMayRemain] : []) + [.killLeftovers]
+            }
             return units.areOnlySparedUnitsLeft && !wasSparing ? [.reportDeactivating] : []
         case .clockAdvanced: return advance(at: now)
         case .order(let order): return forwardOrder(order, at: now)
@@ -201,7 +205,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             pendingCleanupTerm = nil
         case .ended, .cannotStart: pendingCleanupTerm = nil
         case .started, .cleaning, .cannotEnd, .lingers, .suspended, .checked, .cleanupFailed,
-            .cleanupRetryEnded, .activating, .deactivating, .address, .crashed:
+            .cleanupRetryEnded, .activating, .deactivating, .address, .crashed, .workMayRemain:
             break
         }
     }

@@ -140,7 +140,8 @@ struct LeaseWatchdog: Hashable, Sendable {
             phase = .cleaning(
                 leaseUntil: lease, limit: now + GuardPlan.cleanupTimeout + Self.deadlineTolerance)
         case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.suspended, _),
-            (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _), (.crashed, _):
+            (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _), (.crashed, _),
+            (.workMayRemain, _):
             break
         }
     }

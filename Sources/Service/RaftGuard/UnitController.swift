@@ -103,6 +103,10 @@ package struct UnitController: Hashable, Sendable {
     ///
     /// A unit is exempt if only its `ExecStop=` can end its work.
     private(set) var hasSparedUnit = false
+    /// Whether work outside the units' control groups may have survived the latest kill.
+    private(set) var mayHaveLeftWork = false
+    /// Whether processes were killed before systemd had finished stopping the units.
+    private(set) var hasCutStopShort = false
     /// Whether the operator has paused the peer.
     ///
     /// During a pause, the controller starts no unit, and does not treat a unit's end as a failure.
@@ -279,7 +283,9 @@ extension UnitController {
             guard case .starting = phase else { break }
             return markFailed(
                 CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
-        case .killed(let isEmpty):
+        case .killed(let isEmpty, let mayHaveLeftWork):
+            self.mayHaveLeftWork = mayHaveLeftWork
+            if !isEmpty, case .killing(_, areInactive: false) = phase { hasCutStopShort = true }
             guard isEmpty, case .killing(_, areInactive: true) = phase else { break }
             phase = .idle
             isFinishing = true

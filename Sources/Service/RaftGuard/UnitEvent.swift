@@ -14,10 +14,10 @@ package enum UnitAction: Hashable, Sendable {
 
     /// Kill the units' processes, and prevent further starts.
     ///
-    /// The caller replies with ``UnitEvent/killed(isEmpty:)``.
+    /// The caller replies with ``UnitEvent/killed(isEmpty:mayHaveLeftWork:)``.
     ///
-    /// A unit is spared if it has no process or runs only the Docker client. Its work runs outside
-    /// its control group, so only its `ExecStop=` can end that work.
+    /// A unit is spared if it has no process or runs only a container's client. Its work runs
+    /// outside its control group, so only its `ExecStop=` can end that work.
     case kill
 
     /// Check whether the processes in the units' control groups have changed since systemd's last
@@ -73,7 +73,9 @@ package enum UnitEvent: Hashable, Sendable {
     /// ``UnitAction/kill`` has been carried out.
     ///
     /// `isEmpty` is true if the units can no longer start and none of their processes is left.
-    case killed(isEmpty: Bool)
+    /// `mayHaveLeftWork` is true if a unit had work outside its control group, and that work is not
+    /// known to have ended.
+    case killed(isEmpty: Bool, mayHaveLeftWork: Bool = false)
 }
 
 /// The state of a unit, as systemd reports it.

@@ -19,6 +19,20 @@ struct LingeringTests {
         return leases
     }
 
+    @Test(
+        "a hand-over keeps the rest of the lease if work may have survived the kill",
+        arguments: [GuardReport.workMayRemain, .cannotEnd(process: 815, errno: 1)])
+    func remainingWork(report: GuardReport) {
+        var rig = Rig.running()
+        rig.leadOn(for: .seconds(1))
+        rig.take(.signal(.terminate))
+        let rest = rig.server.serviceLeaseEnd - rig.now
+        rig.take(.guardReport(report))
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(.signal(9), because: .ordered))))
+        #expect(rest > .zero)
+        #expect(handOvers(rig) == [rest])
+    }
+
     @Test("if a killed service does not exit, the leader hands over without releasing its lease")
     func byItself() {
         var rig = Rig.running()

@@ -43,10 +43,10 @@ UNITS = {
     # What systemd makes of an init script.
     "script": "Type=forking\nRemainAfterExit=yes\nGuessMainPID=no\nExecStart=/usr/bin/setsid --fork sleep 1000",
     "crashing": "ExecStart=/bin/sleep 1000\nRestart=always\nRestartSec=1000",
-    # /test/docker and /test/podman are copies of sleep.
+    # /test/docker and /test/worker are copies of sleep.
     "docker-run": "ExecStart=/test/docker 1000\nExecStop=/bin/sh -c 'sleep 0.3; echo stopped >>/test/stops'",
-    "podman-run": "ExecStart=/bin/sh -c '/test/docker 1000 & exec /test/podman 1000'\n"
-                  "ExecStop=/bin/sh -c 'sleep 30; touch /test/podman-stopped'",
+    "worker-run": "ExecStart=/bin/sh -c '/test/docker 1000 & exec /test/worker 1000'\n"
+                  "ExecStop=/bin/sh -c 'sleep 30; touch /test/worker-stopped'",
 }
 
 
@@ -223,9 +223,9 @@ def notices_the_death_of_a_daemon():
 
 
 def lets_only_a_docker_unit_finish_its_stop():
-    for name in ("docker", "podman"):
+    for name in ("docker", "worker"):
         call("cp", "/bin/sleep", f"/test/{name}")
-    hold("docker-run", "podman-run")
+    hold("docker-run", "worker-run")
     for victims in (slice(1, 2), slice(0, 1), slice(0, 2)):
         start()
         earlier = runs("docker-run")["pid"]
@@ -235,9 +235,10 @@ def lets_only_a_docker_unit_finish_its_stop():
         wait(lambda earlier=earlier: str(earlier) not in processes("docker-run"), "the client has ended")
         check(attempt("cat", "/test/stops")[1].count("stopped") == stops + 1, "ExecStop= has stopped the container")
         if victims.start == 0:
-            wait(lambda: is_gone("podman-run"), "the other unit is killed")
+            wait(lambda: is_gone("worker-run"), "the other unit is killed")
             call("systemctl", "stop", "raftd@test")
-    check(not os.path.exists("/test/podman-stopped"), "the other unit was not spared")
+    check(not os.path.exists("/test/worker-stopped"), "the other unit was not spared")
+    check("may have left work running" in log(), "raftd says that the other unit's container may remain")
 
 
 def ends_a_start():

@@ -120,6 +120,11 @@ extension RaftServer {
     /// The caller must also record the failure in ``fitness``.
     package mutating func planResignation() { lifecycle = .resigning }
 
+    /// Keeps a hand-over, a release and the last will from ending the lease before `end`.
+    package mutating func keepLeaseInUse(until end: Instant) {
+        reportedLeaseEnd = max(reportedLeaseEnd, end)
+    }
+
     /// The state of the leader's work, as far as it matters for the release of the lease.
     var workStatus: LeaderWorkStatus {
         switch workState {

@@ -86,7 +86,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// The end of the latest lease that this peer has reported to a client.
     ///
-    /// Clients may rely on the lease until then.
+    /// Clients may rely on the lease until then. Work that may have survived its kill counts as
+    /// such a client.
     package internal(set) var reportedLeaseEnd = Instant.zero
 
     /// The state of the leader's work.

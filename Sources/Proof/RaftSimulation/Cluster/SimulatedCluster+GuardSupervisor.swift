@@ -57,6 +57,7 @@ extension SimulatedCluster {
                 case .unit(let action):
                     inputs += perform(action, at: index, byGuard: false).map { .unit($0) }
                 case .reportDeactivating: updates.append(.guardReport(.deactivating))
+                case .reportWorkMayRemain: updates.append(.guardReport(.workMayRemain))
                 case .reportGone: updates.append(.guardGone)
                 case .reportStartFailure(let reason): updates.append(.guardFailed(reason))
                 }

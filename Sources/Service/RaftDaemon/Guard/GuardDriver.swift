@@ -161,6 +161,7 @@ struct GuardDriver: ~Copyable {
                 case .unit(let action):
                     unhandled += resources.units?.perform(action).map { .unit($0) } ?? []
                 case .reportDeactivating: serverInputs.append(.guardReport(.deactivating))
+                case .reportWorkMayRemain: serverInputs.append(.guardReport(.workMayRemain))
                 case .reportGone: serverInputs.append(.guardGone)
                 case .reportStartFailure(let reason): serverInputs.append(.guardFailed(reason))
                 }

@@ -241,7 +241,8 @@ extension GuardTasks {
             checkOutput?.readNewOutput()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
         case .ready, .started, .cleaning, .ended, .cannotEnd, .suspended, .checked(.passing),
-            .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed:
+            .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed,
+            .workMayRemain:
             return report
         }
     }

@@ -5,14 +5,27 @@ internal import RaftPOSIX
 struct ControlGroup {
     let path: String
 
-    /// The process names of the Docker client and its helpers, truncated to the 15 bytes that the
-    /// kernel keeps.
+    /// How many processes are searched for work outside the group, so that a server with thousands
+    /// of workers does not delay its own kill.
+    private static let searchLimit = 64
+
+    /// The group in which the unit's processes are now.
     ///
-    /// Matching the prefix `docker` would be wrong, because `docker-registry` and
-    /// `docker-entrypoint.sh` are servers.
-    private static let dockerClients = [
-        "docker", "docker-compose", "docker-buildx", "docker-credenti",
-    ]
+    /// A change of `Slice=` moves a unit's group, but keeps its name. The slices are searched
+    /// directly, because a kill must work even if systemd does not answer.
+    var relocated: ControlGroup {
+        guard isEmpty else { return self }
+        var root = path.split(separator: "/").dropLast()
+        while root.last?.hasSuffix(".slice") == true { root.removeLast() }
+        var slices = ["/" + root.joined(separator: "/")]
+        while let slice = slices.popLast() {
+            let candidate = ControlGroup(path: "\(slice)/\(path.lastPathComponent)")
+            if FileUtilities.exists(candidate.path), !candidate.isEmpty { return candidate }
+            let names = (try? FileUtilities.names(in: slice)) ?? []
+            slices += names.filter { $0.hasSuffix(".slice") }.map { "\(slice)/\($0)" }
+        }
+        return self
+    }
 
     /// Whether this control group and all of its subgroups have no processes.
     var isEmpty: Bool {
@@ -25,9 +38,11 @@ struct ControlGroup {
     }
 
     /// The processes in this control group, excluding those in its subgroups.
-    var processes: [ProcessID] {
-        let list = (try? FileUtilities.read("\(path)/cgroup.procs", atMost: .max)) ?? []
-        return list.split(separator: UInt8(ascii: "\n")).compactMap {
+    var processes: [ProcessID] { Self.processes(listedIn: "\(path)/cgroup.procs") }
+
+    private static func processes(listedIn file: String) -> [ProcessID] {
+        let list = (try? FileUtilities.read(file, atMost: .max)) ?? []
+        return list.split(whereSeparator: " \n".utf8.contains).compactMap {
             CInt(String(decoding: $0, as: UTF8.self)).flatMap(ProcessID.init(rawValue:))
         }
     }
@@ -39,32 +54,50 @@ struct ControlGroup {
         return false
     }
 
-    var containsDockerClient: Bool {
-        processes.contains { Self.dockerClients.contains($0.name ?? "") }
+    var containsContainerClient: Bool {
+        ContainerClient.isAmong(processes.prefix(Self.searchLimit).compactMap(\.name))
     }
 
-    /// Returns whether the Docker client is all that runs in this control group.
+    /// Whether a process of this group has a child in another group, as after `su` or `systemd-run
+    /// --scope`.
+    var hasChildOutside: Bool {
+        let members = processes
+        let known = Set(members)
+        // Only each main thread is read, because a process can have thousands of threads.
+        return members.prefix(Self.searchLimit)
+            .flatMap { Self.processes(listedIn: "/proc/\($0)/task/\($0)/children") }
+            .filter { !known.contains($0) }.prefix(Self.searchLimit).contains(where: excludes)
+    }
+
+    /// Returns whether a process is running, but neither in this group nor below it.
+    func excludes(_ process: ProcessID) -> Bool {
+        let bytes = (try? FileUtilities.read("/proc/\(process)/cgroup", atMost: 1 << 16)) ?? []
+        let lines = String(systemBytes: bytes).split(separator: "\n")
+        guard let line = lines.first(where: { $0.hasPrefix("0::") }) else { return false }
+        let isInside = line.split(separator: "/").contains(path.lastPathComponent[...])
+        return !isInside && process.state != .ended
+    }
+
+    /// Returns whether a ``ContainerClient`` is all that runs in this control group.
     ///
     /// Killing such a group would not stop the container, which runs outside it.
     ///
     /// systemd may run another command of the unit alongside the client, such as an
     /// `ExecStartPost=` that waits for the container. `control` is the process of that command, if
     /// any. That process and its descendants are ignored.
-    func containsOnlyDockerClient(ignoring control: ProcessID?) -> Bool {
-        let all = processes
+    ///
+    /// The unit's `main` process counts wherever it runs, because Podman may move `conmon` out too.
+    func containsOnlyContainerClient(main: ProcessID?, ignoring control: ProcessID?) -> Bool {
+        let all = Array(processes.prefix(Self.searchLimit)) + [main].compactMap(\.self)
         let service = all.filter { process in
             guard let control else { return true }
             return process != control && !process.descends(from: control)
         }
-        var hasClient = false
-        for process in service.isEmpty ? all : service {
-            let name = process.name
-            if name == nil, !process.exists { continue }
-            guard let name, Self.dockerClients.contains(name) else { return false }
-            hasClient = true
+        let names = (service.isEmpty ? all : service).compactMap { process in
+            process.name ?? (process.exists ? "" : nil)
         }
-        // Podman can keep its container in a group below the unit's.
-        return hasClient && subgroups.allSatisfy(\.isEmpty)
+        // With `--cgroups=split`, Podman keeps its container in a group below the unit's.
+        return ContainerClient.isAlone(among: names) && subgroups.allSatisfy(\.isEmpty)
     }
 
     /// Returns whether any process has left the process group of the command that started it, as a

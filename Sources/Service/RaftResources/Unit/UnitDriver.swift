@@ -15,7 +15,7 @@ package import RaftPOSIX
 /// - Over D-Bus, it sends requests to systemd, and turns the replies into `UnitEvent` values.
 ///
 /// The driver also decides which units are spared from a kill. If a unit is active without a
-/// process or runs only the Docker client, only its `ExecStop=` can end its work. The driver
+/// process or runs only a container's client, only its `ExecStop=` can end its work. The driver
 /// creates a marker file for such a unit. The guard, `raftd` and the `ExecStopPost=` of
 /// `raftd@NAME` all check that file before they kill the unit.
 ///
@@ -38,6 +38,11 @@ package final class UnitDriver {
     ///
     /// The array is empty unless the driver is monitoring running units.
     private var observations: [UnitObservation] = []
+
+    /// What has been seen of each unit's stop.
+    ///
+    /// The array is empty until a stop begins.
+    private var evidence: [UnitEndEvidence] = []
 
     private var connection: SystemdConnection?
 
@@ -64,14 +69,14 @@ package final class UnitDriver {
     /// Whether an earlier `raftd` started the units and exited before they had ended.
     package var wereAbandoned: Bool { gates.contains { FileUtilities.exists($0.environmentPath) } }
 
-    /// Exempts units from the kill if they are still running a Docker container when `raftd`
+    /// Exempts units from the kill if they are still running a container when `raftd`
     /// starts.
     ///
     /// Only a unit's `ExecStop=` can stop its container, so the unit must not be killed.
     ///
     /// The previous `raftd` recorded these exemptions in marker files. They have to be created
     /// again, because systemd has since emptied the runtime directory.
-    package func exemptRunningDockerUnitsFromKill() {
+    package func exemptRunningContainerUnitsFromKill() {
         for (index, settings) in initialSettings.enumerated() {
             let state = SystemdUnitState(
                 activeState: settings["ActiveState"].text, subState: settings["SubState"].text,
@@ -91,15 +96,7 @@ package final class UnitDriver {
         case .openGate(let term):
             do { try openGates(in: term) } catch { return [.refused("\(error)")] }
         case .shutGate: _ = shutGates()
-        case .kill:
-            let areShut = shutGates()
-            let killable = zip(groups, gates).filter {
-                !FileUtilities.exists($1.doNotKillMarkerPath)
-            }
-            .map(\.0)
-            // `map` kills every group before `allSatisfy` can stop at one that was not empty.
-            let wereEmpty = killable.map { $0.kill() }.allSatisfy(\.self)
-            return [.killed(isEmpty: wereEmpty && areShut)]
+        case .kill: return [kill()]
         case .inspectControlGroups:
             let hasChanged = zip(observations, groups).contains { $0.inspect($1) != $0.contents }
             return hasChanged ? [.changed] : []
@@ -107,9 +104,43 @@ package final class UnitDriver {
         case .finish:
             disconnect()
             observations = []
-            for gate in gates { try? FileUtilities.remove(gate.environmentPath) }
+            evidence = []
+            for gate in gates {
+                try? FileUtilities.remove(gate.environmentPath)
+                try? FileUtilities.remove(gate.outsideWorkMarkerPath)
+            }
         }
         return []
+    }
+
+    private func kill() -> UnitEvent {
+        var isEmpty = shutGates()
+        for (index, gate) in gates.enumerated() {
+            let isSpared = FileUtilities.exists(gate.doNotKillMarkerPath)
+            let foundProcesses = !isSpared && !groups[index].kill()
+            evidence[index].recordKill(foundProcesses: foundProcesses)
+            if FileUtilities.exists(gate.outsideWorkMarkerPath) {
+                evidence[index].hasWorkOutside = true
+            }
+            if foundProcesses { isEmpty = false }
+        }
+        return .killed(
+            isEmpty: isEmpty, mayHaveLeftWork: evidence.contains(where: \.mayHaveLeftWork))
+    }
+
+    /// Looks for work outside a unit's control group, just before the unit is stopped or killed.
+    private func gatherEvidence(at index: Int) -> UnitEndEvidence {
+        let gate = gates[index]
+        let group = groups[index]
+        let observation = observations.isEmpty ? nil : observations[index]
+        let isSpared = FileUtilities.exists(gate.doNotKillMarkerPath)
+        var evidence = UnitEndEvidence()
+        evidence.mayFinishStopCommands = isSpared && observation?.isStarting != true
+        evidence.hasWorkOutside =
+            isSpared || group.containsContainerClient || group.hasChildOutside
+            || observation?.mainProcess.map(group.excludes) == true
+        if evidence.hasWorkOutside { try? FileUtilities.write("", to: gate.outsideWorkMarkerPath) }
+        return evidence
     }
 
     private func makeDirectory(of gate: UnitGate) throws(SystemError) {
@@ -128,12 +159,16 @@ package final class UnitDriver {
     /// Removes the gate files so that the units cannot start, and returns whether all of them are
     /// gone.
     private func shutGates() -> Bool {
+        groups = groups.map(\.relocated)
         // The processes may have changed since the last inspection.
         for (index, unit) in observations.enumerated() where FileUtilities.exists(gates[index].path)
         {
             guard let isSpared = unit.needsKillExemptionAtStop(given: unit.inspect(groups[index]))
             else { continue }
             setExemptFromKill(isSpared, for: gates[index])
+        }
+        if evidence.isEmpty || gates.contains(where: { FileUtilities.exists($0.path) }) {
+            evidence = gates.indices.map(gatherEvidence)
         }
         return gates.map { try? FileUtilities.remove($0.path) }.allSatisfy { $0 != nil }
     }
@@ -201,6 +236,7 @@ extension UnitDriver {
         case .queryStopProgress(let resets):
             return [.listUnits(units), .listJobs, .ownUnitName]
                 + units.map { .listUnitsOrdered(after: $0) }
+                + callsToReadProperties(["ExecStop", "Result"])
                 + (resets ? reset : [])
         }
     }
@@ -221,11 +257,11 @@ extension UnitDriver {
 
     /// Updates the marker files that exempt units from being killed.
     ///
-    /// A unit is exempt if it has no process or runs only the Docker client. The decision is stored
-    /// in files so that every process that could kill the units sees it.
+    /// A unit is exempt if it has no process or runs only a container's client. The decision is
+    /// stored in files so that every process that could kill the units sees it.
     ///
     /// A unit cannot become exempt once its stop has begun and its gate file is gone. Otherwise a
-    /// killed unit would be spared as soon as its `ExecStop=` runs the Docker client.
+    /// killed unit would be spared as soon as its `ExecStop=` runs such a client.
     private func updateDoNotKillMarkers(_ states: [SystemdUnitState], isWatching: Bool) {
         for (index, state) in states.enumerated() {
             let gate = gates[index]
@@ -236,7 +272,8 @@ extension UnitDriver {
                 if let isSpared = unit.needsKillExemption(given: unit.contents) {
                     setExemptFromKill(isSpared, for: gate)
                 }
-            } else if !state.isInTransition, !state.isExited, !groups[index].containsDockerClient {
+            } else if !state.isInTransition, !state.isExited, !groups[index].containsContainerClient
+            {
                 // The unit has started again since it was spared.
                 setExemptFromKill(false, for: gate)
             }
@@ -275,6 +312,13 @@ extension UnitDriver {
             observations.append(observation)
         }
         updateDoNotKillMarkers(states, isWatching: isWatching)
+        for index in evidence.indices where !isWatching {
+            let unit = gates[index].unit
+            evidence[index].recordStatus(
+                isInactive: states[index].hasEnded,
+                stopCommands: replyValue(.getProperty("ExecStop", of: unit)),
+                result: replyValue(.getProperty("Result", of: unit)).text)
+        }
         let jobs = replyValue(.listJobs).list.map {
             SystemdJobQueue.Job(
                 unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")

@@ -12,16 +12,19 @@ struct UnitObservation {
         ///
         /// The value is `nil` unless the unit has `RemainAfterExit=yes`.
         var processes: UnitStatus.ProcessSummary?
-        /// Whether the unit's work runs in a Docker container, so that only `ExecStop=` can end it.
+        /// Whether the unit's work runs in a container, so that only `ExecStop=` can end it.
         var isContainer = false
     }
 
     /// The names of the systemd properties that ``init(_:property:)`` reads.
-    static let properties = ["Type", "RemainAfterExit", "ExecStart", "ExecStop", "ControlPID"]
+    static let properties = [
+        "Type", "RemainAfterExit", "ExecStart", "ExecStop", "ControlPID", "MainPID",
+    ]
 
     private let unitState: SystemdUnitState
     private let remainsAfterExit: Bool
     private let hasStopCommand: Bool
+    let mainProcess: ProcessID?
     private let controlProcess: ProcessID?
     /// The process that ran `ExecStart=`.
     ///
@@ -38,15 +41,19 @@ struct UnitObservation {
         self.unitState = unitState
         remainsAfterExit = property("RemainAfterExit").number != 0
         hasStopCommand = !property("ExecStop").list.isEmpty
+        mainProcess = processID(property("MainPID"))
         controlProcess = processID(property("ControlPID"))
         let hasForked = property("Type").text == "forking" && unitState.subState == "running"
         startProcess = hasForked ? processID(property("ExecStart")[0][7]) : nil
     }
 
+    /// Whether the unit is still starting, in which case a stop skips its `ExecStop=`.
+    var isStarting: Bool { unitState.activeState == "activating" }
+
     /// Whether the processes in the unit's control group have to be inspected.
     ///
     /// That is needed if the unit's daemon could die without systemd noticing, or if the unit could
-    /// be running a Docker container.
+    /// be running a container.
     var needsInspection: Bool {
         guard !unitState.hasEnded else { return false }
         return remainsAfterExit || hasStopCommand
@@ -56,7 +63,8 @@ struct UnitObservation {
         var contents = ControlGroupContents()
         guard needsInspection else { return contents }
         contents.isContainer =
-            hasStopCommand && group.containsOnlyDockerClient(ignoring: controlProcess)
+            hasStopCommand
+            && group.containsOnlyContainerClient(main: mainProcess, ignoring: controlProcess)
         guard remainsAfterExit else { return contents }
         if group.isEmpty {
             contents.processes = .empty

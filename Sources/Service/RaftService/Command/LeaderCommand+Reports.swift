@@ -43,7 +43,11 @@ extension LeaderCommand {
         case .suspended(let process): updateSuspendedProcess(process, &step)
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
+        case .workMayRemain:
+            keepLeaseInUse()
+            step.log(.commandMayRemain(settings.name))
         case .cannotEnd(let process, let number):
+            keepLeaseInUse()
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             unkillableProcess = "process \(process) cannot be ended: \(reason)"
             step.log(.processCannotBeKilled(settings.name, process, reason))
@@ -56,6 +60,12 @@ extension LeaderCommand {
             finishCleanupRetry(hasSucceeded: hasSucceeded, &step)
         }
         return nil
+    }
+
+    /// Makes the next leader wait out the current run's lease.
+    private mutating func keepLeaseInUse() {
+        guard let run, !run.isStandby else { return }
+        leaseInUseUntil = run.leaseUntil
     }
 
     /// Handles the exit of the guard process, which also ends the service.

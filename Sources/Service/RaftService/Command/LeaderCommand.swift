@@ -59,6 +59,8 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// It is `nil` if there was no such process, or if another run has started since.
     var unkillableProcess: String?
+    /// The end of the latest lease under which a part of the service may have survived its kill.
+    var leaseInUseUntil = Instant.zero
     /// The failed clean-up that has to be retried.
     ///
     /// It becomes `nil` when a retry succeeds or the service starts again under a lease.

@@ -71,6 +71,13 @@ extension LogLine {
                 + "here until they are gone")
     }
 
+    static func commandMayRemain(_ name: String) -> LogLine {
+        LogLine(
+            .warning, "commandMayRemain", [.text("command", name)],
+            "\(name) may have left work running outside its control group, so the next leader "
+                + "waits until the lease has expired. Check that the service has ended here")
+    }
+
     static func commandSuspended(_ name: String, _ process: UInt32) -> LogLine {
         LogLine(
             .warning, "commandStopped", [.text("command", name), .number("pid", UInt64(process))],
@@ -97,8 +104,10 @@ extension LogLine {
         if let status = end.exit?.shellExitStatus {
             fields.append(.number("status", UInt64(status)))
         }
+        let isUnitKilled = settings.plan.service == .units && end.exit == .signal(9)
+        let isExpected = reaction == nil || end.reason == .shutdown
         return LogLine(
-            reaction == nil || end.reason == .shutdown ? .info : .warning, "commandEnded", fields,
+            isExpected && !isUnitKilled ? .info : .warning, "commandEnded", fields,
             "\(settings.name) \(end.description(under: settings.plan))\(consequence)")
     }
 

@@ -214,6 +214,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         command?.setPaused(peer.isPaused, &step)
         command?.advanceStartDoubts()
         peer.workState = command?.work ?? .ended
+        peer.keepLeaseInUse(until: command?.leaseInUseUntil ?? .zero)
         peer.hasFailedCleanup = command?.failedCleanup != nil
         peer.fitness = fitness(at: step.now)
         if let health = command?.healthTracker.health { peer.recordRuns(of: health) }

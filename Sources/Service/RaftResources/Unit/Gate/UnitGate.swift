@@ -59,11 +59,17 @@ package struct UnitGate: Hashable, Sendable {
 
     /// The path of the marker file that exempts the unit from being killed.
     ///
-    /// A unit is exempt if it is active without a process, or runs only the Docker client. Only
-    /// `ExecStop=` can end the work of such a unit, so the file remains until the unit has stopped.
+    /// A unit is exempt if it is active without a process, or runs only a container's client.
+    /// Only `ExecStop=` can end the work of such a unit, so the file remains until the unit has stopped.
     ///
     /// The file name ends in `.exited` because the drop-ins of earlier releases look for that name.
     var doNotKillMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).exited" }
+
+    /// The path of the marker file that says that the unit had work outside its control group when
+    /// its stop began.
+    ///
+    /// A kill destroys the signs of such work, so the guard and `raftd` share what they have seen.
+    var outsideWorkMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).outside" }
 
     /// The shell script that tests for the gate file in the drop-in's second `ExecCondition=`.
     ///
