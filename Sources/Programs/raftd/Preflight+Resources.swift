@@ -82,6 +82,10 @@ extension Preflight {
         for warning in UnitWarnings(units: units, options: runOptions.service).all {
             report.add(.doubtful, warning)
         }
+        let cleanup = runOptions.service.cleanup
+        for warning in units.compactMap({ $0.escapedProcessWarning(cleanup: cleanup) }) {
+            report.add(.doubtful, warning)
+        }
         return units
     }
 }

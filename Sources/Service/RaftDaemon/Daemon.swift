@@ -148,7 +148,7 @@ package struct Daemon: ~Copyable {
             storeDriver: storeDriver, networkWatch: network)
         host.serviceWatch = ServiceStartabilityWatch(
             program: options.guardOptions.command.first,
-            units: options.guardOptions.units.map(\.name),
+            units: options.guardOptions.units, cleanup: options.guardOptions.cleanup,
             cluster: configuration.cluster, directory: options.directory)
         if options.watchesConfiguration {
             host.settingsReader = SettingsReader(

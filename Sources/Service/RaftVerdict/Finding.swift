@@ -127,6 +127,8 @@ package struct Finding: Hashable, Sendable {
         ///
         /// The gate is the systemd drop-in that checks the leader lease, and here it runs as root.
         case gateExposesRoot
+        /// A unit has work outside its control group that nothing would end after a kill.
+        case unstoppableWork
         /// A follower's round trips are too long to keep the leader's lease alive.
         case tooFar
         /// Some peers reply to the client, but cannot reach each other.
@@ -293,7 +295,7 @@ extension Finding.Code {
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
             .otherLayout, .checkFails, .removed, .serviceDiffers, .mayNotStart, .hookFailed,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
-            .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot:
+            .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot, .unstoppableWork:
             (.warning, false)
         case .notReady, .pathsUntried: (.advice, true)
         case .lastUpgrade, .mixedBootstrap, .mixedStandbys, .mayEscape, .unsignedWithoutKeys,

@@ -93,6 +93,11 @@ extension Verdict {
                 "the gate on \(names) has to run as root, so a user who can change \(detail) can become root",
                 "let only root change that path and its directories"
             )
+        case .unstoppableWork:
+            (
+                "the unit on \(names) starts work outside its control group, which would survive a crash of raftd",
+                "run raftd --check there to see what to change"
+            )
         case .ungatedUnit:
             (
                 "the unit on \(names) only pulls in \(detail), which has no gate and may run twice",

@@ -69,6 +69,13 @@ struct UnitVerdictTests {
         #expect(verdict.passesCheck)
     }
 
+    @Test("work that nothing can end is a warning that does not block a rolling restart")
+    func unstoppableWork() throws {
+        let verdict = try servingView { $0[1].command?.hasUnstoppableWork = true }.verdict
+        #expect(verdict.findings.map(\.code) == [.unstoppableWork])
+        #expect(verdict.isReady)
+    }
+
     @Test(
         "a unit that can start without the leader lease fails raftctl check, but does not block a rolling restart"
     )

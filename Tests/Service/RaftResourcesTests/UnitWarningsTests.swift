@@ -64,7 +64,7 @@ struct UnitWarningsTests {
         docker("docker run --restart no app"),
         docker("docker run --restart=no app"),
         docker("docker run --rm app server --restart always"),
-        docker("podman run --restart always app"),
+        docker("podman run --restart always app", "--cgroups=split"),
         docker("sh -c 'echo docker run --restart always app'"),
         docker("docker start -a web", "run on every machine: docker update --restart no web"),
         docker("docker start -a web | ExecStartPre=docker create --name web app"),
@@ -101,6 +101,10 @@ struct UnitWarningsTests {
         unit(
             "ExecStart=docker run app", flags: "--cleanup /srv/docker-prune",
             "Give the container a --name"),
+        unit("ExecStart=podman run --replace --name web app", "podman stop web", "--cgroups=split"),
+        unit("ExecStart=podman run --cgroups=split app"),
+        unit("ExecStart=podman run --cgroups split app"),
+        docker("sh -c 'podman run -d app'", "--cgroups=split"),
         unit("ExecStartPre=docker run --rm migrate | ExecStart=server"),
         unit(
             "Type=forking | RemainAfterExit=1 | ExecStart=/etc/init.d/app start | ExecStop=stop",

@@ -144,6 +144,9 @@ package struct CommandReport: Hashable, Sendable {
     /// root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
+    /// Whether a unit has work outside its control group that nothing would end after a kill.
+    package var hasUnstoppableWork = false
+
     /// A file system path through which an ordinary user could gain root on the peer's machine, or
     /// `nil` if there is none.
     ///
@@ -225,6 +228,7 @@ extension CommandReport: WireObject {
         unit = try fields.textIfPresent("unit")
         unitFailure = try fields.unitFailure()
         ungatedUnit = try fields.textIfPresent("ungated")
+        hasUnstoppableWork = try fields.flagIfPresent("unstoppable")
         hasOutdatedGate = try fields.flagIfPresent("oldGate")
         pathThatExposesRoot = try fields.textIfPresent("rootGate")
         addresses = try fields.textIfPresent("ips")
@@ -257,6 +261,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(unit, "unit")
         fields.writeUnitFailure(unitFailure)
         fields.writeIfPresent(ungatedUnit, "ungated")
+        fields.writeIfSet(hasUnstoppableWork, "unstoppable")
         fields.writeIfSet(hasOutdatedGate, "oldGate")
         fields.writeIfPresent(pathThatExposesRoot, "rootGate")
         fields.writeIfPresent(addresses, "ips")

@@ -127,6 +127,13 @@ extension Command {
         let plan = SetupPlan.initializingCluster(request, setup, on: facts)
         try executor.run(plan)
         if context.isDryRun { return try context.reportDryRun(plan, installation.paths) }
+        // A unit that was stopped before shows only now where its processes run.
+        let escapes = setup.units.compactMap {
+            try? InstalledUnit($0).escapedProcessWarning(cleanup: setup.service.options.cleanup)
+        }
+        for warning in escapes where !setup.warnings.contains(warning) {
+            context.console.printNotice("warning: \(warning)")
+        }
         for gate in facts.obsoleteGateDropInPaths(after: setup) {
             context.console.printNotice(
                 "\(gate) blocks a unit that is not part of the service; remove the file")

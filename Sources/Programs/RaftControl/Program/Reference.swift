@@ -111,6 +111,8 @@ extension Raftctl {
             mayEscape
               In command: true if raftd has CAP_SETUID without CAP_KILL, so that the service could
               start processes that raftd cannot kill.
+            unstoppableWork
+              In command: true if a unit has work outside its control group that nothing would end.
             gateOutdated
               In command: true if a unit's gate should be renewed.
             gateExposesRoot

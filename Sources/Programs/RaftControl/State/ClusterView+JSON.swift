@@ -139,6 +139,7 @@ extension CommandReport {
         if mayEscape { json.write(true, "mayEscape") }
         if isUnchecked { json.write(true, "unchecked") }
         if lacksGate { json.write(true, "lacksGate") }
+        if hasUnstoppableWork { json.write(true, "unstoppableWork") }
         if hasOutdatedGate { json.write(true, "gateOutdated") }
         if let pathThatExposesRoot { json.write(pathThatExposesRoot, "gateExposesRoot") }
         if let addresses {

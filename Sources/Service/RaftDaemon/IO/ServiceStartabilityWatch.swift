@@ -28,12 +28,16 @@ struct ServiceStartabilityWatch {
 
     /// Creates a watch that checks the executable `program`, or the systemd `units` if there is no
     /// program.
-    init(program: String?, units: [UnitName], cluster: String, directory: String) {
+    init(
+        program: String?, units: [InstalledUnit], cleanup: String?, cluster: String,
+        directory: String
+    ) {
         // Checking a path under an automount would mount a disk that the leader may be using.
         if let program, MountTable.ofThisMachine.isAutomounted(program) { return }
         guard program != nil || !units.isEmpty else { return }
         inspector = ServiceInspector(
-            program: program, units: units, cluster: cluster, directory: directory)
+            program: program, units: units, cleanup: cleanup, cluster: cluster, directory: directory
+        )
     }
 
     /// Periodically checks in the background whether the service could start, and returns the
@@ -63,6 +67,8 @@ struct ServiceStartabilityWatch {
 /// change.
 private struct ServiceInspector: Sendable {
     private let program: String?
+    private let installedUnits: [InstalledUnit]
+    private let cleanup: String?
     private let unitNames: [UnitName]
     private let cluster: String
 
@@ -74,6 +80,7 @@ private struct ServiceInspector: Sendable {
     private let dropIns: [String]
 
     private var units: [GatedUnit] = []
+    private var hasUnstoppableContainer = false
     private let accounts = AccountCache()
     private var disproved: DisprovedDoubtsFile
     var doubtsToSave: [String] = []
@@ -97,12 +104,17 @@ private struct ServiceInspector: Sendable {
         "/usr/local/lib/systemd/system",
     ]
 
-    init(program: String?, units: [UnitName], cluster: String, directory: String) {
+    init(
+        program: String?, units: [InstalledUnit], cleanup: String?, cluster: String,
+        directory: String
+    ) {
         self.program = program
         self.cluster = cluster
-        unitNames = units
+        self.cleanup = cleanup
+        installedUnits = units
+        unitNames = units.map(\.name)
         disproved = DisprovedDoubtsFile(in: directory)
-        dropIns = units.map { UnitGate($0, cluster: cluster).dropInPath }.filter(
+        dropIns = unitNames.map { UnitGate($0, cluster: cluster).dropInPath }.filter(
             FileUtilities.exists)
     }
 
@@ -128,6 +140,9 @@ private struct ServiceInspector: Sendable {
             return
         }
         units = currentUnits
+        hasUnstoppableContainer = units.contains {
+            $0.settings.startsUnstoppableContainer(cleanup: cleanup)
+        }
         modificationTimes = times
     }
 
@@ -144,6 +159,9 @@ private struct ServiceInspector: Sendable {
             loaded.flatMap { $0.settings.workersBehindUmbrellaUnit(excluding: unitNames) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
         inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
+        inspection.hasUnstoppableWork =
+            hasUnstoppableContainer
+            || installedUnits.contains { $0.escapedProcessWarning(cleanup: cleanup) != nil }
         if !loaded.isEmpty, loaded.count == unitNames.count {
             inspection.longestStop = loaded.map(\.settings.longestStop).reduce(.zero, +)
         }

@@ -35,6 +35,9 @@ package struct ServiceInspection: Hashable, Sendable {
     /// An outdated gate either runs as root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
+    /// Whether a unit has work outside its control group that nothing would end after a kill.
+    package var hasUnstoppableWork = false
+
     /// A file system path through which an ordinary user could gain root, or `nil` if there is
     /// none.
     ///
@@ -83,6 +86,7 @@ extension LeaderCommand {
     func addInspectionFindings(to report: inout CommandReport) {
         report.lacksGate = inspection.lacksGate
         report.ungatedUnit = inspection.ungatedUnit?.truncated(toBytes: 64)
+        report.hasUnstoppableWork = inspection.hasUnstoppableWork
         report.hasOutdatedGate = inspection.hasOutdatedGate
         report.pathThatExposesRoot = inspection.pathThatExposesRoot?.truncated(toBytes: 64)
         if run == nil, startBlocker == nil {

@@ -16,6 +16,7 @@ extension ClusterView {
             makeFindings(.gateLost) { $0.command?.lacksGate == true },
             makeFindings(.gateOutdated) { $0.command?.hasOutdatedGate == true },
             makeFindings(.gateExposesRoot, groupedBy: \.command?.pathThatExposesRoot),
+            makeFindings(.unstoppableWork) { $0.command?.hasUnstoppableWork == true },
             makeFindings(.ungatedUnit, groupedBy: \.command?.ungatedUnit),
             makeFindings(.paused, where: \.isPaused),
             makeFindings(.stillStopping) {

@@ -1,8 +1,18 @@
 /// A Docker command line that creates, starts or updates containers.
+///
+/// Podman accepts the same command lines.
 struct DockerCommand {
     enum Subcommand: String { case run, create, start, update, up }
 
+    static let programs = ["docker", "docker-compose", "podman"]
+
+    enum Engine: String { case docker, podman }
+
+    let engine: Engine
     let action: Subcommand
+
+    /// Whether Podman is told to keep the container in the unit's control group.
+    let staysInControlGroup: Bool
 
     /// The Compose project that the command acts on, or `nil` if it is not a Compose command.
     let project: ComposeProject?
@@ -16,7 +26,7 @@ struct DockerCommand {
     /// Parses a Docker command, or returns `nil` for another program or an irrelevant subcommand
     /// such as `docker pull`.
     init?(_ command: SimpleCommand) {
-        guard ["docker", "docker-compose"].contains(command.program) else { return nil }
+        guard Self.programs.contains(command.program) else { return nil }
         var global = DockerArguments(command.words.dropFirst())
         let isCompose = command.program == "docker-compose" || global.operands.first == "compose"
         if ["compose", "container"].contains(global.operands.first) {
@@ -24,6 +34,10 @@ struct DockerCommand {
         }
         guard let action = global.operands.first.flatMap(Subcommand.init) else { return nil }
         self.action = action
+        engine = Engine(rawValue: command.program) ?? .docker
+        let pairs = zip(command.words, command.words.dropFirst()).map { "\($0)=\($1)" }
+        staysInControlGroup = (command.words + pairs)
+            .contains(where: ["--cgroups=split", "--cgroups=disabled"].contains)
         isWrapped = command.isWrapped
         // `-a` has a value after `run`, but not after `start`.
         let rest = global.operands.dropFirst().filter {
@@ -68,7 +82,8 @@ struct DockerArguments {
         "--privileged", "--read-only", "--publish-all", "--quiet", "--no-healthcheck",
         "--oom-kill-disable", "--sig-proxy", "--disable-content-trust", "--use-api-socket",
         "--debug", "--tls", "--tlsverify", "--verbose", "--no-ansi", "--compatibility",
-        "--skip-hostname-check", "--all-resources",
+        "--skip-hostname-check", "--all-resources", "--replace", "--rmi", "--no-hosts",
+        "--env-host",
     ]
 
     init(_ words: ArraySlice<String>) {

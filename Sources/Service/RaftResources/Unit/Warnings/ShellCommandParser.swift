@@ -61,7 +61,7 @@ struct ShellCommandParser {
         let program = words.first?.lastPathComponent ?? ""
         if Self.waitingWrappers.contains(program) { isWrapped = true }
         if Self.wrappers.contains(program) {
-            let known = Self.shells + ["docker", "docker-compose"]
+            let known = Self.shells + DockerCommand.programs
             let start = words.firstIndex { known.contains($0.lastPathComponent) }
             words = words[(start ?? words.startIndex)...]
         }

@@ -35,13 +35,10 @@ package struct UnitWarnings {
     }
 
     private func warnings(about unit: UnitSettings) -> [String?] {
-        let containers = DockerContainerAnalysis(of: unit, readFile: readFile)
-        // A cleanup such as `docker rm -f app` also stops the container.
-        let words = Set(options.cleanup?.split { !$0.isLetter }.map { String($0) } ?? [])
-        let stopsSomething = !words.isDisjoint(with: ["rm", "stop", "kill", "down"])
-        let hasCleanup = words.contains("docker") && stopsSomething
+        let containers = ContainerAnalysis(of: unit, readFile: readFile)
         return [
-            containers.restartPolicyWarning, hasCleanup ? nil : containers.crashWarning,
+            containers.restartPolicyWarning, containers.crashWarning(cleanup: options.cleanup),
+            containers.podmanAdvice,
             warningForWorkOutsideCgroup(
                 of: unit, hasContainer: containers.startCommand != nil),
             helperUnitWarning(about: unit), mountWarning(about: unit),
@@ -184,14 +181,18 @@ extension UnitWarnings {
     package init(units: [InstalledUnit], options: ServiceOptions) {
         self.init(
             units: units.map(\.settings), options: options, properties: Self.readProperties,
-            readFile: { path in
-                (try? FileUtilities.read(path, atMost: 1 << 18)).map {
-                    String(decoding: $0, as: UTF8.self)
-                }
-            })
+            readFile: Self.readText)
     }
 
-    private static func readProperties(of unit: String) -> BusValue {
+    static func readText(of path: String) -> String? {
+        // Looking below an automount would mount a disk that the leader may be using.
+        guard !MountTable.ofThisMachine.isAutomounted(path) else { return nil }
+        return (try? FileUtilities.read(path, atMost: 1 << 18)).map {
+            String(decoding: $0, as: UTF8.self)
+        }
+    }
+
+    static func readProperties(of unit: String) -> BusValue {
         let call = BusCall.getProperties(ofAnyUnit: unit)
         let replies = try? SystemdConnection().sendAndWait(
             [call], until: .now + SystemdConnection.timeout)

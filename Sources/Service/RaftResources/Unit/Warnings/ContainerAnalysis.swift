@@ -1,15 +1,14 @@
 internal import RaftCommandLine
 
-/// Finds the Docker containers that a systemd unit starts, and warns if they could outlive the
-/// lease.
+/// Finds the containers that a systemd unit starts, and warns if they could outlive the lease.
 ///
 /// Containers run outside the unit's control group, so killing the unit does not end them.
-struct DockerContainerAnalysis {
+struct ContainerAnalysis {
     private let unit: UnitSettings
     private let readFile: (String) -> String?
     private var commands: [DockerCommand] = []
 
-    /// The last Docker command that starts a long-running container, or `nil` if there is none.
+    /// The last command that starts a long-running container outside the unit's control group.
     private(set) var startCommand: DockerCommand?
 
     init(of unit: UnitSettings, readFile: @escaping (String) -> String?) {
@@ -31,7 +30,7 @@ struct DockerContainerAnalysis {
             let isService = key == "ExecStart" && endsInServer == false
             let lasting = found.last { command in
                 let keepsRunning = isService || !command.waitsForContainer
-                return command.startsContainer && keepsRunning
+                return command.startsContainer && keepsRunning && !command.staysInControlGroup
             }
             startCommand = lasting ?? startCommand
         }
@@ -43,7 +42,7 @@ struct DockerContainerAnalysis {
     var restartPolicyWarning: String? {
         let risk = "Docker can start a second copy when a former leader boots"
         let repair = "docker update --restart no"
-        for command in commands {
+        for command in commands where command.engine == .docker {
             let names = Self.quotedContainerNames(in: command)
             if let project = command.project {
                 // `docker compose run` ignores the file's policy.
@@ -72,29 +71,44 @@ struct DockerContainerAnalysis {
         return nil
     }
 
+    /// Advice to keep Podman's container where `raftd` can kill it, or `nil` if none is needed.
+    var podmanAdvice: String? {
+        guard startCommand?.engine == .podman else { return nil }
+        return "Podman runs the container of \(unit.name) outside the unit's control group, where "
+            + "it can outlive the lease. On every machine, use podman run with --cgroups=split, "
+            + "and add Delegate=yes to the unit"
+    }
+
     /// A warning that the unit's container could survive a crash of `raftd`, or `nil` if there is
     /// no such risk.
     ///
-    /// After a crash, the unit is killed, which ends the Docker client but not the container.
+    /// After a crash, the unit is killed, which ends the client but not the container.
     ///
     /// To be safe, the unit needs an `ExecStop=` that stops the container. Its control group must
     /// also be empty or hold only the client, because only then is the unit spared from the kill.
-    var crashWarning: String? {
+    /// A `cleanup` such as `docker rm -f app` also stops the container.
+    func crashWarning(cleanup: String?) -> String? {
         guard let startCommand else { return nil }
+        let engine = startCommand.engine.rawValue
+        let words = Set(cleanup?.split { !$0.isLetter }.map { String($0) } ?? [])
+        let stopsSomething = !words.isDisjoint(with: ["rm", "stop", "kill", "down"])
+        if words.contains(engine), stopsSomething { return nil }
+        // The wrapper of `podman run -d` exits, and leaves only `conmon` behind.
+        let leavesMonitor = startCommand.engine == .podman && !startCommand.waitsForContainer
         let hasStop = !unit.commandLines(inSetting: "ExecStop").isEmpty
-        if startCommand.isWrapped, !unit.remainsAfterExit {
-            return "\(unit.name) runs Docker's client under a shell or another program, so its "
+        if startCommand.isWrapped, !unit.remainsAfterExit, !leavesMonitor {
+            return "\(unit.name) runs \(engine) under a shell or another program, so its "
                 + "container survives a crash of raftd. Start the client directly or with exec"
                 + (hasStop ? "" : ", and add an ExecStop= that stops the container")
         }
         guard !hasStop else { return nil }
         let remedy =
             if startCommand.project != nil {
-                "Add an ExecStop= that runs docker compose down for the same project"
+                "Add an ExecStop= that runs \(engine) compose down for the same project"
             } else if startCommand.containers.isEmpty {
-                "Give the container a --name, and add an ExecStop= that runs docker stop NAME"
+                "Give the container a --name, and add an ExecStop= that runs \(engine) stop NAME"
             } else {
-                "Add an ExecStop= that runs docker stop \(Self.quotedContainerNames(in: startCommand))"
+                "Add an ExecStop= that runs \(engine) stop \(Self.quotedContainerNames(in: startCommand))"
             }
         return "\(unit.name) has no ExecStop=, so nothing stops its container after a crash of "
             + "raftd. \(remedy)"
