@@ -3,6 +3,7 @@ import RaftHost
 import RaftPOSIX
 import RaftConfiguration
 import RaftDaemon
+import RaftResources
 
 /// Checks whether the peers can reach each other at their addresses, and whether this peer can bind
 /// its own.
@@ -20,6 +21,20 @@ extension Preflight {
             }
         }
         do { try checkListenAddresses(isRunning: isRunning) } catch { report.add(.bad, "\(error)") }
+    }
+
+    /// Warns if a tunnel to the other peers may stop before this peer at a shutdown.
+    mutating func checkTunnels() {
+        let peers = runOptions.configuration.peers.compactMap {
+            $0.address.literal ?? resolvedAddresses[$0.address]?.first
+        }
+        let tunnels = Tunnel.all(leadingTo: peers)
+        let file = runOptions.configurationPath.split(separator: "/").last ?? ""
+        guard !tunnels.isEmpty, let unit = PeerUnit(instance: String(file.dropLast(".json".count)))
+        else { return }
+        for warning in tunnels.compactMap({ $0.orderWarning(for: unit) }) {
+            report.add(.doubtful, warning)
+        }
     }
 
     private func lookUp(_ address: PeerAddress) -> [SocketAddress] {

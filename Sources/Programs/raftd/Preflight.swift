@@ -44,6 +44,7 @@ struct Preflight {
         let isRunning = checkDataDirectory()
         checkDiskSpace()
         checkAddresses(isRunning: isRunning)
+        checkTunnels()
         checkInstalledArguments()
         if let name = service.command.first { checkProgram(name, role: "command") }
         checkFloatingAddresses()
