@@ -26,16 +26,32 @@ name_next_step() {
         "  raftctl init NAME MACHINE MACHINE MACHINE --unit UNIT --floating-ip ADDRESS"
 }
 
+# Whether a peer is set up to open the gate with this drop-in. raftctl leave removes the peer's drop-in.
+has_peer_for_gate() {
+    local cluster
+    cluster=$(basename -- "$1" .conf)
+    cluster=${cluster#raft-}
+    grep -qsF -- "/run/raft/$cluster/" /etc/systemd/system/raftd@*.service.d/*.conf ||
+        grep -qsF -- --unit "/etc/systemd/system/raftd@$cluster.service.d"/*.conf
+}
+
 # Names the gates that stay: without them, a unit that is enabled would run on every machine.
 warn_of_gates() {
     local path unit start
     for path in /etc/systemd/system/*.service.d/raft-*.conf; do
         [[ -e $path ]] || continue
         unit=$(basename -- "${path%.d/*}")
+        printf 'Warning: %s cannot start while its gate %s stays. ' "$unit" "$path"
+        if ! has_peer_for_gate "$path"; then
+            printf 'This machine has left the cluster. To remove the gate without starting a second copy, run:\n'
+            # systemd cannot mask a unit whose own file is where the mask belongs.
+            if [[ -f ${path%.d/*} ]]; then printf '  mv %q %q\n' "${path%.d/*}" "${path%.d/*}.unused"; fi
+            printf '  systemctl mask %q && rm %q && systemctl daemon-reload\n' "$unit" "$path"
+            continue
+        fi
         # init and join have disabled the unit. A generated one, such as Podman's, cannot be enabled and needs no link.
         start='enable --now'
         if [[ $(systemctl is-enabled -- "$unit" 2>/dev/null) == generated ]]; then start=start; fi
-        printf 'Warning: %s cannot start while its gate %s stays. ' "$unit" "$path"
         printf 'To run it without raftd, now and after a boot, run on one machine only:\n'
         printf '  rm %q && systemctl daemon-reload && systemctl %s %q\n' "$path" "$start" "$unit"
     done

@@ -185,12 +185,17 @@ struct SetupPlanTests {
     )
     func leaving() throws {
         let facts = try member()
-        for plan in [SetupPlan.leaving(on: facts), .leavingAndRestoringUnits([], on: facts)] {
+        for plan in [
+            SetupPlan.leaving(on: facts),
+            .leavingAndRestoringUnits([app], isLastMember: false, on: facts),
+        ] {
             let order: [SetupStep] = [
-                .disablePeer, .stop("app.service"), .disable("app.service"), .removeDropIn(gate),
+                .disablePeer, .stop("app.service"), .disable("app.service"),
+                .removeGateUnlessNeeded(UnitGate(app, cluster: "web")),
             ]
             #expect(isOrdered(order, in: plan))
             #expect(!plan.steps.contains(.start("app.service")))
+            #expect(!plan.steps.contains(.removeDropIn(gate)))
             #expect(plan.undo == .nothing)
         }
     }
@@ -200,10 +205,12 @@ struct SetupPlanTests {
     func generatedUnit() throws {
         var facts = try member(among: 1)
         let steps: [SetupStep] = [.enable("app.service"), .start("app.service")]
-        #expect(isOrdered(steps, in: .leavingAndRestoringUnits([app], on: facts)))
+        #expect(
+            isOrdered(steps, in: .leavingAndRestoringUnits([app], isLastMember: true, on: facts)))
         facts.unitFileKinds[app] = .generated
-        let plan = SetupPlan.leavingAndRestoringUnits([app], on: facts)
+        let plan = SetupPlan.leavingAndRestoringUnits([app], isLastMember: true, on: facts)
         #expect(plan.steps.filter(steps.contains) == [.start("app.service")])
+        #expect(plan.steps.contains(.removeDropIn(gate)))
     }
 
     @Test(

@@ -222,4 +222,12 @@ struct StartPredictionTests {
             #expect(prediction.blockers + prediction.doubts == [])
         }
     }
+
+    @Test("a gate that another cluster has left behind is found")
+    func gateOfOtherCluster() throws {
+        let path = "/etc/systemd/system/app.service.d/raft-web.conf"
+        let app = try unit(loadedGate(asRoot: false), ["DropInPaths": texts(path)])
+        #expect(app.settings.gateDropIn(otherThan: app.gate) == nil)
+        #expect(app.settings.gateDropIn(otherThan: UnitGate(app.gate.unit, cluster: "db")) == path)
+    }
 }

@@ -25,7 +25,8 @@ extension Command {
                 Takes this machine out of service. It stops and disables raftd@NAME and the units of
                 the service, and removes the drop-ins that init or join wrote. If this machine is
                 the leader, it hands over first. The cluster file, the key and the data stay, so the
-                machine can join again.
+                machine can join again. If another unit would still start the service, the drop-in
+                that prevents this stays too.
 
                 The peer still counts as a member until you remove it from the cluster file on the
                 other machines, and leave tells you how. In a cluster of two, change the files
@@ -102,7 +103,7 @@ extension SetupExecutor {
             [
                 "Stopped and disabled \(names). The files in /etc/raft and \(facts.paths.dataDirectory) stay."
             ]
-            + generated.map(\.generatedUnitWarning)
+            + generated.map { "Stopped \($0)." }
         return try run(
             .leaving(on: facts),
             thenPrint: lines + [installation.installedState.adviceAfterLeaving(view)])
@@ -131,24 +132,15 @@ extension SetupExecutor {
             case (true, false): lines.append("\(unit) is enabled and started.")
             case (true, true): lines.append("\(unit) is started; its generator enables it.")
             case (false, false): lines.append("\(unit) stays stopped and disabled.")
-            case (false, true): lines.append(unit.generatedUnitWarning)
+            case (false, true): lines.append("\(unit) stays stopped.")
             }
         }
         if isLastMember {
             lines += serviceArguments.addresses.map { "The floating address \($0.host) is gone." }
         }
         return try run(
-            .leavingAndRestoringUnits(isLastMember ? serviceArguments.units : [], on: facts),
+            .leavingAndRestoringUnits(
+                serviceArguments.units, isLastMember: isLastMember, on: facts),
             thenPrint: lines)
-    }
-}
-
-extension UnitName {
-    /// A warning that this unit may start at the next boot.
-    ///
-    /// A unit that comes from a systemd generator cannot be disabled.
-    fileprivate var generatedUnitWarning: String {
-        "\(self) is stopped, but systemctl cannot disable a generated unit. To keep it from "
-            + "starting at the next boot, run: systemctl mask \(description.shellQuoted)"
     }
 }

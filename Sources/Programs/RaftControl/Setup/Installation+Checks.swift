@@ -42,10 +42,14 @@ extension Installation {
         // A unit with the gates of two clusters could only run while the same machine leads both
         // clusters.
         for unit in units {
-            guard let other = clusterControlling(unit, otherThan: configuration.cluster) else {
-                continue
+            if let other = clusterControlling(unit, otherThan: configuration.cluster) {
+                throw CommandError("\(unit) belongs to the cluster \(other) already")
             }
-            throw CommandError("\(unit) belongs to the cluster \(other) already")
+            let gated = try GatedUnit(unit, cluster: configuration.cluster)
+            guard let path = gated.settings.gateDropIn(otherThan: gated.gate) else { continue }
+            throw CommandError(
+                "\(unit) still has the gate of another cluster. If that cluster no longer runs "
+                    + "the service, run: rm \(path.shellQuoted) && systemctl daemon-reload")
         }
         // A witness runs no service, but any of the service's units that are installed here get a
         // gate.

@@ -103,6 +103,7 @@ struct SetupExecutor {
         case .removeDropIn(let path):
             try FileUtilities.remove(path)
             FileUtilities.removeIfEmpty(path.parentDirectory)
+        case .removeGateUnlessNeeded(let gate): try removeUnlessNeeded(gate)
         case .writeNote(let note): try installation.write(note)
         case .writeNoteIfPossible(let note): try? installation.write(note)
         case .finishInit(let service):
@@ -146,6 +147,17 @@ struct SetupExecutor {
         case .announce(let sentence): console.printNotice(sentence)
         case .refuse(let reason): throw CommandError(reason)
         }
+    }
+
+    private func removeUnlessNeeded(_ gate: UnitGate) throws {
+        let causes = try StartCauses.units(starting: gate.unit)
+        guard !causes.isEmpty else { return try perform(.removeDropIn(gate.dropInPath)) }
+        try console.write(lines: [
+            "\(gate.unit) keeps its gate and cannot start here, because "
+                + "\(causes.joinedAsList(with: "and")) would start a second copy. To remove the "
+                + "gate, first mask the unit or remove that dependency, and then run:",
+            "  rm \(gate.dropInPath.shellQuoted) && systemctl daemon-reload",
+        ])
     }
 
     /// Restores a file to its earlier state, or removes it if `file` is `nil`.

@@ -73,6 +73,16 @@ package struct UnitSettings: Hashable, Sendable {
         commandLines(inSetting: "ExecCondition").contains { $0.dropFirst() == ["-e", gate.path] }
     }
 
+    /// Returns the drop-in of another cluster's gate, such as one that `raftctl leave` has kept.
+    package func gateDropIn(otherThan gate: UnitGate) -> String? {
+        let clusters = commandLines(inSetting: "ExecCondition").compactMap(\.last)
+            .filter { $0.hasPrefix("/run/raft/") && !$0.isAtOrBelow(gate.directory) }
+            .compactMap { $0.split(separator: "/").dropFirst(2).first }
+        return self["DropInPaths"].texts.first { path in
+            clusters.contains { path.lastPathComponent == "raft-\($0).conf" }
+        }
+    }
+
     /// Returns whether removing the gate file really keeps the unit from starting.
     ///
     /// The gate's `ExecCondition=` commands exit with 1 or 254 if the file is missing. If the unit

@@ -7,21 +7,24 @@ extension SetupPlan {
     static func leaving(on facts: MachineFacts) -> SetupPlan {
         var steps = stepsToSaveServiceArguments(on: facts)
         if !facts.gatedUnits.isEmpty { steps.append(.announce("waiting for the service to stop")) }
-        return SetupPlan(steps: steps + uninstallSteps(on: facts, keeping: []))
+        return SetupPlan(steps: steps + uninstallSteps(on: facts, keeping: [], endsCluster: false))
     }
 
     /// Returns the plan of `raftctl leave --undo`, which removes the cluster from this machine and
     /// starts `units` as ordinary systemd services.
     ///
-    /// Only the cluster's last member may pass any `units`. Otherwise the service would run both
-    /// here and on the cluster's leader.
-    static func leavingAndRestoringUnits(_ units: [UnitName], on facts: MachineFacts) -> SetupPlan {
+    /// Only the cluster's last member starts the units, and removes every gate. On another machine,
+    /// the service would then run both here and on the cluster's leader.
+    static func leavingAndRestoringUnits(
+        _ units: [UnitName], isLastMember: Bool, on facts: MachineFacts
+    ) -> SetupPlan {
+        let units = isLastMember ? units : []
         var steps = stepsToSaveServiceArguments(on: facts)
         if !units.isEmpty {
             steps.append(.announce("waiting for the service to stop and to start"))
         }
         steps += [.stopPeer, .confirmUndoIsAllowed]
-        steps += uninstallSteps(on: facts, keeping: units)
+        steps += uninstallSteps(on: facts, keeping: units, endsCluster: isLastMember)
         if !units.isEmpty {
             let names = units.map(\.description)
             steps += units.filter { facts.unitFileKinds[$0] != .generated }.map { .enable("\($0)") }
@@ -35,12 +38,19 @@ extension SetupPlan {
     /// Returns the steps that stop and disable the peer and the service's units, and remove their
     /// drop-ins.
     ///
-    /// For the units in `kept`, the steps only remove the drop-ins.
-    static func uninstallSteps(on facts: MachineFacts, keeping kept: [UnitName]) -> [SetupStep] {
+    /// For the units in `kept`, the steps only remove the drop-ins. While the cluster goes on
+    /// elsewhere, a unit keeps its gate if disabling it is not enough.
+    static func uninstallSteps(on facts: MachineFacts, keeping kept: [UnitName], endsCluster: Bool)
+        -> [SetupStep]
+    {
         var steps: [SetupStep] = [.disablePeer]
-        for unit in facts.gatedUnits {
-            if !kept.contains(unit) { steps += disableSteps(for: unit, on: facts) }
-            steps.append(.removeDropIn(facts.gateDropInPath(of: unit)))
+        // All units are disabled first, because one of them may pull in another.
+        for unit in facts.gatedUnits where !kept.contains(unit) {
+            steps += disableSteps(for: unit, on: facts)
+        }
+        for gate in facts.gatedUnits.map({ UnitGate($0, cluster: facts.cluster) }) {
+            steps.append(
+                endsCluster ? .removeDropIn(gate.dropInPath) : .removeGateUnlessNeeded(gate))
         }
         return steps + [.removeDropIn(facts.paths.dropIn), .reloadSystemd]
     }

@@ -15,6 +15,9 @@ enum SetupStep: Equatable {
 
     /// Removes a systemd drop-in, and also its directory if that becomes empty.
     case removeDropIn(String)
+
+    /// Removes the gate of a disabled unit, unless another unit would still start that unit.
+    case removeGateUnlessNeeded(UnitGate)
     case writeNote(SetupProgressNote)
 
     /// Saves the `SetupProgressNote` like `writeNote`, but ignores a failure.
@@ -81,6 +84,8 @@ enum SetupStep: Equatable {
             switch self {
             case .write(let path, _, _, _): "write \(path)"
             case .remove(let path), .removeDropIn(let path): "remove \(path)"
+            case .removeGateUnlessNeeded(let gate):
+                "remove \(gate.dropInPath), unless another unit still starts \(gate.unit)"
             case .restore(let path, _): "restore \(path)"
             case .writeNote, .writeNoteIfPossible, .finishInit: "write \(paths.note)"
             case .enablePeer: "enable \(paths.peerUnit)"
