@@ -3,8 +3,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/limits.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 int csystem_file_status(int descriptor, const char *path, struct csystem_file *found) {
@@ -27,4 +30,23 @@ int csystem_file_status(int descriptor, const char *path, struct csystem_file *f
 bool csystem_reserve(int descriptor, long size) {
     const off_t end = lseek(descriptor, 0, SEEK_END);
     return end >= 0 && (end >= size || fallocate(descriptor, 0, end, size - end) == 0);
+}
+
+int csystem_copy_access(const char *path, int descriptor) {
+    struct stat old;
+    if (stat(path, &old) == -1 || fchown(descriptor, old.st_uid, old.st_gid) == -1) return -1;
+    // The new file may have inherited an access control list that the old one does not have.
+    (void)fremovexattr(descriptor, "system.posix_acl_access");
+    char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX];
+    const ssize_t length = listxattr(path, names, sizeof names);
+    if (length == -1 && errno != ENOTSUP) return -1;
+    for (ssize_t offset = 0; offset < length; offset += strlen(names + offset) + 1) {
+        const char *name = names + offset;
+        // These are checksums of the old content.
+        if (strcmp(name, "security.ima") == 0 || strcmp(name, "security.evm") == 0) continue;
+        const ssize_t size = getxattr(path, name, value, sizeof value);
+        if (size == -1) return -1;
+        if (fsetxattr(descriptor, name, value, size, 0) == -1 && errno != ENOTSUP) return -1;
+    }
+    return fchmod(descriptor, old.st_mode & 07777);
 }

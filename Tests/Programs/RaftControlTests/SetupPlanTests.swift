@@ -1,6 +1,7 @@
 import Raft
 import RaftCommandLine
 import RaftConfiguration
+import RaftPOSIX
 import RaftResources
 import Testing
 
@@ -246,5 +247,46 @@ struct SetupPlanTests {
         #expect(throws: UsageError.self) { try Self.makeInitRequest("--grace 120 --timeout 120") }
         _ = try Self.makeInitRequest("--grace 120 --timeout 120s")
         _ = try Self.makeInitRequest("--election-timeout 300ms --timeout 2s")
+    }
+
+    @Test(
+        "a file's owner and mode are reset only if the peer cannot use it, and the outcome says so")
+    func accessResets() throws {
+        let cases: [(mode: UInt32, isReadable: Bool, resets: Int)] = [
+            (0o440, true, 0), (0o600, false, 1), (0o644, true, 1),
+        ]
+        let new = try setup()
+        for (mode, isReadable, count) in cases {
+            var facts = try member()
+            facts.files[paths.defaultKeyFile] = .init(
+                text: "secret", permissions: mode, owner: "7:7")
+            facts.unreadableFiles = isReadable ? [] : [paths.defaultKeyFile]
+            let resets = facts.accessResets(for: new)
+            let write = try #require(SetupPlan.keyFileStep(for: new, on: facts))
+            let outcome = SetupOutcome(installing: new, over: new.files, on: facts, nil)
+            #expect(resets.count == count)
+            #expect(
+                isOrdered(
+                    resets.map(SetupStep.resetAccess) + [write], in: .updating(to: new, on: facts)))
+            #expect(outcome.differences == resets.map(\.explanation))
+            #expect(outcome.isChanged == (count > 0))
+        }
+    }
+
+    @Test("a rewritten key keeps its mode, and no temporary copy of it has a name")
+    func keyCopies() throws {
+        let directory = "/tmp/raft-key-copies-\(ProcessID.current)"
+        let key = "\(directory)/web.key"
+        try FileUtilities.makeReadableDirectory(directory)
+        defer { FileUtilities.removeIfEmpty(directory) }
+        try FileUtilities.installFile([1], at: key, permissions: 0o440, keepsAccess: true)
+        try FileUtilities.installFile([2], at: key, permissions: 0o600, keepsAccess: true)
+        #expect(try FileOwnership(of: key).permissions == 0o440)
+        try FileUtilities.write("secret", to: "\(directory)/.web.key.new")
+        try FileUtilities.uninstallFile(at: key)
+        let copy = try UnnamedFile("secret", in: directory)
+        defer { withExtendedLifetime(copy) {} }
+        #expect(try FileUtilities.read(copy.path, atMost: 9) == Array("secret".utf8))
+        #expect(try FileUtilities.names(in: directory).isEmpty)
     }
 }

@@ -97,19 +97,17 @@ extension Installation {
             isDryRun
             ? try runInShell("mktemp -d \(Self.scratchDirectory).XXXXXX") : Self.scratchDirectory
         let file = "\(directory)/\(paths.name).json"
-        let keys = "\(directory)/keys"
         defer {
-            for path in [file, keys] { try? FileUtilities.remove(path) }
+            try? FileUtilities.remove(file)
             if isDryRun { FileUtilities.removeIfEmpty(directory) }
         }
         var arguments = ["--check", "--before-setup", "--json"]
         arguments += ["--config", file, "--data-dir", paths.dataDirectory]
         try FileUtilities.installFile(
             files.clusterFileText.systemBytes, at: file, permissions: 0o600)
-        if let text = files.keyFileText {
-            try FileUtilities.installFile(text.systemBytes, at: keys, permissions: 0o600)
-            arguments += ["--key-file", keys]
-        }
+        let keys = try files.keyFileText.map { try UnnamedFile($0, in: directory) }
+        defer { withExtendedLifetime(keys) {} }
+        if let keys { arguments += ["--key-file", keys.path] }
         let check = try CompletedProcess(raftd, arguments + service.raftdArguments)
         let report = check.output.split(separator: "\n")
             .compactMap { try? JSONParser.parseValue(String($0).systemBytes) }.last

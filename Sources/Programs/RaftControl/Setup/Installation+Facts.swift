@@ -10,6 +10,10 @@ extension Installation {
     func readMachineFacts(for setup: ValidatedSetup) throws -> MachineFacts {
         var facts = try readMachineFacts(cluster: setup.configuration.cluster, units: setup.units)
         if let path = setup.configuration.keyFile { facts.files[path] = try readFile(at: path) }
+        facts.unreadableFiles = try [paths.clusterFile, setup.configuration.keyFile].compactMap(
+            \.self
+        )
+        .filter { try FileUtilities.exists($0) && !canPeerRead($0, running: setup.service) }
         facts.overridingDropIn = try overridingDropIn()
         for address in setup.service.options.addresses where address.isAssignedLocally {
             let shown = try CompletedProcess("ip", ["-o", "address", "show", "to", address.host])
@@ -18,6 +22,23 @@ extension Installation {
             facts.addresses.append(.init(cidr: words[3], interface: words[1]))
         }
         return facts
+    }
+
+    /// Returns whether the peer could read a file, by trying it with the peer's user and groups.
+    ///
+    /// Even as root, the peer has no capability that overrides a file's permissions.
+    private func canPeerRead(_ path: String, running service: ServiceDefinition) throws -> Bool {
+        var user = try unitProperty("User")
+        if ["", "root", "raft"].contains(user) { user = service.needsRoot ? "root" : "raft" }
+        let groups = try ["Group", "SupplementaryGroups"].map { try unitProperty($0) }
+        // With `DynamicUser=`, the user does not exist while the peer is stopped.
+        let script = #"""
+            id "$2" && user=$2 || user=nobody
+            groups=$(id -G "$user"; for name in $3 $4; do getent group "$name" | cut -d: -f3; done)
+            exec setpriv --reuid="$user" --regid="$(id -g "$user")" --bounding-set=-all \
+                --inh-caps=-all --groups="$(echo $groups | tr ' ' ,)" head -c0 "$1"
+            """#
+        return try CompletedProcess("sh", ["-c", script, "sh", path, user] + groups).hasSucceeded
     }
 
     /// The paths of the data directory and its entries.

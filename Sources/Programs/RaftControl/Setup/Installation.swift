@@ -155,12 +155,17 @@ final class Installation {
     }
 
     /// Writes a file, and creates its directory if necessary.
+    ///
+    /// A file that exists keeps the owner and the permissions that an administrator has given it,
+    /// unless `keepsAccess` is false.
     func writeFile(
-        _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil
+        _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil,
+        keepsAccess: Bool = true
     ) throws {
         try FileUtilities.makeReadableDirectory(path.parentDirectory)
         try FileUtilities.installFile(
-            text.systemBytes, at: path, permissions: permissions, group: group)
+            text.systemBytes, at: path, permissions: permissions, group: group,
+            keepsAccess: keepsAccess)
     }
 }
 

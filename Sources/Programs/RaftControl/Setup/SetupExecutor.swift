@@ -45,7 +45,7 @@ struct SetupExecutor {
             return
         }
         var undo = plan.undo
-        var firstRestoreError: (any Error)?
+        var restoreErrors: [String] = []
         for step in plan.steps {
             do {
                 if step == .commit { undo = .nothing }
@@ -57,11 +57,12 @@ struct SetupExecutor {
                 guard step.restoresStandaloneService else {
                     throw try self.performUndo(undo, after: error)
                 }
-                firstRestoreError = firstRestoreError ?? error
+                restoreErrors.append("\(error)")
             }
         }
-        if let firstRestoreError {
-            throw CommandError("\(paths.name) is removed, but: \(firstRestoreError)")
+        if !restoreErrors.isEmpty {
+            throw CommandError(
+                "\(paths.name) is removed, but: \(restoreErrors.joined(separator: "; "))")
         }
     }
 
@@ -98,14 +99,22 @@ struct SetupExecutor {
         switch step {
         case .write(let path, let text, let permissions, let group):
             try installation.writeFile(text, to: path, permissions: permissions, group: group)
-        case .remove(let path): try FileUtilities.remove(path)
+        case .resetAccess(let reset):
+            try installation.writeFile(
+                reset.old.text, to: reset.path, permissions: reset.permissions, group: reset.group,
+                keepsAccess: false)
+        case .remove(let path): try FileUtilities.uninstallFile(at: path)
         case .restore(let path, let file): try restore(file, at: path)
         case .removeDropIn(let path):
             try FileUtilities.remove(path)
             FileUtilities.removeIfEmpty(path.parentDirectory)
         case .removeGateUnlessNeeded(let gate): try removeUnlessNeeded(gate)
         case .writeNote(let note): try installation.write(note)
-        case .writeNoteIfPossible(let note): try? installation.write(note)
+        case .writeNoteIfPossible(let note):
+            do { try installation.write(note) } catch {
+                console.printNotice(
+                    "warning: a later leave --undo may not know the service's units: \(error)")
+            }
         case .finishInit(let service):
             try installation.write(
                 SetupProgressNote(
@@ -116,15 +125,14 @@ struct SetupExecutor {
             _ = try? runSystemctl("reset-failed", paths.peerUnit)
         case .stopPeer: try runSystemctl("stop", paths.peerUnit)
         case .restartPeer: try restartPeer()
-        // Errors are ignored. If the peer has just exited, systemd restarts it with the new files.
-        // If `systemctl show` fails, however, the peer keeps running without a reload.
-        case .reloadPeer: _ = try? installation.peerProcessID()?.send(.hangUp)
+        case .reloadPeer: try reloadPeer()
         case .reloadSystemd: try runSystemctl("daemon-reload")
         case .stop(let unit): try runSystemctl("stop", unit)
         case .start(let unit): try runShellCommand(SetupPlan.startCommand(for: unit))
         case .enable(let unit): try runSystemctl("enable", unit)
         case .disable(let unit): try runSystemctl("disable", unit)
-        case .link(let path): _ = try? runSystemctl("link", path)
+        case .link(let path, let unit):
+            try runInShell("ln -sfn \(path.shellQuoted) /etc/systemd/system/\(unit.shellQuoted)")
         case .announceStop(let units):
             console.printNotice("waiting for \(units.joinedAsList(with: "and")) to stop")
         case .runUndoCommand(let command): try runShellCommand(command)
@@ -165,9 +173,12 @@ struct SetupExecutor {
     /// An unchanged file is left alone, because it may be the very file that the failed step could
     /// not write.
     private func restore(_ file: MachineFacts.FileSnapshot?, at path: String) throws {
-        guard try installation.readFile(at: path) != file else { return }
+        let present = try installation.readFile(at: path)
+        guard present != file else { return }
         guard let file else { return try FileUtilities.remove(path) }
-        try installation.writeFile(file.text, to: path, permissions: file.permissions)
+        let hasSameAccess = present?.owner == file.owner && present?.permissions == file.permissions
+        try installation.writeFile(
+            file.text, to: path, permissions: file.permissions, keepsAccess: hasSameAccess)
         try runInShell("chown \(file.owner) \(path.shellQuoted)")
     }
 
@@ -175,6 +186,16 @@ struct SetupExecutor {
     private func runShellCommand(_ command: String) throws {
         let run = try CompletedProcess("sh", ["-c", command])
         guard run.hasSucceeded else { throw CommandError(run.singleLineOutput) }
+    }
+
+    private func reloadPeer() throws {
+        guard let process = try installation.peerProcessID() else { return }
+        do throws(SystemError) {
+            try process.send(.hangUp)
+        } catch {
+            // If the peer has just exited, systemd restarts it with the new files.
+            if error.number != .noSuchProcess { throw error }
+        }
     }
 
     private func restartPeer() throws {

@@ -49,7 +49,7 @@ struct SetupOutcome {
     /// Whether the command changes anything on this machine, which `--json` reports as `changed`.
     var isChanged = false
 
-    /// The settings that the command removes or adds, with one line per setting.
+    /// The settings that the command removes, adds or resets, with one line per setting.
     var differences: [String] = []
 
     /// The warnings of `raftd --check`, with one sentence per element.

@@ -260,6 +260,11 @@ int csystem_ready_set_next(int set, struct csystem_ready *ready, int room);
 /// Unlike `posix_fallocate`, this call is never emulated by writing to the file.
 bool csystem_reserve(int descriptor, long size);
 
+/// Gives an open file the owner, the permissions and the extended attributes of the file at `path`.
+///
+/// The attributes include the access control list and the SELinux label.
+int csystem_copy_access(const char *path, int descriptor);
+
 /// Gets a random number from the kernel, and returns whether that succeeded.
 ///
 /// One system call fetches 32 numbers, which are then buffered. A forked child would repeat its

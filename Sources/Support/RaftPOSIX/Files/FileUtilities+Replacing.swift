@@ -1,3 +1,4 @@
+import CRaftSystem
 import Glibc
 
 // Atomic writes, for files that must never be seen half written, such as a backup.
@@ -36,24 +37,47 @@ extension FileUtilities {
 
     /// Writes a system file atomically, with exactly these permissions regardless of the umask.
     ///
+    /// With `keepsAccess`, a file that exists keeps its owner, permissions and attributes instead.
+    ///
     /// The contents go to a temporary file first, which no other user can read until the
     /// permissions are set. If an interrupted call has left that temporary file behind, it is
     /// removed. Two processes must therefore not install the same path at the same time.
     ///
     /// - Throws: ``SystemError``, if the file cannot be written or the group does not exist.
     package static func installFile(
-        _ bytes: [UInt8], at path: String, permissions: UInt32, group: String? = nil
+        _ bytes: [UInt8], at path: String, permissions: UInt32, group: String? = nil,
+        keepsAccess: Bool = false
     ) throws(SystemError) {
         var groupID: gid_t?
         if let group { groupID = try groupNumber(group) }
         let target = try symlinkTarget(of: path) ?? path
-        let directory = directory(of: target)
-        let temporaryPath = "\(directory).\(target.dropFirst(directory.count)).new"
+        let temporaryPath = installationPath(for: target)
         try remove(temporaryPath)
         let file = try openForWriting(temporaryPath, O_CREAT | O_EXCL, mode: 0o600)
-        if let groupID { try systemCall("chown", path) { fchown(file.rawValue, .max, groupID) } }
-        try systemCall("chmod", path) { fchmod(file.rawValue, permissions) }
+        defer { try? remove(temporaryPath) }
+        if keepsAccess, exists(target) {
+            try systemCall("keep the permissions of", path) {
+                unsafe csystem_copy_access(target.systemString, file.rawValue)
+            }
+        } else {
+            if let groupID {
+                try systemCall("chown", path) { fchown(file.rawValue, .max, groupID) }
+            }
+            try systemCall("chmod", path) { fchmod(file.rawValue, permissions) }
+        }
         try writeAndRename(file, temporaryPath, with: bytes, to: target, reportedAs: path)
+    }
+
+    /// Removes a file, and any copy that an interrupted `installFile` has left next to it.
+    package static func uninstallFile(at path: String) throws(SystemError) {
+        let copy = installationPath(for: path)
+        if exists(copy) { try remove(copy) }
+        try remove(path)
+    }
+
+    private static func installationPath(for target: String) -> String {
+        let directory = directory(of: target)
+        return "\(directory).\(target.dropFirst(directory.count)).new"
     }
 
     /// Removes a directory if it is empty.

@@ -68,6 +68,9 @@ struct MachineFacts {
     /// A file that does not exist has no entry.
     var files: [String: FileSnapshot] = [:]
 
+    /// The existing files that the peer needs, but could not read as the user of the new service.
+    var unreadableFiles: [String] = []
+
     /// The systemd units that this cluster already controls through a gate.
     ///
     /// A gate is a drop-in that keeps a unit from starting unless this machine's peer holds the

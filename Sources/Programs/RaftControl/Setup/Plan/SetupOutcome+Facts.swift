@@ -55,6 +55,7 @@ extension SetupOutcome {
         self.init(of: setup.id, in: setup.configuration, on: after, isFileNew ? nil : view)
         blockedUnits = facts.unitsToStopOnWitness(for: setup)
         differences = old.map(setup.files.differences) ?? []
+        differences += facts.accessResets(for: setup).map(\.explanation)
         isChanged = !differences.isEmpty || !facts.hasInstalled(setup)
         isOverridden = after.configuredService != setup.service
         if old?.service.options.units != setup.files.service.options.units {

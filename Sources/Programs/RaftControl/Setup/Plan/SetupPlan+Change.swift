@@ -55,12 +55,8 @@ extension SetupPlan {
             steps.append(.write(facts.startingConfigurationPath, text: old.text))
         }
         steps.append(.writeNote(note))
-        if let keys = setup.files.keyFileText, let path = setup.configuration.keyFile {
-            let isPeerRoot = facts.peer == nil || facts.peer?.service?.needsRoot == true
-            steps.append(
-                keyFileStep(
-                    keys: keys, path: path, isForRoot: setup.service.needsRoot && isPeerRoot))
-        }
+        steps += facts.accessResets(for: setup).map(SetupStep.resetAccess)
+        if let step = keyFileStep(for: setup, on: facts) { steps.append(step) }
         if let peer = facts.peer, let running = peer.service,
             running.needsRoot != setup.service.needsRoot
         {
@@ -80,6 +76,15 @@ extension SetupPlan {
             steps.append(.remove(mark))
         }
         return steps + [.reloadPeer]
+    }
+
+    /// Returns the step that writes the key file, or `nil` if the cluster has no key.
+    static func keyFileStep(for setup: ValidatedSetup, on facts: MachineFacts) -> SetupStep? {
+        guard let keys = setup.files.keyFileText, let path = setup.configuration.keyFile else {
+            return nil
+        }
+        let isPeerRoot = facts.peer == nil || facts.peer?.service?.needsRoot == true
+        return keyFileStep(keys: keys, path: path, isForRoot: setup.service.needsRoot && isPeerRoot)
     }
 
     /// Returns a step that keeps the `User=` of the peer's systemd unit unchanged until the peer

@@ -104,8 +104,11 @@ extension SetupPlan {
             "mkdir -p -m 755 \($0.parentDirectory.shellQuoted)"
         }
         for path in files {
-            let text = facts.files[path]?.text ?? ""
-            commands.append("umask 22; printf %s \(text.shellQuoted) >\(path.shellQuoted)")
+            guard let file = facts.files[path] else { continue }
+            let name = path.shellQuoted
+            commands.append(
+                "umask 77; printf %s \(file.text.shellQuoted) >\(name) && chown \(file.owner) \(name) "
+                    + "&& chmod \(String(file.permissions, radix: 8)) \(name)")
         }
         commands += links.map { "ln -sfn \($0.target.shellQuoted) \($0.path.shellQuoted)" }
         commands += facts.addresses.map {

@@ -62,7 +62,8 @@ extension SetupPlan {
         let name = unit.description
         return switch facts.unitFileKinds[unit] ?? .ordinary {
         case .ordinary: [.stop(name), .disable(name)]
-        case .linked(let path): [.stop(name), .disable(name), .link(path)]
+        case .linked(let path):
+            [.stop(name), .disable(name), .link(path, as: name), .reloadSystemd]
         case .generated: [.stop(name)]
         case .unavailable: []
         }

@@ -5,7 +5,10 @@ internal import RaftResources
 /// One action in the plan of a setup command, which `SetupExecutor` performs or `--dry-run` prints.
 enum SetupStep: Equatable {
     // Files.
+
+    /// Writes a file, which gets the permissions and the group only if it is new.
     case write(String, text: String, permissions: UInt32 = 0o644, group: String? = nil)
+    case resetAccess(AccessReset)
     case remove(String)
 
     /// Restores the file at a path to its earlier content, permissions and owner.
@@ -20,7 +23,7 @@ enum SetupStep: Equatable {
     case removeGateUnlessNeeded(UnitGate)
     case writeNote(SetupProgressNote)
 
-    /// Saves the `SetupProgressNote` like `writeNote`, but ignores a failure.
+    /// Saves the `SetupProgressNote` like `writeNote`, but only warns after a failure.
     ///
     /// This lets a machine with a full disk leave the cluster.
     case writeNoteIfPossible(SetupProgressNote)
@@ -34,7 +37,7 @@ enum SetupStep: Equatable {
 
     // The service's units.
     case reloadSystemd
-    case stop(String), start(String), enable(String), disable(String), link(String)
+    case stop(String), start(String), enable(String), disable(String), link(String, as: String)
 
     /// Tells the operator that starting the peer will stop these running units.
     case announceStop(of: [String])
@@ -86,6 +89,7 @@ enum SetupStep: Equatable {
             case .remove(let path), .removeDropIn(let path): "remove \(path)"
             case .removeGateUnlessNeeded(let gate):
                 "remove \(gate.dropInPath), unless another unit still starts \(gate.unit)"
+            case .resetAccess(let reset): "reset the owner and the mode of \(reset.path)"
             case .restore(let path, _): "restore \(path)"
             case .writeNote, .writeNoteIfPossible, .finishInit: "write \(paths.note)"
             case .enablePeer: "enable \(paths.peerUnit)"
@@ -98,7 +102,7 @@ enum SetupStep: Equatable {
             case .start(let unit): "start \(unit)"
             case .enable(let unit): "enable \(unit)"
             case .disable(let unit): "disable \(unit)"
-            case .link(let path): "link \(path) again"
+            case .link(let path, _): "link \(path) again"
             case .runUndoCommand: "restore what init has replaced, disabled or stopped"
             case .bootstrap: "create the cluster in \(paths.dataDirectory)"
             case .setDataAside:
