@@ -178,6 +178,7 @@ install_all() {
         warn_of_earlier
     fi
     link_units
+    if has_systemd; then warn_of_disabled_peers; fi
     name_next_step
 }
 

@@ -26,6 +26,20 @@ name_next_step() {
         "  raftctl init NAME MACHINE MACHINE MACHINE --unit UNIT --floating-ip ADDRESS"
 }
 
+# Names the peers that a removal has disabled. An installation does not enable them, because they may have been replaced.
+warn_of_disabled_peers() {
+    local path name
+    for path in /etc/raft/*.json; do
+        name=$(basename -- "$path" .json)
+        [[ -e /var/lib/raft/$name/identity ]] || continue
+        # A machine that has left keeps its files, but not the drop-in.
+        if [[ -e /etc/raft/$name.setup && ! -e /etc/systemd/system/raftd@$name.service.d/50-raftctl.conf ]]; then continue; fi
+        if systemctl is-enabled --quiet "raftd@$name" || systemctl is-active --quiet "raftd@$name"; then continue; fi
+        printf 'Warning: the peer raftd@%s is still disabled. If this machine is a member, run:\n' "$name"
+        printf '  systemctl enable --now %q\n' "raftd@$name"
+    done
+}
+
 # Whether a peer is set up to open the gate with this drop-in. raftctl leave removes the peer's drop-in.
 has_peer_for_gate() {
     local cluster

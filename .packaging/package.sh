@@ -28,7 +28,7 @@ maintainer_script() {
     # shellcheck disable=SC2016
     case $1 in
     postinst)
-        printf 'add_user\nif has_systemd; then systemctl daemon-reload; restart_servers; fi\n'
+        printf 'add_user\nif has_systemd; then systemctl daemon-reload; restart_servers; warn_of_disabled_peers; fi\n'
         printf 'warn_of_earlier\nname_next_step\n'
         ;;
     prerm) printf 'if [[ $1 == remove ]] && has_systemd; then stop_units; fi\n' ;;
