@@ -19,7 +19,9 @@ extension Preflight {
         } catch {
             return report.add(.bad, "\(error)")
         }
-        for warning in units.compactMap(\.rootWarning) { report.add(.doubtful, warning) }
+        for warning in units.compactMap(\.rootWarning) + units.compactMap(\.hiddenGateWarning) {
+            report.add(.doubtful, warning)
+        }
         checkStart(of: units)
 
         // `raftctl init`, `join` and `update` are about to write new gates, so the old ones do not

@@ -230,4 +230,21 @@ struct StartPredictionTests {
         #expect(app.settings.gateDropIn(otherThan: app.gate) == nil)
         #expect(app.settings.gateDropIn(otherThan: UnitGate(app.gate.unit, cluster: "db")) == path)
     }
+
+    @Test("a sandbox that hides the gate file is named as the reason why the unit cannot start")
+    func hiddenGate() throws {
+        let root: Settings = ["RootDirectory": .text("/srv/no-such-root")]
+        let emptyRun: Settings = ["TemporaryFileSystem": .list([texts("/run", "ro")])]
+        let bound: Settings = ["BindReadOnlyPaths": .list([texts("/run/raft", "/run/raft")])]
+        let cases: [(Settings, Settings, String?)] = [
+            (root, [:], "RootDirectory="), (root, bound, "RootDirectory="),
+            (root, ["RootDirectoryStartOnly": .number(1)], nil),
+            (emptyRun, [:], "TemporaryFileSystem="), (emptyRun, bound, nil),
+        ]
+        for (sandbox, remedy, setting) in cases {
+            let app = try unit(loadedGate(asRoot: false), sandbox, remedy)
+            #expect(app.settingThatShutsGate == setting)
+            #expect((app.hiddenGateWarning == nil) == (setting == nil))
+        }
+    }
 }

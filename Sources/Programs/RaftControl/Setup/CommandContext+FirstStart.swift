@@ -60,6 +60,8 @@ extension CommandContext {
             }
         }
         if case .failed(let reason) = start {
+            let gated = units.compactMap { try? GatedUnit($0, cluster: installation.paths.name) }
+            if let cause = gated.compactMap(\.hiddenGateWarning).first { throw CommandError(cause) }
             // Once the service has ended, the output of its health check is only in the journal.
             let log =
                 "journalctl --sync; journalctl -o cat -u \(installation.paths.peerUnit) -S @\(startSeconds)"

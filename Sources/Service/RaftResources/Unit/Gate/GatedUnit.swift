@@ -82,7 +82,10 @@ package struct GatedUnit: Hashable, Sendable {
         guard settings.hasGate(gate), !loadedGateHasRootPrefix, !runsConditionsAsRoot else {
             return nil
         }
-        return settings.settingThatHidesFiles(of: gate)
+        // Another unit may fill the root directory when this one starts.
+        let mayBeFilled = settings.startsOtherPrograms || !settings.mountPoints.isEmpty
+        let covering = mayBeFilled ? nil : settingThatCoversGate
+        return settings.settingThatHidesFiles(of: gate) ?? covering.map { "\($0)=" }
     }
 
     /// The systemd setting that makes it necessary to run the gate's `ExecCondition=` commands as
