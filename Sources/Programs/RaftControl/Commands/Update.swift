@@ -114,18 +114,13 @@ extension CommandContext {
         }
         let plan = SetupPlan.rewritingGateDropIns(outdated, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
-        if !isJSON {
-            for gate in outdated where !isDryRun {
-                console.printNotice("renewed the gate of \(gate.unit)")
-            }
-            for warning in units.compactMap(\.rootWarning) {
-                console.printNotice(warning.printable)
-            }
-        }
+        let renewals = isDryRun ? [] : outdated.map { "renewed the gate of \($0.unit)" }
+        let notices = renewals + units.compactMap(\.rootWarning).map(\.printable)
+        for notice in notices where !isJSON { console.printNotice(notice) }
         var outcome = SetupOutcome(of: id, in: file, on: facts, view)
         outcome.isChanged = !outdated.isEmpty
         let preview = isDryRun ? plan.dryRunLines(facts.paths) + [Self.endOfDryRun] : []
-        return try printSetupResult(outcome, [settingsLine] + preview)
+        return try printSetupResult(outcome, [settingsLine] + (isJSON ? notices : []) + preview)
     }
 
     /// Tries out a new health check, and returns the lines to print about the result.
