@@ -46,6 +46,7 @@ has_peer_for_gate() {
     cluster=$(basename -- "$1" .conf)
     cluster=${cluster#raft-}
     grep -qsF -- "/run/raft/$cluster/" /etc/systemd/system/raftd@*.service.d/*.conf ||
+        grep -qsE -- 'raftd .*--unit' /etc/systemd/system/*.service ||
         grep -qsF -- --unit "/etc/systemd/system/raftd@$cluster.service.d"/*.conf
 }
 

@@ -9,6 +9,14 @@ struct StartCausesTests {
             ([:], []),
             (["app": ["WantedBy": "boot"]], ["boot"]),
             (["app": ["WantedBy": "boot", "LoadState": "masked"]], []),
+            (
+                [
+                    "app": [
+                        "WantedBy": "boot", "LoadState": "masked",
+                        "UnitFileState": "masked-runtime",
+                    ]
+                ], ["boot"]
+            ),
             (["app": ["WantedBy": "umbrella"]], []),
             (["app": ["WantedBy": "umbrella"], "umbrella": ["WantedBy": "boot"]], ["umbrella"]),
             (["app": ["TriggeredBy": "socket"], "socket": ["WantedBy": "boot"]], ["socket"]),

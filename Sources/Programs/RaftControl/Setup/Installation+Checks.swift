@@ -98,7 +98,8 @@ extension Installation {
             ? try runInShell("mktemp -d \(Self.scratchDirectory).XXXXXX") : Self.scratchDirectory
         let file = "\(directory)/\(paths.name).json"
         defer {
-            try? FileUtilities.remove(file)
+            // An interrupted command of an earlier release may have left a copy of the keys.
+            for path in [file, "\(directory)/keys"] { try? FileUtilities.remove(path) }
             if isDryRun { FileUtilities.removeIfEmpty(directory) }
         }
         var arguments = ["--check", "--before-setup", "--json"]

@@ -35,8 +35,10 @@ extension Installation {
         let script = #"""
             id "$2" && user=$2 || user=nobody
             groups=$(id -G "$user"; for name in $3 $4; do getent group "$name" | cut -d: -f3; done)
-            exec setpriv --reuid="$user" --regid="$(id -g "$user")" --bounding-set=-all \
+            setpriv --reuid="$user" --regid="$(id -g "$user")" --bounding-set=-all \
                 --inh-caps=-all --groups="$(echo $groups | tr ' ' ,)" head -c0 "$1"
+            # Any other status means that the test itself has failed, which says nothing of the file.
+            [ $? -ne 1 ]
             """#
         return try CompletedProcess("sh", ["-c", script, "sh", path, user] + groups).hasSucceeded
     }

@@ -40,7 +40,7 @@ struct ControlGroup {
     /// The processes in this control group, excluding those in its subgroups.
     var processes: [ProcessID] { Self.processes(listedIn: "\(path)/cgroup.procs") }
 
-    private static func processes(listedIn file: String) -> [ProcessID] {
+    static func processes(listedIn file: String) -> [ProcessID] {
         let list = (try? FileUtilities.read(file, atMost: .max)) ?? []
         return list.split(whereSeparator: " \n".utf8.contains).compactMap {
             CInt(String(decoding: $0, as: UTF8.self)).flatMap(ProcessID.init(rawValue:))
@@ -56,6 +56,13 @@ struct ControlGroup {
 
     var containsContainerClient: Bool {
         ContainerClient.isAmong(processes.prefix(Self.searchLimit).compactMap(\.name))
+    }
+
+    /// Whether a container's client runs here beside other programs, so that the unit is killed and
+    /// its container is not.
+    var containsWrappedContainerClient: Bool {
+        containsContainerClient && subgroups.allSatisfy(\.isEmpty)
+            && !containsOnlyContainerClient(main: nil, ignoring: nil)
     }
 
     /// Whether a process of this group has a child in another group, as after `su` or `systemd-run

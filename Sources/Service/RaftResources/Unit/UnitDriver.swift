@@ -133,11 +133,13 @@ package final class UnitDriver {
         let gate = gates[index]
         let group = groups[index]
         let observation = observations.isEmpty ? nil : observations[index]
-        let isSpared = FileUtilities.exists(gate.doNotKillMarkerPath)
+        let marker = try? FileUtilities.read(gate.doNotKillMarkerPath, atMost: 64)
+        // A one-shot unit without an `ExecStop=` has nothing that even an orderly stop would end.
+        let needsStopCommand = marker != nil && observation?.hasStopCommand != false
         var evidence = UnitEndEvidence()
-        evidence.mayFinishStopCommands = isSpared && observation?.isStarting != true
+        evidence.mayFinishStopCommands = marker?.isEmpty == true && observation?.isStarting != true
         evidence.hasWorkOutside =
-            isSpared || group.containsContainerClient || group.hasChildOutside
+            needsStopCommand || group.containsContainerClient || group.hasChildOutside
             || observation?.mainProcess.map(group.excludes) == true
         if evidence.hasWorkOutside { try? FileUtilities.write("", to: gate.outsideWorkMarkerPath) }
         return evidence
@@ -165,7 +167,7 @@ package final class UnitDriver {
         {
             guard let isSpared = unit.needsKillExemptionAtStop(given: unit.inspect(groups[index]))
             else { continue }
-            setExemptFromKill(isSpared, for: gates[index])
+            setExemptFromKill(isSpared, for: gates[index], isStarting: unit.isStarting)
         }
         if evidence.isEmpty || gates.contains(where: { FileUtilities.exists($0.path) }) {
             evidence = gates.indices.map(gatherEvidence)
@@ -174,9 +176,12 @@ package final class UnitDriver {
     }
 
     /// Creates or removes the marker file that exempts a unit from being killed.
-    private func setExemptFromKill(_ isSpared: Bool, for gate: UnitGate) {
+    ///
+    /// The file is empty once the unit has finished starting. `raftd` needs to know that if the guard
+    /// dies, because systemd skips the `ExecStop=` of a unit that is still starting.
+    private func setExemptFromKill(_ isSpared: Bool, for gate: UnitGate, isStarting: Bool = false) {
         try? isSpared
-            ? FileUtilities.write("", to: gate.doNotKillMarkerPath)
+            ? FileUtilities.write(isStarting ? "starting\n" : "", to: gate.doNotKillMarkerPath)
             : FileUtilities.remove(gate.doNotKillMarkerPath)
     }
 
@@ -270,7 +275,7 @@ extension UnitDriver {
             } else if isWatching, FileUtilities.exists(gate.path) {
                 let unit = observations[index]
                 if let isSpared = unit.needsKillExemption(given: unit.contents) {
-                    setExemptFromKill(isSpared, for: gate)
+                    setExemptFromKill(isSpared, for: gate, isStarting: unit.isStarting)
                 }
             } else if !state.isInTransition, !state.isExited, !groups[index].containsContainerClient
             {

@@ -23,7 +23,7 @@ struct UnitObservation {
 
     private let unitState: SystemdUnitState
     private let remainsAfterExit: Bool
-    private let hasStopCommand: Bool
+    let hasStopCommand: Bool
     let mainProcess: ProcessID?
     private let controlProcess: ProcessID?
     /// The process that ran `ExecStart=`.

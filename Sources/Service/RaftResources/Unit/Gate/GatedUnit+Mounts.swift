@@ -37,8 +37,8 @@ extension GatedUnit {
         // The administrator may have mounted /run, or a part of it, inside the root directory.
         let seesGate =
             isGateBound
-            || ["/run/raft", "/run/systemd/system"].contains { FileUtilities.exists(root + $0) }
-        return seesGate && programs.allSatisfy { FileUtilities.exists(root + $0) }
+            || ["/run/raft", "/run/systemd/system"].contains { !FileUtilities.isMissing(root + $0) }
+        return seesGate && programs.allSatisfy { !FileUtilities.isMissing(root + $0) }
             ? nil : "RootDirectory"
     }
 }

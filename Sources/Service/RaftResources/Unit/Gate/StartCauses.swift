@@ -49,7 +49,9 @@ package enum StartCauses {
     }
 
     private static func causes(in properties: BusValue) -> [String] {
-        guard properties["LoadState"].text != "masked" else { return [] }
+        // The next boot removes a mask of `systemctl mask --runtime`.
+        let isTemporary = properties["UnitFileState"].text == "masked-runtime"
+        guard properties["LoadState"].text != "masked" || isTemporary else { return [] }
         return Set(relations.flatMap { properties[$0].texts }).sorted()
     }
 }
