@@ -53,7 +53,7 @@ struct DeadDaemonDetector: Hashable, Sendable {
     mutating func update(with status: UnitStatus, hasHealthCheck: Bool, at now: Instant) {
         guard status.state == .active, let processes = status.processes else { return reset() }
         let expectsDaemon = status.isForking && !hasHealthCheck
-        let hasSeenDaemon = hasEverStartedDaemon || processes == .daemon
+        let hasSeenDaemon = hasEverStartedDaemon || status.hadDaemon || processes == .daemon
         hasEverStartedDaemon = expectsDaemon && hasSeenDaemon
         isDaemonDead = false
         // A reload may replace the daemon, and the reload command must not count as a long-running

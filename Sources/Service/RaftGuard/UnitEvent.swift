@@ -152,6 +152,11 @@ package struct UnitStatus: Hashable, Sendable {
     /// The value is `nil` unless the unit has `RemainAfterExit=yes`.
     package var processes: ProcessSummary?
 
+    /// Whether the unit has had a daemon since its last orderly stop, even under an earlier `raftd`.
+    ///
+    /// A killed daemon may leave a PID file behind, and its init script then starts nothing.
+    package var hadDaemon = false
+
     /// Whether the unit's control group has to be polled, because this status can change without a
     /// D-Bus signal from systemd.
     package var needsInspection = false

@@ -64,6 +64,18 @@ import Testing
     }
 
     @Test(
+        "an init script that starts nothing has failed if it had a daemon under an earlier raftd",
+        arguments: [false, true])
+    mutating func emptyAfterKilledDaemon(hadDaemon: Bool) {
+        var status = active(.empty)
+        status.hadDaemon = hadDaemon
+        reportStatus(status)
+        wait(250)
+        reportStatus(status)
+        #expect(hasEnded == hadDaemon)
+    }
+
+    @Test(
         "if a unit has a health check, the death of a short-lived daemon does not count as an exit",
         arguments: [(500, false), (11_000, true)] as [(UInt64, Bool)])
     mutating func emptyControlGroupWithCheck(lifetime: UInt64, isExit: Bool) {

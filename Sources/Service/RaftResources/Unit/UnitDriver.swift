@@ -44,6 +44,9 @@ package final class UnitDriver {
     /// The array is empty until a stop begins.
     private var evidence: [UnitEndEvidence] = []
 
+    /// Whether this driver has started the units, and is not just ending what was left behind.
+    private var hasOpenedGates = false
+
     private var connection: SystemdConnection?
 
     /// The D-Bus calls that make up the pending request.
@@ -94,15 +97,22 @@ package final class UnitDriver {
     package func perform(_ action: UnitAction) -> [UnitEvent] {
         switch action {
         case .openGate(let term):
+            hasOpenedGates = true
             do { try openGates(in: term) } catch { return [.refused("\(error)")] }
         case .shutGate: _ = shutGates()
         case .kill: return [kill()]
         case .inspectControlGroups:
             let hasChanged = zip(observations, groups).contains { $0.inspect($1) != $0.contents }
             return hasChanged ? [.changed] : []
-        case .sendRequest(let request): return send(request)
+        // The start itself follows the replies, in `processReplies()`.
+        case .sendRequest(.start): return send(FailedSockets(units: units).queries)
+        case .sendRequest(let request): return send(request.calls(about: units))
         case .finish:
             disconnect()
+            for (gate, end) in zip(gates, evidence) where hasOpenedGates && !end.wasKilled {
+                try? FileUtilities.remove(gate.daemonMarkerPath)
+            }
+            hasOpenedGates = false
             observations = []
             evidence = []
             for gate in gates {
@@ -193,12 +203,12 @@ package final class UnitDriver {
 extension UnitDriver {
     private var units: [UnitName] { gates.map(\.unit) }
 
-    private func send(_ request: UnitRequest) -> [UnitEvent] {
+    private func send(_ newCalls: [BusCall]) -> [UnitEvent] {
         guard let connection = connection ?? (try? SystemdConnection()) else {
             return [.disconnected]
         }
         self.connection = connection
-        calls = calls(for: request)
+        calls = newCalls
         replies = []
         connection.queue(calls)
         return receiveEvents()
@@ -208,42 +218,6 @@ extension UnitDriver {
         connection = nil
         calls = []
         replies = []
-    }
-
-    private func calls(for request: UnitRequest) -> [BusCall] {
-        func callsToReadProperties(_ names: [String]) -> [BusCall] {
-            units.flatMap { unit in names.map { .getProperty($0, of: unit) } }
-        }
-        // systemd counts a kill as a failure, and a few quick starts would hit the unit's start
-        // limit.
-        let reset = units.map { BusCall.managerMethodCall("ResetFailedUnit", "\($0)") }
-        switch request {
-        case .start:
-            return reset + units.map { .managerMethodCall("StartUnit", "\($0)", "replace") }
-                + calls(for: .queryStatus)
-        case .queryStatus:
-            // The calls are in this order so that a restart between two of them is not counted
-            // twice.
-            return callsToReadProperties(["NRestarts"]) + [
-                .listUnits(units), .getProperty("SystemState"),
-            ]
-                + callsToReadProperties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
-                + callsToReadProperties(["ControlGroup", "Restart", "RestartUSec"])
-                + callsToReadProperties(["RestartForceExitStatus", "RuntimeMaxUSec"])
-                + callsToReadProperties(UnitObservation.properties)
-        case .stop(let resets):
-            return units.map { .managerMethodCall("StopUnit", "\($0)", "replace") }
-                + callsToReadProperties(["ControlGroup"])
-                + calls(for: .queryStopProgress(resets: resets))
-        case .stopIgnoringOrder(let names, let resets):
-            return names.map { .managerMethodCall("StopUnit", $0, "ignore-dependencies") }
-                + calls(for: .queryStopProgress(resets: resets))
-        case .queryStopProgress(let resets):
-            return [.listUnits(units), .listJobs, .ownUnitName]
-                + units.map { .listUnitsOrdered(after: $0) }
-                + callsToReadProperties(["ExecStop", "Result"])
-                + (resets ? reset : [])
-        }
     }
 
     /// Reads the replies and signals that systemd has sent, and returns the resulting events.
@@ -294,6 +268,10 @@ extension UnitDriver {
         func replyValue(_ call: BusCall) -> BusValue {
             exchanges.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
         }
+        if exchanges.first?.0 == .listFailedSockets {
+            let repairs = FailedSockets(units: units).repairs(given: replyValue)
+            return send(repairs + UnitRequest.start.calls(about: units))
+        }
         let entries = replyValue(.listUnits(units)).list
         guard entries.count == units.count else {
             disconnect()
@@ -338,6 +316,10 @@ extension UnitDriver {
             status.stopsAfter = replyValue(.listUnitsOrdered(after: gate.unit)).texts
             if isWatching {
                 status.processes = observations[index].contents.processes
+                status.hadDaemon = FileUtilities.exists(gate.daemonMarkerPath)
+                if status.processes == .daemon, !status.hadDaemon {
+                    try? FileUtilities.write("", to: gate.daemonMarkerPath)
+                }
                 status.needsInspection = observations[index].needsInspection
             }
             return status
@@ -347,36 +329,6 @@ extension UnitDriver {
         let refused = isShuttingDown ? nil : refusal?.1.body[0].text
         return (refused.map { [.refused($0.printable)] } ?? [])
             + [.replied(statuses, isShuttingDown: isShuttingDown)]
-    }
-}
-
-extension UnitStatus {
-    /// Creates a status from an entry in systemd's reply to `ListUnitsByNames` and from the unit's
-    /// properties.
-    init(_ unit: UnitName, _ entry: BusValue, property: (String) -> BusValue) {
-        let state: UnitRunState =
-            switch entry[3].text {
-            case "inactive", "failed": .inactive
-            case "active", "reloading", "refreshing": .active
-            case _: entry[4].text == "auto-restart" ? .awaitingRestart : .changing
-            }
-        self.init("\(unit)", state, hasJob: entry[7].number != 0)
-        hasStopJob = entry[8].text == "stop"
-        process = UInt32(truncatingIfNeeded: property("MainPID").number)
-        restarts = UInt32(truncatingIfNeeded: property("NRestarts").number)
-        let delay = min(property("RestartUSec").number, UInt64(Int64.max))
-        restartDelay = .microseconds(delay)
-        let afterFailure = ["on-failure", "on-abnormal", "on-abort", "on-watchdog"]
-        let forcesRestarts = property("RestartForceExitStatus").list.contains { !$0.list.isEmpty }
-        restartsOnlyAfterFailure =
-            afterFailure.contains(property("Restart").text) && !forcesRestarts
-        hasRuntimeLimit = ![0, .max].contains(property("RuntimeMaxUSec").number)
-        isForking = property("Type").text == "forking"
-        let result = property("Result").text
-        failure = ["", "success"].contains(result) ? nil : result
-        // The code is 1 after an exit, and higher after a signal (`waitid(2)`).
-        let value = UInt32(truncatingIfNeeded: property("ExecMainStatus").number)
-        exit = property("ExecMainCode").number > 1 ? .signal(value) : .status(value)
     }
 }
 

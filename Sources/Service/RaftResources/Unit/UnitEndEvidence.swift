@@ -12,7 +12,7 @@ struct UnitEndEvidence {
     var mayFinishStopCommands = false
 
     private var isInactive = false
-    private var wasKilled = false
+    private(set) var wasKilled = false
     private var stopCommands = StopCommands.absent
 
     private enum StopCommands { case absent, unfinished, completed, failed }

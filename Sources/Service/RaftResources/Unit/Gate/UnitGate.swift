@@ -71,6 +71,12 @@ package struct UnitGate: Hashable, Sendable {
     /// A kill destroys the signs of such work, so the guard and `raftd` share what they have seen.
     var outsideWorkMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).outside" }
 
+    /// The path of the marker file that says that the unit has started a daemon, and has not been
+    /// stopped in order since.
+    ///
+    /// It lies outside `directory`, which systemd removes when `raftd` crashes.
+    var daemonMarkerPath: String { "/run/raft/.\(unit.description.escapedForPath).daemon" }
+
     /// The shell script that tests for the gate file in the drop-in's second `ExecCondition=`.
     ///
     /// If the file is missing, the script exits with 254. The usual status 1 is not enough, because

@@ -100,6 +100,17 @@ extension BusCall {
             arguments: [.list(units.map { .text("\($0)") })])
     }
 
+    static var listFailedSockets: BusCall {
+        BusCall(
+            path: root, interface: "\(prefix).Manager", member: "ListUnitsByPatterns",
+            arguments: [.list([.text("failed")]), .list([.text("*.socket")])])
+    }
+
+    /// Returns the call that lists the sockets, timers and paths that start the given unit.
+    static func listUnits(triggering unit: UnitName) -> BusCall {
+        getUnitProperty("TriggeredBy", at: unit.objectPath)
+    }
+
     static var listJobs: BusCall { managerMethodCall("ListJobs") }
 
     /// The call that reads the name of the unit in which this process runs.
