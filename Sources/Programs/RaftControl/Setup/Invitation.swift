@@ -135,10 +135,13 @@ extension Invitation {
             let clusterIDs = json["histories"]?.numbers,
             let changed = json["changed"]?.timestamp, let issued = json["issued"]?.timestamp
         else { throw damaged }
-        guard let service = try? ServiceDefinition(serviceArguments) else {
+        let service: ServiceDefinition
+        do {
+            service = try ServiceDefinition(serviceArguments)
+        } catch {
             throw CommandError(
-                "the invitation has flags that this version rejects; it is altered, or this machine "
-                    + "needs an upgrade")
+                "the invitation has flags that this version rejects (\(error)); it is altered, "
+                    + "or this machine needs an upgrade")
         }
         self.init(
             name: name,
