@@ -18,6 +18,8 @@ struct UnitRestartTracker: Hashable, Sendable {
     private var restartTimes: [Instant] = []
     private var crashesInARow = 0
     private var activeSince: Instant?
+    /// When the unit last became active or was restarted.
+    private var lastStart: Instant?
     private var wasAwaitingRestart = false
     private var hasLongDelay = false
     private let hasHealthCheck: Bool
@@ -40,6 +42,9 @@ struct UnitRestartTracker: Hashable, Sendable {
     /// If a unit has such a delay, the guard gives up on it after its second crash in a row,
     /// instead of waiting for another restart.
     static let longDelay = Duration.seconds(5)
+
+    /// The length below which a run has not shown that the service works.
+    private static let briefRun = Duration.seconds(5)
 
     init(hasHealthCheck: Bool) { self.hasHealthCheck = hasHealthCheck }
 
@@ -68,16 +73,18 @@ struct UnitRestartTracker: Hashable, Sendable {
         }
         let restarts = countNewRestarts(in: status)
         let uncheckedRuns = countRunsWithoutPass(among: restarts)
+        let briefRuns = countUnexplainedBriefRuns(among: restarts, status, at: now)
         let hasBecomeActive = status.state == .active && activeSince == nil
         hasJustRestarted = restarts > 0
         if hasJustRestarted || hasBecomeActive { hasPassedCheck = false }
         if restarts > 0 || status.state != .active { activeSince = nil }
         if status.state == .active { activeSince = activeSince ?? now }
+        lastStart = restarts > 0 ? now : activeSince ?? lastStart
         guard restarts > 0 else { return 0 }
 
         restartTimes += repeatElement(now, count: restarts)
         hasLongDelay = status.restartDelay >= Self.longDelay
-        let crashes = max(Self.countCrashes(among: restarts, status), uncheckedRuns)
+        let crashes = max(Self.countCrashes(among: restarts, status), uncheckedRuns, briefRuns)
         let isCleanExit = crashes == 0 && status.state == .awaitingRestart
         crashesInARow = isCleanExit ? 0 : crashesInARow + crashes
         return crashes
@@ -89,6 +96,20 @@ struct UnitRestartTracker: Hashable, Sendable {
     private func countRunsWithoutPass(among endedRuns: Int) -> Int {
         guard hasHealthCheck, endedRuns > 0 else { return 0 }
         return hasPassedCheck ? endedRuns - 1 : endedRuns
+    }
+
+    /// Returns how many of the runs that have just ended were brief, and have left no exit status.
+    ///
+    /// With `Restart=always` and `RestartSec=0`, systemd forgets how a run ended before the guard can
+    /// ask. A periodic worker does not restart that often, so such a run counts as a crash.
+    private func countUnexplainedBriefRuns(
+        among endedRuns: Int, _ status: UnitStatus, at now: Instant
+    ) -> Int {
+        guard endedRuns > 0, status.state != .awaitingRestart, status.restartDelay == .zero else {
+            return 0
+        }
+        let wasFirstBrief = now < (lastStart ?? now) + Self.briefRun
+        return wasFirstBrief ? endedRuns : endedRuns - 1
     }
 
     private static func countCrashes(among restarts: Int, _ status: UnitStatus) -> Int {

@@ -47,6 +47,17 @@ import Testing
     }
 
     @Test(
+        "with RestartSec=0, a run whose end systemd has forgotten is a crash if it was brief",
+        arguments: [(1_500, 1), (40_000, 0)] as [(UInt64, Int)])
+    mutating func forgottenEnd(length: UInt64, crashes: Int) {
+        start(hasCheck: false)
+        rig.freeze(until: rig.now + length)
+        status.restarts += 1
+        report(.active)
+        #expect(reportedCrashes == crashes)
+    }
+
+    @Test(
         "a run that exits with 0 before it passes its check is a crash, however long it takes",
         arguments: [(10, 100, 3), (10, 90_000, 2), (70_000, 100, 3)] as [(UInt64, UInt64, Int)])
     mutating func exitWithoutPass(length: UInt64, delay: UInt64, runs: Int) {

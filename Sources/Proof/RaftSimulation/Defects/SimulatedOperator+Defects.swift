@@ -38,6 +38,7 @@ extension SimulatedOperator {
     mutating func repairAllMachines() -> Int? {
         for index in peers.indices {
             cluster.setDefect(nil, at: index)
+            cluster.peers[index].command?.standby?.isFrozen = false
             cluster.startDaemon(index)
         }
         cluster.runForAFewSeconds()
