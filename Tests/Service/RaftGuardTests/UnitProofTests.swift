@@ -10,6 +10,7 @@ import Testing
 
     private mutating func start(hasCheck: Bool = true) {
         self = Self()
+        status.restartDelay = .milliseconds(100)
         let check = HealthCheckPlan(startupGrace: .seconds(120))
         rig = GuardRig(GuardPlan(check: hasCheck ? check : nil, service: .units))
         rig.order(.start(Term(7), leaseUntil: instant(900_000)))
@@ -51,6 +52,7 @@ import Testing
         arguments: [(1_500, 1), (40_000, 0)] as [(UInt64, Int)])
     mutating func forgottenEnd(length: UInt64, crashes: Int) {
         start(hasCheck: false)
+        status.restartDelay = .zero
         rig.freeze(until: rig.now + length)
         status.restarts += 1
         report(.active)
