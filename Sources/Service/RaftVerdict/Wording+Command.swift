@@ -30,8 +30,8 @@ extension CommandReport {
     /// A phrase for a service in a crash loop, such as `keeps failing with status 1, 3 times in a
     /// row`.
     ///
-    /// It describes a service that has just been restarted. The value is `nil` while the service is
-    /// stopped, and once the new run has lasted longer than the failed runs.
+    /// It describes a service that has just been started after failures here or on other machines.
+    /// The value is `nil` while the service is stopped, and once the new run is proven.
     package var repeatedFailureDescription: String? {
         guard state == .starting || state == .running else { return nil }
         guard let failures else {

@@ -213,6 +213,9 @@ struct ServiceMoveTests {
         stage.change(1) { $0.command?.reportedHealth?.readiness = .warming }
         stage.failOnFirstSuccessor()
         #expect(!stage.hasAskedForReturn)
+        stage.change(1) { $0.command?.reportedHealth?.readiness = .ready }
+        stage.run(for: 1)
+        #expect(stage.hasAskedForReturn)
     }
 
     @Test("a visit holds off preemption, returns at the first failure, and never drains")

@@ -11,9 +11,6 @@ struct MoveDriver {
     private let context: CommandContext
     private let client: ClusterClient
 
-    /// Whether the peers have to test their paths to each other before the move begins.
-    private let testsPaths: Bool
-
     /// The latest view of the cluster.
     private(set) var view: ClusterView
 
@@ -41,7 +38,6 @@ struct MoveDriver {
         let timeouts = ServiceMove.Timeouts(
             handOver: context.timeout, isExplicit: context.arguments.has(.timeout))
         move = ServiceMove(goal, timeouts, alreadyDrained: alreadyDrained, at: .now)
-        testsPaths = if case .vacate = goal { true } else { false }
         view = ClusterView(of: [], in: client.configuration)
         self.context = context
         self.client = client
@@ -68,7 +64,8 @@ struct MoveDriver {
     }
 
     private func fetchView() throws -> ClusterView {
-        if testsPaths, move.phase == .checking {
+        // Before `drain --all` begins, the peers test their paths to each other.
+        if case .vacate = move.goal, move.phase == .checking {
             let limit = min(context.timeout / 4, Self.requestTimeout)
             return try client.pollClusterHealth(until: .now + limit) { $0.pathFindings.isEmpty }
                 .view

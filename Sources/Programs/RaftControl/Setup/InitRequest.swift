@@ -143,7 +143,7 @@ enum FirstStartStatus: Equatable {
             self = report.holdsLease ? .done : .pending
             return
         }
-        // A standby that exits before its takeover is no failed run, but it dooms a first start.
+        // `exits` also counts a standby that has exited before its takeover.
         if command.health.failedRuns > 0 || command.exits > 0 || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
             let problem = command.problemDescription ?? "exited\(status)"

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftVerdict
 
-/// The circumstances under which the operator runs `raftctl drain`.
+/// The timeout, the signal and the packet loss of one simulated `raftctl drain`.
 struct DrainScenario {
     /// The value of `--timeout`, if it is given.
     let timeout: Duration?

@@ -45,7 +45,7 @@ struct ProofDeadline: Sendable {
         return overtime.map { now < $0.lastSeen + ServiceDeadline.margin } ?? false
     }
 
-    /// Returns whether the leader has a run that will be proven or fail by itself.
+    /// Returns whether the leader has a run in progress that is neither proven nor failed yet.
     private func deservesOvertime(_ leader: StateReport, at now: Instant) -> Bool {
         guard let command = leader.command, !leader.isPaused, !leader.isShortened,
             !command.health.isProven, command.health.blocker == nil

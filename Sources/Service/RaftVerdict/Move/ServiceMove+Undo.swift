@@ -47,7 +47,7 @@ extension ServiceMove {
         let isOriginWarming = view.report(of: origin)?.command?.health.takeover == .warming
         switch view.leaderReport?.id {
         case nil: return .act(.wait)
-        // Whoever has pressed Ctrl-C does not want to wait for the start.
+        // After a signal, the command exits without waiting for the service to start.
         case origin: return isInterrupted ? .enter(.finished(outcome)) : .act(.wait)
         // An untried run elsewhere is a better bet than a standby that has yet to warm up.
         case let leader? where isOriginWarming && tally.count(on: leader) == 0: return .act(.wait)

@@ -76,7 +76,7 @@ package struct ServiceMove: Sendable {
     /// How long a refused transfer is repeated, because a new leader has yet to hear its followers.
     private static let refusalTimeout = Duration.seconds(3)
 
-    /// How long a missing report or leader is put down to lost replies or an election.
+    /// How long the move waits for a missing report or leader, in case replies were lost.
     private static let incompleteViewTimeout = Duration.seconds(2)
 
     /// How often the visited peer is asked not to hand over to a preferred peer.
@@ -99,6 +99,8 @@ package struct ServiceMove: Sendable {
 
     /// The peers that have accepted the request of the current phase.
     private(set) var confirmedPeers: [NodeID] = []
+
+    /// The peer that got the last request, or `nil` once its reply has arrived.
     private var lastRecipient: NodeID?
     private var lastRefusal: ControlReply?
     private var nextStayRequest = Instant.zero
